@@ -70,6 +70,8 @@ function comparable(message: JsonValue, newer: readonly string[] = ['hash_revisi
   if (typeof message !== 'object' || message === null) return message;
   // What remains of a lease depends on the clock.
   const left = ['cluster_id', 'member_id', 'raft_term', ...newer, ...('grantedTTL' in message ? ['TTL'] : [])];
+  // etcd reads the keys of a lease from a Go map, whose order is random.
+  if ('grantedTTL' in message && Array.isArray(message['keys'])) message['keys'].sort();
   const fields = Object.entries(message).filter(([name]) => !left.includes(name));
   return Object.fromEntries(fields.map(([name, value]) => [name, comparable(value)]));
 }
