@@ -61,6 +61,7 @@ await step(
   [
     'proto',
     'daemon/apimachinery/kubernetes-api.json',
+    'daemon/apimachinery/go-types.json',
     'scripts/generate.mjs',
     'scripts/generate-kubernetes-types.mjs',
     'scripts/generate-descriptions.mjs',

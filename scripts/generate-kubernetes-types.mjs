@@ -48,6 +48,7 @@ function typeOf(type, imports, here) {
 
 export function generateKubernetesTypes() {
   const api = JSON.parse(readFileSync(source, 'utf8'));
+  const goFields = JSON.parse(readFileSync(new URL('go-types.json', source), 'utf8')).fields;
   const modules = new Map();
   for (const [key, definition] of Object.entries(api.definitions)) {
     const { module, name } = locate(key);
@@ -60,10 +61,15 @@ export function generateKubernetesTypes() {
     const required = new Set(definition.required ?? []);
     // The body of a whole object: these three are always there once an object has passed the API.
     const isObject = definition.gvk !== undefined && definition.fields.metadata !== undefined;
+    const marks = goFields[key.split('.').slice(-3).join('.')].split(' ');
     const lines = Object.entries(definition.fields).map(([field, facts]) => {
       let type = typeOf(facts.t, file.imports, module);
       if (Array.isArray(facts.enum) && facts.enum.length > 0)
         type = facts.enum.map((value) => JSON.stringify(value)).join(' | ');
+      // What Go always writes is null when it is not set, unless it has a zero value (daemon/api/codec/zero-value.ts).
+      const hasNoZero = typeof facts.t !== 'string' || facts.t.endsWith('Time');
+      if (!required.has(field) && (marks.includes(`*${field}!`) || (hasNoZero && marks.includes(`${field}!`))))
+        type += ' | null';
       const always =
         required.has(field) ||
         (isObject && (field === 'metadata' || field === 'spec')) ||

@@ -399,7 +399,7 @@ t.test('namespaces end when they are finalized', async (t) => {
 });
 
 t.test('what built-in resources do not answer', async (t) => {
-  t.match((await http.get('/api/v1/nodes/')).body, { code: 400, message: 'name must be provided' });
+  t.match((await http.get('/api/v1/nodes/a%25')).body, { code: 400, message: /^Name parameter invalid/ });
   t.match((await http.get('/apis/apps/v9')).body, { code: 404, reason: 'NotFound' });
   const foreign = await http.post('/api/v1/namespaces/default/configmaps', { kind: 'Foo', apiVersion: 'v1' });
   t.match(foreign.body, { code: 400, message: /^Foo in version "v1" cannot be handled as a ConfigMap: no kind "Foo"/ });

@@ -9,9 +9,10 @@ import { decodeBody, strictWarnings } from './codec/decode-body.ts';
 import type { HandlerContext } from './http/resource-handler.ts';
 import { applyServerSide } from './patch/apply.ts';
 import { applyPatch } from './patch/patch.ts';
+import { resetFieldsOf } from './patch/reset-fields.ts';
 import { refuseMistyped, refuseOtherType } from './patch/typed-patch.ts';
 import { shapeOfDefinition } from './patch/value-shape.ts';
-import { nameMismatch } from './registry/object-metadata.ts';
+import { nameMismatch, setNamespace } from './registry/object-metadata.ts';
 import type { Registry } from './registry/registry.ts';
 import type { StoredObject } from './registry/stored-object.ts';
 import type { UpdateTarget, WriteRequest } from './registry/write-request.ts';
@@ -113,7 +114,9 @@ export class ResourceApi {
     body: KubernetesObject,
     write: WriteRequest,
   ): Promise<object> {
-    const { identity, dryRun, warn, notes } = write;
+    const { identity, dryRun, warn, notes, options } = write;
+    body.metadata ??= {};
+    setNamespace(row, body, namespace);
     const posted: AdmissionRequest = {
       operation: 'CREATE',
       row,
@@ -126,6 +129,7 @@ export class ResourceApi {
       dryRun,
       warn,
       ...(notes && { notes }),
+      options,
     };
     await this.registry.admission.admit(posted);
     await this.registry.admission.validate(posted);
@@ -137,7 +141,15 @@ export class ResourceApi {
     body: RequestBody,
     write: WriteRequest,
   ): Promise<{ object: StoredObject; created: boolean }> {
-    return this.registry.writes.put(target, body, write);
+    return this.registry.writes.put(target, body, write, () => this.#requireCreate(target, write));
+  }
+
+  /** A PUT or an apply of what is not there takes the permission to create, besides that to update or patch. */
+  async #requireCreate({ row, ...place }: UpdateTarget, { identity }: WriteRequest): Promise<void> {
+    const { group, version, resource } = row.handle;
+    const attributes = { identity, verb: 'create', resource: { group, version, resource, ...place } };
+    await this.authorizer.prepare(attributes);
+    this.authorizer.require(attributes);
   }
 
   async patch(
@@ -176,9 +188,7 @@ export class ResourceApi {
     // Types are the configuration's own: checked before it is merged with anything. Fields that there are not are refused there.
     const checked = decodeBody<KubernetesObject>(handle, { value: patch }, 'Ignore', write.warn);
     const given = checked.metadata?.name ?? '';
-    if (given !== '' && given !== name) {
-      throw badRequest(`the name of the object (${given}) does not match the name on the URL (${name})`);
-    }
+    if ((sent.metadata?.name ?? name) !== name) throw nameMismatch(given, name);
     const config = {
       ...sent,
       metadata: {
@@ -195,6 +205,7 @@ export class ResourceApi {
         definition: handle.definition,
         manager: write.fieldManager,
         subresource,
+        reset: resetFieldsOf(row, subresource),
         apiVersion: apiVersionOf(handle),
         force,
         now: new Date(),
@@ -210,14 +221,14 @@ export class ResourceApi {
       return { object: await this.registry.writes.patch(target, merge, quiet), created: false };
     } catch (error) {
       if (subresource !== '' || !isApiError(error, 'NotFound') || error.status.details?.name !== name) throw error;
-      const { uid, resourceVersion } = checked.metadata ?? {};
+      const { uid } = checked.metadata ?? {};
       if (uid) {
         const why = `uid mismatch: the provided object specified uid ${uid}, and no existing object was found`;
         throw conflict(handle, name, why);
       }
       // What there is has a name: only a new object must say its own.
       if (given === '') throw nameMismatch('', name);
-      if (resourceVersion) throw error;
+      await this.#requireCreate(target, write);
     }
     try {
       return {

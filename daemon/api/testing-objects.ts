@@ -19,9 +19,9 @@ const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'x' };
 const flowRule = { verbs: ['get'], apiGroups: ['*'], resources: ['*'], namespaces: ['*'] };
 const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 
-/** A request for a certificate of `CN=jane`; nothing here signs it. */
-const certificateRequest =
-  'LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlIS01ISUNBUUF3RHpFTk1Bc0dBMVVFQXd3RWFtRnVaVEJaTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSApBMElBQkEKLS0tLS1FTkQgQ0VSVElGSUNBVEUgUkVRVUVTVC0tLS0tCg==';
+/** A request for a certificate of `CN=jane`, whose key was not kept. */
+export const certificateRequest =
+  'LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlISU1IRUNBUUF3RHpFTk1Bc0dBMVVFQXd3RWFtRnVaVEJaTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSApBMElBQkFFNTVlR0xTcFp5YVoxak5qTFA1bHBMelk2aUZ4OE9xb2s3MVpuVmR0VFpVcHdnS1hwRjMxMTNvbkdOCjhKTXNzdFl1VnhXRkppa1hxSzNoYkYvaW1IeWdBREFLQmdncWhrak9QUVFEQWdOSEFEQkVBaUIvQnI5cHcwUDUKMlJrajZSQUx3T2hnWWdQYWdJcVBQcldKMzhmMllNZXBWd0lnTmlFSE16R3RNT3F5K0IyN0NFU3JrSEdrc3hvNwphMWtsQzlSMHpCRVRqOUk9Ci0tLS0tRU5EIENFUlRJRklDQVRFIFJFUVVFU1QtLS0tLQo=';
 
 export const oneOfEach: Readonly<Record<string, object>> = {
   '/configmaps': { data: { a: 'b' }, binaryData: { c: 'eA==' } },

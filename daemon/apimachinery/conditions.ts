@@ -7,17 +7,17 @@ export interface AnyCondition {
   status: string;
   reason?: string;
   message?: string;
-  lastTransitionTime?: string;
+  lastTransitionTime?: string | null;
 }
 
 export function findCondition<C extends AnyCondition>(
-  conditions: readonly C[] | undefined,
+  conditions: readonly C[] | null | undefined,
   type: string,
 ): C | undefined {
   return conditions?.find((condition) => condition.type === type);
 }
 
-export function isConditionTrue(conditions: readonly AnyCondition[] | undefined, type: string): boolean {
+export function isConditionTrue(conditions: readonly AnyCondition[] | null | undefined, type: string): boolean {
   return findCondition(conditions, type)?.status === 'True';
 }
 
@@ -26,7 +26,7 @@ export function isConditionTrue(conditions: readonly AnyCondition[] | undefined,
  * array comes back when nothing but times would change, so callers can tell by identity.
  */
 export function withCondition<C extends AnyCondition>(
-  conditions: readonly C[] | undefined,
+  conditions: readonly C[] | null | undefined,
   condition: C,
   now: Date = new Date(),
 ): C[] {
@@ -41,7 +41,7 @@ export function withCondition<C extends AnyCondition>(
     return list as C[];
   }
   const lastTransitionTime =
-    old !== undefined && old.status === condition.status && old.lastTransitionTime !== undefined
+    old !== undefined && old.status === condition.status && old.lastTransitionTime
       ? old.lastTransitionTime
       : (condition.lastTransitionTime ?? formatTime(now));
   const next = { ...condition, lastTransitionTime };

@@ -11,7 +11,7 @@ import { EventCorrelator } from './event-correlator.ts';
 export type EventType = 'Normal' | 'Warning';
 
 export interface EventDetails {
-  /** What was done or tried, such as `Binding`; needed by recorders of series. */
+  /** What was done or tried, such as `Binding`; in a series the reason stands in for it. */
   readonly action?: string;
   /** Annotations of the event. */
   readonly annotations?: Readonly<Record<string, string>>;
@@ -114,7 +114,7 @@ class CorrelatingRecorder implements EventRecorder {
       ...(details.related === undefined ? {} : { related: details.related }),
       ...(details.action === undefined ? {} : { action: details.action }),
       ...(series
-        ? { eventTime: formatMicroTime(now), source: {} }
+        ? { eventTime: formatMicroTime(now), source: {}, action: details.action ?? reason, message: shortened(message) }
         : {
             source: { component, ...(host === '' ? {} : { host }) },
             firstTimestamp: time,
@@ -181,6 +181,12 @@ class CorrelatingRecorder implements EventRecorder {
       return this.#client.create(events, event);
     }
   }
+}
+
+/** The API takes 1,024 bytes for the message of a series. */
+function shortened(message: string): string {
+  const bytes = Buffer.from(message);
+  return bytes.length <= 1024 ? message : `${bytes.toString('utf8', 0, 1016)} ...`;
 }
 
 function referenceTo(object: KubernetesObject | ObjectReference): ObjectReference {

@@ -31,7 +31,11 @@ import { startAttachDetachController } from './volume/attach-detach.ts';
 import { startEphemeralVolumeController } from './volume/ephemeral-volumes.ts';
 import { startPersistentVolumeBinder } from './volume/persistent-volume-binder.ts';
 import { startVolumeExpansion } from './volume/volume-expansion.ts';
-import { startClaimProtection, startVolumeProtection } from './volume/volume-protection.ts';
+import {
+  startAttributesClassProtection,
+  startClaimProtection,
+  startVolumeProtection,
+} from './volume/volume-protection.ts';
 
 const row = (
   name: string,
@@ -91,6 +95,12 @@ export const controllerRows: readonly ControllerRow[] = [
   row('persistentvolume-expander-controller', 'expand-controller', 1, startVolumeExpansion, 'volume_expand'),
   row('persistentvolumeclaim-protection-controller', 'pvc-protection-controller', 1, startClaimProtection),
   row('persistentvolume-protection-controller', 'pv-protection-controller', 1, startVolumeProtection),
+  row(
+    'volumeattributesclass-protection-controller',
+    'volumeattributesclass-protection-controller',
+    1,
+    startAttributesClassProtection,
+  ),
   row(
     'ephemeral-volume-controller',
     'ephemeral-volume-controller',

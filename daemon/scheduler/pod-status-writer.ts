@@ -54,7 +54,7 @@ export class PodStatusWriter {
       return {};
     }
     const lastTransitionTime =
-      old?.status === condition.status && old.lastTransitionTime !== undefined
+      old?.status === condition.status && old.lastTransitionTime
         ? old.lastTransitionTime
         : formatTime(new Date(this.#clock.now()));
     const { generation } = pod.metadata;

@@ -403,11 +403,13 @@ export class MemoryStore implements Store {
   #renew(lease: Lease): void {
     clearTimeout(lease.timer);
     lease.expiresAt = Date.now() + lease.ttl * 1000;
-    // Longer than a timer can wait: looked at again when the timer ends.
-    const wait = Math.min(lease.ttl * 1000, 0x7fff_ffff);
-    lease.timer = setTimeout(() => {
-      if (Date.now() >= lease.expiresAt) this.#revoke(lease);
-    }, wait).unref();
+    // A timer may end a millisecond before the clock is there, and cannot wait as long as some leases last.
+    const expire = (): void => {
+      const left = lease.expiresAt - Date.now();
+      if (left <= 0) this.#revoke(lease);
+      else lease.timer = setTimeout(expire, Math.min(left, 0x7fff_ffff)).unref();
+    };
+    expire();
   }
 
   #revoke(lease: Lease): void {

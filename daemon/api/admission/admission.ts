@@ -1,6 +1,8 @@
+import type { ApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
+import { forbidden } from '../status-errors.ts';
 import { observeStep } from './metrics.ts';
 
 export type AdmissionOperation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';
@@ -41,6 +43,16 @@ export interface AdmissionRequest {
   readonly dryRun: boolean;
   readonly warn: (text: string) => void;
   readonly notes?: RequestNotes;
+  /** Fields of the request's `CreateOptions`, `UpdateOptions` or `DeleteOptions`. */
+  readonly options?: object | undefined;
+}
+
+/** The 403 of a plug-in. An object that has no name yet goes by the start of the one it would get. */
+export function refusal(
+  { row, name, object }: Pick<AdmissionRequest, 'row' | 'name' | 'object'>,
+  why: string,
+): ApiError {
+  return forbidden(row.handle, name || object?.metadata?.name || (object?.metadata?.generateName ?? ''), why);
 }
 
 /**

@@ -1,10 +1,10 @@
 // Needed by @peculiar/x509's dependency injection before it is loaded.
+import { refusal } from './admission.ts';
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { jsonEqual } from '../registry/deep-equal.ts';
-import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 
 const resources = ['certificatesigningrequests.certificates.k8s.io'];
@@ -38,7 +38,7 @@ export const certificateApproval = (authorizer: () => AuthorizerChain): Admissio
     if (request.subresource !== 'approval') return;
     const { signerName } = (request.old as CertificateSigningRequest).spec;
     if (maySign(authorizer(), request, 'approve', signerName)) return;
-    throw refused(request, `user not permitted to approve requests with signerName ${JSON.stringify(signerName)}`);
+    throw refusal(request, `user not permitted to approve requests with signerName ${JSON.stringify(signerName)}`);
   },
 });
 
@@ -55,7 +55,7 @@ export const certificateSigning = (authorizer: () => AuthorizerChain): Admission
     if (jsonEqual(decided(object as CertificateSigningRequest), decided(before))) return;
     const { signerName } = before.spec;
     if (maySign(authorizer(), request, 'sign', signerName)) return;
-    throw refused(request, `user not permitted to sign requests with signerName ${JSON.stringify(signerName)}`);
+    throw refusal(request, `user not permitted to sign requests with signerName ${JSON.stringify(signerName)}`);
   },
 });
 
@@ -72,13 +72,9 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
       const parsed = new x509.Pkcs10CertificateRequest(Buffer.from(spec.request, 'base64').toString('utf8'));
       organizations = parsed.subjectName.getField('O');
     } catch (error) {
-      throw refused(request, `unable to parse csr: ${error instanceof Error ? error.message : String(error)}`);
+      throw refusal(request, `unable to parse csr: ${error instanceof Error ? error.message : String(error)}`);
     }
     if (!organizations.includes(privilegedGroup)) return;
-    throw refused(request, `use of ${clientSigner} signer with ${privilegedGroup} group is not allowed`);
+    throw refusal(request, `use of ${clientSigner} signer with ${privilegedGroup} group is not allowed`);
   },
 };
-
-function refused({ row, name, object }: AdmissionRequest, why: string): Error {
-  return forbidden(row.handle, name || (object?.metadata?.name ?? ''), why);
-}

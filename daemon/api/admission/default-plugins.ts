@@ -8,11 +8,13 @@ import { certificateApproval, certificateSigning, certificateSubjectRestriction 
 import { refuseTerminating } from './custom-resource-definitions.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
 import { defaultTolerationSeconds } from './default-tolerations.ts';
+import { deviceAdminAccess } from './device-admin-access.ts';
 import { limitRanger } from './limit-ranger.ts';
+import { mountableSecrets } from './mountable-secrets.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeRestriction } from './node-restriction.ts';
 import { podSecurity } from './pod-security/pod-security.ts';
-import { priority } from './priority.ts';
+import { priority, priorityClasses } from './priority.ts';
 import { rbacEscalation } from './rbac-escalation.ts';
 import { resourceQuota } from './resource-quota.ts';
 import { runtimeClass } from './runtime-class.ts';
@@ -43,10 +45,12 @@ export function defaultPlugins({
     namespaceLifecycle(registry),
     limitRanger(registry),
     serviceAccountAdmission(registry),
+    mountableSecrets(registry),
     nodeRestriction(registry),
     taintNodesByCondition,
     podSecurity(registry),
     priority(registry),
+    priorityClasses(registry),
     defaultTolerationSeconds,
     defaultStorageClass(registry),
     storageObjectInUse,
@@ -59,6 +63,7 @@ export function defaultPlugins({
     topologyLabels(registry),
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),
+    deviceAdminAccess(registry),
     ...dynamic,
     // The last: it charges for what every other step has let through.
     resourceQuota(registry, selfWrite),

@@ -8,8 +8,8 @@ import type {
   Pod,
 } from '../../apimachinery/types/core-v1.ts';
 import type { Registry } from '../registry/registry.ts';
-import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { refusal } from './admission.ts';
 
 /** What something asks for and what it may take at most. */
 interface Amounts {
@@ -40,7 +40,7 @@ export function limitRanger(registry: () => Registry): AdmissionPlugin {
           request.row.handle.resource === 'pods'
             ? podProblems(range, object as Pod, old as Pod | undefined)
             : claimProblems(range, object as PersistentVolumeClaim, old as PersistentVolumeClaim | undefined);
-        if (problems.length > 0) throw refusal(request, problems);
+        if (problems.length > 0) throw outOfRange(request, problems);
       }
     },
   };
@@ -52,10 +52,10 @@ function isLimited({ row, operation, subresource }: AdmissionRequest): boolean {
   return subresource === '';
 }
 
-function refusal({ row, name, object }: AdmissionRequest, problems: readonly string[]): Error {
+function outOfRange(request: AdmissionRequest, problems: readonly string[]): Error {
   const texts = [...new Set(problems)];
   const text = texts.length === 1 ? texts[0]! : `[${texts.join(', ')}]`;
-  return forbidden(row.handle, name || (object?.metadata?.name ?? ''), text);
+  return refusal(request, text);
 }
 
 function itemsOf(range: LimitRange, type: string): LimitRangeItem[] {

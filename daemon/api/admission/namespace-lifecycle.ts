@@ -3,6 +3,7 @@ import type { Registry } from '../registry/registry.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';
+import { refusal } from './admission.ts';
 
 const immortal: ReadonlySet<string> = new Set(['default', 'kube-system', 'kube-public']);
 /** Reviews may be asked even about a namespace that is going. */
@@ -28,9 +29,8 @@ export function namespaceLifecycle(registry: () => Registry): AdmissionPlugin {
       if (found === undefined) throw notFound(namespaces.handle, namespace);
       const { metadata, status } = found.object as Namespace;
       if (metadata?.deletionTimestamp === undefined && status?.phase !== 'Terminating') return;
-      const error = forbidden(
-        row.handle,
-        name || (object?.metadata?.name ?? ''),
+      const error = refusal(
+        { row, name, object },
         `unable to create new content in namespace ${namespace} because it is being terminated`,
       );
       error.status.details!.causes = [

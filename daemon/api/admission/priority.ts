@@ -1,19 +1,25 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
 import type { Registry } from '../registry/registry.ts';
-import { forbidden } from '../status-errors.ts';
+import { setOrDelete } from '../resources/status-separation.ts';
 import type { AdmissionPlugin } from './admission.ts';
+import { refusal } from './admission.ts';
 
 /** Turns a pod's priority class, or the global default, into the number that the scheduler compares. */
 export function priority(registry: () => Registry): AdmissionPlugin {
   return {
     name: 'Priority',
-    operations: ['CREATE'],
+    operations: ['CREATE', 'UPDATE'],
     resources: ['pods'],
-    async admit({ row, object }) {
-      const pod = object as Pod;
-      const { spec } = pod;
-      if (spec === undefined) return;
+    async admit(request) {
+      const { spec } = request.object as Pod;
+      if (request.old !== undefined) {
+        // Whoever replaces a pod need not repeat what was filled in here.
+        const before = (request.old as Pod).spec;
+        setOrDelete(spec, 'priority', spec.priority ?? before.priority);
+        setOrDelete(spec, 'preemptionPolicy', spec.preemptionPolicy ?? before.preemptionPolicy);
+        return;
+      }
       const classes = registry().require('scheduling.k8s.io', 'v1', 'priorityclasses');
       let chosen: PriorityClass | undefined;
       if (spec.priorityClassName) {
@@ -21,40 +27,56 @@ export function priority(registry: () => Registry): AdmissionPlugin {
           registry().objects.cached(classes, spec.priorityClassName) ??
           (await registry().objects.current(classes, spec.priorityClassName));
         if (stored === undefined) {
-          throw forbidden(
-            row.handle,
-            pod.metadata?.name ?? '',
-            `no PriorityClass with name ${spec.priorityClassName} was found`,
-          );
+          throw refusal(request, `no PriorityClass with name ${spec.priorityClassName} was found`);
         }
         chosen = stored.object as PriorityClass;
       } else {
-        chosen = registry()
-          .hub.cacheOf(classes)
-          .list('')
-          .map((stored) => stored.object as PriorityClass)
-          .filter((candidate) => candidate.globalDefault)
-          .sort((a, b) => (a.value ?? 0) - (b.value ?? 0))[0];
+        chosen = defaultClass(registry());
         if (chosen !== undefined) spec.priorityClassName = chosen.metadata!.name!;
       }
       const value = chosen?.value ?? 0;
       if (spec.priority !== undefined && spec.priority !== value) {
-        throw forbidden(
-          row.handle,
-          pod.metadata?.name ?? '',
+        throw refusal(
+          request,
           `the integer value of priority (${spec.priority}) must not be provided in pod spec; priority admission controller computed ${value} from the given PriorityClass name`,
         );
       }
       spec.priority = value;
       const policy = chosen?.preemptionPolicy ?? 'PreemptLowerPriority';
       if (spec.preemptionPolicy !== undefined && spec.preemptionPolicy !== policy) {
-        throw forbidden(
-          row.handle,
-          pod.metadata?.name ?? '',
+        throw refusal(
+          request,
           `the string value of PreemptionPolicy (${spec.preemptionPolicy}) must not be provided in pod spec; priority admission controller computed ${policy} from the given PriorityClass name`,
         );
       }
       spec.preemptionPolicy = policy;
+    },
+  };
+}
+
+/** The lowest, should there be several. */
+function defaultClass(registry: Registry): PriorityClass | undefined {
+  return registry.hub
+    .cacheOf(registry.require('scheduling.k8s.io', 'v1', 'priorityclasses'))
+    .list('')
+    .map((stored) => stored.object as PriorityClass)
+    .filter((candidate) => candidate.globalDefault)
+    .sort((a, b) => (a.value ?? 0) - (b.value ?? 0))[0];
+}
+
+/** There is one default at most, and the system's own classes stay. */
+export function priorityClasses(registry: () => Registry): AdmissionPlugin {
+  return {
+    name: 'PriorityClasses',
+    operations: ['CREATE', 'UPDATE', 'DELETE'],
+    resources: ['priorityclasses.scheduling.k8s.io'],
+    validate(request) {
+      const { operation, name, object } = request;
+      if (operation === 'DELETE' && name.startsWith('system-'))
+        throw refusal(request, 'this is a system priority class and cannot be deleted');
+      const other = (object as PriorityClass | undefined)?.globalDefault && defaultClass(registry())?.metadata.name;
+      if (other && other !== name)
+        throw refusal(request, `PriorityClass ${other} is already marked as default. Only one default can exist`);
     },
   };
 }

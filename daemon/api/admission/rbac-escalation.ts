@@ -1,12 +1,24 @@
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ClusterRole, ClusterRoleBinding, PolicyRule, RoleRef } from '../../apimachinery/types/rbac-v1.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
 import type { RbacAuthorizer } from '../authorization/rbac.ts';
+import { jsonEqual } from '../registry/deep-equal.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 
 const group = 'rbac.authorization.k8s.io';
+
+const everything: readonly PolicyRule[] = [
+  { verbs: ['*'], apiGroups: ['*'], resources: ['*'] },
+  { verbs: ['*'], nonResourceURLs: ['*'] },
+];
+
+/** The garbage collector changes owners and finalizers of roles and bindings whose permissions it does not have. */
+const isOnlyCollected = (object: KubernetesObject, old: KubernetesObject): boolean =>
+  jsonEqual(object, old, new Set(['metadata'])) &&
+  jsonEqual(object.metadata, old.metadata, new Set(['ownerReferences', 'finalizers', 'managedFields']));
 
 /** No one gives away permissions that are not their own, unless allowed to `escalate` a role or `bind` it. */
 export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => AuthorizerChain): AdmissionPlugin {
@@ -17,24 +29,22 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
     validate(request) {
       const { identity, row, namespace, object, old } = request;
       if (identity.groups.includes('system:masters')) return;
+      if (old !== undefined && isOnlyCollected(object!, old)) return;
       if (row.handle.resource === 'roles' || row.handle.resource === 'clusterroles') {
-        const { rules = [], aggregationRule } = object as ClusterRole;
-        if (may(request, 'escalate', request.name)) return;
-        if (aggregationRule !== undefined && (old as ClusterRole | undefined)?.aggregationRule === undefined) {
-          refuse(request, identity, [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'] }]);
+        // A creation has no name in its path, so a permission for certain names does not cover it.
+        if (may(request, 'escalate', old === undefined ? '' : request.name)) return;
+        check(request, (object as ClusterRole).rules ?? [], namespace);
+        // Selectors can gather the rules of any role.
+        const gathers = [object, old].some((role) => (role as ClusterRole | undefined)?.aggregationRule !== undefined);
+        if (gathers && uncovered(rbac().rulesFor(identity, '').rules, everything).length > 0) {
+          throw forbidden(row.handle, request.name, 'must have cluster-admin privileges to use the aggregationRule');
         }
-        const before = (old as ClusterRole | undefined)?.rules;
-        if (before !== undefined && uncovered(before, rules).length === 0) return;
-        check(request, rules, namespace);
         return;
       }
       const { roleRef } = object as ClusterRoleBinding;
       if (mayBind(request, roleRef, namespace)) return;
       const rules = rbac().rulesOf(roleRef, namespace);
-      if (rules === undefined) {
-        const resource = roleRef.kind === 'ClusterRole' ? 'clusterroles' : 'roles';
-        throw notFound({ group, resource }, roleRef.name);
-      }
+      if (rules === undefined) throw notFound(row.handle, roleRef.name);
       check(request, rules, namespace);
     },
   };
@@ -66,7 +76,13 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
 
 function refuse({ row, name, object }: AdmissionRequest, identity: Identity, missing: readonly PolicyRule[]): never {
   const groups = identity.groups.map((entry) => JSON.stringify(entry)).join(' ');
-  const lines = missing.map(describe).join('\n');
+  // The verbs for one resource stand together.
+  const compact = new Map<string, PolicyRule>();
+  for (const rule of missing) {
+    const key = describe(rule.nonResourceURLs ? rule : { ...rule, verbs: [] });
+    compact.set(key, { ...rule, verbs: [...(compact.get(key)?.verbs ?? []), ...rule.verbs] });
+  }
+  const lines = [...compact.values()].map(describe).sort().join('\n');
   throw forbidden(
     row.handle,
     name || (object?.metadata?.name ?? ''),

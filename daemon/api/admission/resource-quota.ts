@@ -5,8 +5,8 @@ import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
 import { cloneObject } from '../registry/clone-object.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
-import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { refusal } from './admission.ts';
 
 /** Updates that can use more than before; those of other kinds cannot. */
 const growing: ReadonlySet<string> = new Set(['services', 'persistentvolumeclaims', 'pods/resize', 'resourceclaims']);
@@ -97,7 +97,7 @@ function claimOf({ row, object, old }: AdmissionRequest, quota: ResourceQuota): 
 
 function charged(request: AdmissionRequest, quota: ResourceQuota): ResourceQuota {
   const { row, name, object } = request;
-  const refuse = (why: string) => forbidden(row.handle, name || (object?.metadata?.name ?? ''), why);
+  const refuse = (why: string) => refusal({ row, name, object }, why);
   const quotaName = quota.metadata.name!;
   const hard = quota.status?.hard ?? {};
   const used = { ...quota.status?.used };

@@ -3,8 +3,8 @@ import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import { jsonEqual } from '../registry/deep-equal.ts';
 import type { Registry } from '../registry/registry.ts';
-import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { refusal } from './admission.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 
@@ -15,7 +15,7 @@ export function runtimeClass(registry: () => Registry): AdmissionPlugin {
     if (name === undefined) return undefined;
     const classes = registry().require('node.k8s.io', 'v1', 'runtimeclasses');
     const found = registry().objects.cached(classes, name) ?? (await registry().objects.current(classes, name));
-    if (found === undefined) throw refused(request, `pod rejected: RuntimeClass ${JSON.stringify(name)} not found`);
+    if (found === undefined) throw refusal(request, `pod rejected: RuntimeClass ${JSON.stringify(name)} not found`);
     return found.object as RuntimeClass;
   };
   return {
@@ -30,7 +30,7 @@ export function runtimeClass(registry: () => Registry): AdmissionPlugin {
       const fixed = found.overhead?.podFixed;
       if (fixed !== undefined) {
         if (spec.overhead !== undefined && !sameAmounts(spec.overhead, fixed)) {
-          throw refused(request, `pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead`);
+          throw refusal(request, `pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead`);
         }
         spec.overhead = { ...fixed };
       }
@@ -38,7 +38,7 @@ export function runtimeClass(registry: () => Registry): AdmissionPlugin {
       for (const [key, value] of Object.entries(nodeSelector)) {
         const own = spec.nodeSelector?.[key];
         if (own === undefined || own === value) continue;
-        throw refused(
+        throw refusal(
           request,
           `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own}`,
         );
@@ -53,10 +53,10 @@ export function runtimeClass(registry: () => Registry): AdmissionPlugin {
       if (overhead === undefined || Object.keys(overhead).length === 0) return;
       const fixed = (await classOf(request))?.overhead?.podFixed;
       if (fixed === undefined) {
-        throw refused(request, 'pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead');
+        throw refusal(request, 'pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead');
       }
       if (!sameAmounts(overhead, fixed)) {
-        throw refused(request, `pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead`);
+        throw refusal(request, `pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead`);
       }
     },
   };
@@ -73,8 +73,4 @@ function sameAmounts(a: Amounts, b: Amounts): boolean {
       return other !== undefined && tryParseQuantity(a[name]!)?.compare(other) === 0;
     })
   );
-}
-
-function refused({ row, name, object }: AdmissionRequest, why: string): Error {
-  return forbidden(row.handle, name || (object?.metadata?.name ?? ''), why);
 }

@@ -4,6 +4,7 @@ import { randomSuffix } from '../registry/generated-name.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';
+import { refusal } from './admission.ts';
 
 const mountPath = '/var/run/secrets/kubernetes.io/serviceaccount';
 const volumePrefix = 'kube-api-access-';
@@ -60,9 +61,8 @@ export function serviceAccountAdmission(registry: () => Registry): AdmissionPlug
         found = await find();
       }
       if (found === undefined) {
-        throw forbidden(
-          row.handle,
-          pod.metadata?.name ?? '',
+        throw refusal(
+          { row, name, object },
           `error looking up service account ${namespace}/${spec.serviceAccountName}: serviceaccount "${spec.serviceAccountName}" not found`,
         );
       }

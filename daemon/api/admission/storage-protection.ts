@@ -2,12 +2,13 @@ import { tryParseQuantity, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import type { Registry } from '../registry/registry.ts';
-import { forbidden } from '../status-errors.ts';
+import { forbidden, qualifiedResource } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';
 
 const finalizers: Readonly<Record<string, string>> = {
   persistentvolumeclaims: 'kubernetes.io/pvc-protection',
   persistentvolumes: 'kubernetes.io/pv-protection',
+  'volumeattributesclasses.storage.k8s.io': 'kubernetes.io/vac-protection',
 };
 
 /** Claims and volumes stay, though deleted, while they are used: the controllers take the finalizers off. */
@@ -17,7 +18,7 @@ export const storageObjectInUse: AdmissionPlugin = {
   resources: Object.keys(finalizers),
   admit({ row, object, subresource }) {
     if (subresource !== '') return;
-    const finalizer = finalizers[row.handle.resource]!;
+    const finalizer = finalizers[qualifiedResource(row.handle)]!;
     const metadata = object!.metadata!;
     if (metadata.finalizers?.includes(finalizer)) return;
     metadata.finalizers = [...(metadata.finalizers ?? []), finalizer];

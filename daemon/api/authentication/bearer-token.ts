@@ -1,4 +1,5 @@
 import type { Identity } from '../../client/api-client.ts';
+import { goQuoted } from '../codec/go-value.ts';
 import type { Authenticated, Authenticator, Credentials } from './authenticator.ts';
 
 /** Who a token is. `audiences` absent: whoever issues such tokens means this API by them. */
@@ -13,6 +14,8 @@ export interface TokenSource {
   /** `audiences`: those the caller would accept. Throws when the answer cannot be had. */
   authenticate(token: string, audiences: readonly string[]): TokenUser | undefined | Promise<TokenUser | undefined>;
 }
+
+const listed = (audiences: readonly string[]) => `[${audiences.map(goQuoted).join(' ')}]`;
 
 /** Asks the sources in turn who a token is. */
 export class BearerTokens {
@@ -35,12 +38,16 @@ export class BearerTokens {
         const user = await source.authenticate(token, wanted);
         const audiences = (user?.audiences ?? this.apiAudiences).filter((audience) => wanted.includes(audience));
         if (user !== undefined && audiences.length > 0) return { identity: user.identity, audiences };
+        if (user?.audiences)
+          errors.push(
+            `token audiences ${listed(user.audiences)} is invalid for the target audiences ${listed(wanted)}`,
+          );
       } catch (error) {
         // The next source may know it; if none does, this is why.
         errors.push((error as Error).message);
       }
     }
-    return { error: ['invalid bearer token', ...errors].join(', ') };
+    return { error: errors.length === 0 ? 'invalid bearer token' : `[invalid bearer token, ${errors.join(', ')}]` };
   }
 }
 

@@ -158,7 +158,7 @@ export class ServiceAccountTokens {
     }
     if (claims?.node !== undefined) {
       extra['authentication.kubernetes.io/node-name'] = [claims.node.name ?? ''];
-      if (claims.node.uid !== undefined) extra['authentication.kubernetes.io/node-uid'] = [claims.node.uid];
+      if (claims.node.uid) extra['authentication.kubernetes.io/node-uid'] = [claims.node.uid];
     }
     const bound = (['pod', 'secret', 'node'] as const).flatMap((kind) => {
       const reference = claims?.[kind];

@@ -329,7 +329,7 @@ export const clusterRoles: readonly DefaultRole[] = [
       ),
       rule('', ['namespaces'], read),
       rule('resource.k8s.io', ['deviceclasses'], read),
-      rule('resource.k8s.io', ['resourceclaims'], [...read, 'patch', 'update']),
+      rule('resource.k8s.io', ['resourceclaims'], [...read, 'create', 'delete', 'patch', 'update']),
       rule('resource.k8s.io', ['resourceclaims/status'], [...read, 'patch', 'update']),
       rule('resource.k8s.io', ['resourceslices', 'devicetaintrules'], read),
       rule('scheduling.k8s.io', ['podgroups', 'workloads'], read),
@@ -381,6 +381,7 @@ export const clusterRoles: readonly DefaultRole[] = [
     name: 'system:monitoring',
     rules: [
       urls(['/healthz', '/healthz/*', '/livez', '/livez/*', '/metrics', '/metrics/slis', '/readyz', '/readyz/*']),
+      rule('', ['nodes/metrics'], ['get']),
     ],
   },
   {
@@ -464,6 +465,8 @@ export const clusterRoleBindings: readonly DefaultBinding[] = [
   })),
 ];
 
+const leaderLocking = rule('coordination.k8s.io', ['leases', 'leasecandidates'], ['create', ...read, 'update']);
+
 const kubeSystem = 'kube-system';
 const kubePublic = 'kube-public';
 
@@ -483,7 +486,7 @@ export const roles: readonly DefaultRole[] = [
   {
     namespace: kubeSystem,
     name: 'system:controller:cloud-provider',
-    rules: [rule('', ['configmaps'], ['create', ...read, 'update'])],
+    rules: [rule('', ['configmaps'], ['create', ...read])],
   },
   {
     namespace: kubeSystem,
@@ -496,12 +499,17 @@ export const roles: readonly DefaultRole[] = [
     rules: [
       rule('', ['configmaps'], ['watch']),
       rule('', ['configmaps'], ['get', 'update'], ['kube-controller-manager']),
+      leaderLocking,
     ],
   },
   {
     namespace: kubeSystem,
     name: 'system::leader-locking-kube-scheduler',
-    rules: [rule('', ['configmaps'], ['watch']), rule('', ['configmaps'], ['get', 'update'], ['kube-scheduler'])],
+    rules: [
+      rule('', ['configmaps'], ['watch']),
+      rule('', ['configmaps'], ['get', 'update'], ['kube-scheduler']),
+      leaderLocking,
+    ],
   },
   {
     namespace: kubePublic,
@@ -519,7 +527,7 @@ export const roleBindings: readonly DefaultBinding[] = [
   },
   {
     namespace: kubeSystem,
-    name: 'system:extension-apiserver-authentication-reader',
+    name: 'system::extension-apiserver-authentication-reader',
     role: 'extension-apiserver-authentication-reader',
     users: ['system:kube-controller-manager', 'system:kube-scheduler'],
   },
@@ -546,7 +554,7 @@ export const roleBindings: readonly DefaultBinding[] = [
     name: 'system::leader-locking-kube-controller-manager',
     role: 'system::leader-locking-kube-controller-manager',
     users: ['system:kube-controller-manager'],
-    serviceAccounts: ['kube-system/kube-controller-manager'],
+    serviceAccounts: ['kube-system/kube-controller-manager', 'kube-system/leader-election-controller'],
   },
   {
     namespace: kubeSystem,

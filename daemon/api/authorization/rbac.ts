@@ -25,6 +25,8 @@ interface Binding {
   /** Empty for a ClusterRoleBinding. */
   readonly namespace: string;
   readonly name: string;
+  /** The one of its subjects under which it is indexed. */
+  readonly subject: Subject;
 }
 
 const maxMemo = 8192;
@@ -100,21 +102,26 @@ export class RbacAuthorizer implements Authorizer {
 
   #decide(attributes: Attributes): Decision {
     const errors: string[] = [];
-    const allowed = this.#visit(
+    const binding = this.#visit(
       attributes.identity,
       attributes.resource?.namespace ?? '',
       (rule) => ruleAllows(rule, attributes),
       errors,
     );
-    if (allowed) return { allowed: true, reason: '' };
+    if (binding !== undefined) return { allowed: true, reason: allowedBy(binding) };
     return {
       allowed: false,
       reason: errors.length === 0 ? '' : `RBAC: ${errors.length === 1 ? errors[0] : `[${errors.join(', ')}]`}`,
     };
   }
 
-  /** Calls `visit` for each rule until it says true. */
-  #visit(identity: Identity, namespace: string, visit: (rule: PolicyRule) => boolean, errors: string[]): boolean {
+  /** Calls `visit` for each rule until it says true, and yields the binding that led to that rule. */
+  #visit(
+    identity: Identity,
+    namespace: string,
+    visit: (rule: PolicyRule) => boolean,
+    errors: string[],
+  ): Binding | undefined {
     const subjects = [`u:${identity.name}`, ...identity.groups.map((group) => `g:${group}`)];
     const scopes = namespace === '' ? [''] : ['', namespace];
     for (const scope of scopes) {
@@ -126,11 +133,11 @@ export class RbacAuthorizer implements Authorizer {
             errors.push(`${kind}.rbac.authorization.k8s.io ${JSON.stringify(binding.roleRef.name)} not found`);
             continue;
           }
-          for (const rule of rules) if (visit(rule)) return true;
+          for (const rule of rules) if (visit(rule)) return binding;
         }
       }
     }
-    return false;
+    return undefined;
   }
 
   #forget(): void {
@@ -155,7 +162,7 @@ export class RbacAuthorizer implements Authorizer {
 
   #add(stored: StoredObject): void {
     const object = stored.object as ClusterRoleBinding | RoleBinding;
-    const binding: Binding = { roleRef: object.roleRef, namespace: stored.namespace, name: stored.name };
+
     for (const subject of object.subjects ?? []) {
       const key = `${stored.namespace}\n${subjectKey(subject, stored.namespace)}`;
       let bindings = this.#index.get(key);
@@ -163,7 +170,7 @@ export class RbacAuthorizer implements Authorizer {
         bindings = new Map();
         this.#index.set(key, bindings);
       }
-      bindings.set(stored.key, binding);
+      bindings.set(stored.key, { roleRef: object.roleRef, namespace: stored.namespace, name: stored.name, subject });
     }
   }
 
@@ -186,4 +193,11 @@ function subjectKey(subject: Subject, namespace: string): string {
     default:
       return `u:${subject.name}`;
   }
+}
+
+/** For reviews and the audit log. */
+function allowedBy({ name, namespace, roleRef, subject }: Binding): string {
+  const binding = namespace === '' ? `ClusterRoleBinding "${name}"` : `RoleBinding "${name}/${namespace}"`;
+  const who = subject.kind === 'ServiceAccount' ? `${subject.name}/${subject.namespace || namespace}` : subject.name;
+  return `RBAC: allowed by ${binding} of ${roleRef.kind} "${roleRef.name}" to ${subject.kind} "${who}"`;
 }

@@ -13,6 +13,7 @@ import type {
 import type { Identity } from '../../client/api-client.ts';
 import type { ResourceApi, VirtualResource } from '../resource-api.ts';
 import { badRequest, invalid } from '../status-errors.ts';
+import { type Errors, invalid as invalidField } from '../validation/field-error.ts';
 import type { Attributes } from './authorizer.ts';
 
 const authorization = { group: 'authorization.k8s.io', version: 'v1' };
@@ -68,17 +69,51 @@ interface AccessSpec {
   readonly nonResourceAttributes?: { readonly path?: string; readonly verb?: string };
 }
 
+/** `namespace`: of the request, for a review that is local to one. */
+function validateReview({ kind = '', metadata, spec }: SubjectAccessReview, namespace?: string): void {
+  const errors: Errors = [];
+  const { resourceAttributes: wanted, nonResourceAttributes: path } = spec;
+  if (wanted && path)
+    invalidField(
+      errors,
+      'spec.nonResourceAttributes',
+      path,
+      'cannot be specified in combination with resourceAttributes',
+    );
+  if (!wanted && !path)
+    invalidField(
+      errors,
+      'spec.resourceAttributes',
+      null,
+      'exactly one of nonResourceAttributes or resourceAttributes must be specified',
+    );
+  if (!kind.startsWith('Self') && !spec.user && !spec.groups)
+    invalidField(errors, 'spec.user', '', 'at least one of user or group must be specified');
+  if (Object.keys(metadata).some((name) => name !== 'namespace' && name !== 'managedFields')) {
+    invalidField(
+      errors,
+      'metadata',
+      metadata,
+      namespace === undefined ? 'must be empty' : 'must be empty except for namespace',
+    );
+  }
+  if (namespace !== undefined) {
+    if (wanted && wanted.namespace !== namespace)
+      invalidField(
+        errors,
+        'spec.resourceAttributes.namespace',
+        wanted.namespace ?? '',
+        'must match metadata.namespace',
+      );
+    if (path) invalidField(errors, 'spec.nonResourceAttributes', path, 'disallowed on this kind of request');
+  }
+  // The original has forgotten the kind by now.
+  if (errors.length > 0) throw invalid({ group: authorization.group, kind: '' }, '', errors);
+}
+
 function attributesOf(identity: Identity, spec: AccessSpec, kind: string): Attributes {
   const { resourceAttributes: wanted, nonResourceAttributes: path } = spec;
-  if ((wanted === undefined) === (path === undefined)) {
-    throw invalid({ group: authorization.group, kind }, '', [
-      {
-        type: 'FieldValueInvalid',
-        field: 'spec.resourceAttributes',
-        detail: `Invalid value: null: ${wanted === undefined ? 'exactly one of nonResourceAttributes or resourceAttributes must be specified' : 'cannot be specified in combination with nonResourceAttributes'}`,
-      },
-    ]);
-  }
+
   if (wanted === undefined) return { identity, verb: path!.verb ?? '', path: path!.path ?? '' };
   const fieldSelector = selectorOf(wanted.fieldSelector, 'fieldSelector', kind);
   // No authorizer here looks at labels, but what cannot be is refused.
@@ -108,16 +143,7 @@ async function answer(api: ResourceApi, attributes: Attributes) {
   };
 }
 
-function subjectOf(spec: SubjectAccessReview['spec'], kind: string): Identity {
-  if (!spec.user && (spec.groups ?? []).length === 0) {
-    throw invalid({ group: authorization.group, kind }, '', [
-      {
-        type: 'FieldValueInvalid',
-        field: 'spec.user',
-        detail: 'Invalid value: "": at least one of user or group must be specified',
-      },
-    ]);
-  }
+function subjectOf(spec: SubjectAccessReview['spec']): Identity {
   return {
     name: spec.user ?? '',
     groups: spec.groups ?? [],
@@ -136,7 +162,8 @@ const subjectAccessReviews: VirtualResource = {
   },
   async create({ api, body }) {
     const { spec } = body as SubjectAccessReview;
-    const identity = subjectOf(spec ?? {}, 'SubjectAccessReview');
+    validateReview(body as SubjectAccessReview);
+    const identity = subjectOf(spec);
     return { ...body, status: await answer(api, attributesOf(identity, spec ?? {}, 'SubjectAccessReview')) };
   },
 };
@@ -151,10 +178,9 @@ const localSubjectAccessReviews: VirtualResource = {
   },
   async create({ api, body, namespace }) {
     const { spec } = body as LocalSubjectAccessReview;
-    if (spec?.resourceAttributes?.namespace !== namespace) {
-      throw badRequest(`spec.resourceAttributes.namespace must match namespace: ${namespace}`);
-    }
-    const identity = subjectOf(spec ?? {}, 'LocalSubjectAccessReview');
+    body.metadata = { namespace, ...body.metadata };
+    validateReview(body as SubjectAccessReview, namespace);
+    const identity = subjectOf(spec);
     return { ...body, status: await answer(api, attributesOf(identity, spec ?? {}, 'LocalSubjectAccessReview')) };
   },
 };
@@ -169,6 +195,7 @@ const selfSubjectAccessReviews: VirtualResource = {
   },
   async create({ api, body, write }) {
     const { spec } = body as SelfSubjectAccessReview;
+    validateReview(body as SubjectAccessReview);
     return { ...body, status: await answer(api, attributesOf(write.identity, spec ?? {}, 'SelfSubjectAccessReview')) };
   },
 };

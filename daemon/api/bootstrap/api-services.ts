@@ -7,9 +7,36 @@ import { ensure, selfWrite } from './bootstrap.ts';
 
 const group = 'apiregistration.k8s.io';
 
-/** Of the groups in the order that discovery lists them: the core group first, then those with the highest priority. */
-const firstPriority = 18_000;
-const versionPriorities = { stable: 15, beta: 9, alpha: 1 } as const;
+/** By the first label of a group, as the original ranks them. */
+const groupPriorities: Readonly<Record<string, number>> = {
+  '': 18_000,
+  apiregistration: 18_000,
+  apps: 17_800,
+  events: 17_750,
+  authentication: 17_700,
+  authorization: 17_600,
+  autoscaling: 17_500,
+  batch: 17_400,
+  certificates: 17_300,
+  networking: 17_200,
+  policy: 17_100,
+  rbac: 17_000,
+  storage: 16_800,
+  admissionregistration: 16_700,
+  apiextensions: 16_700,
+  scheduling: 16_600,
+  coordination: 16_500,
+  node: 16_300,
+  discovery: 16_200,
+  resource: 16_200,
+  flowcontrol: 16_100,
+};
+const versionPriorities: Readonly<Record<string, number>> = {
+  'v1.': 1,
+  'v2.autoscaling': 30,
+  'v1.flowcontrol.apiserver.k8s.io': 21,
+  'v1.resource.k8s.io': 21,
+};
 
 /** An APIService for each group version that this server itself serves, as the aggregation layer registers them. */
 export async function publishApiServices(
@@ -17,7 +44,7 @@ export async function publishApiServices(
   groupVersions: readonly (readonly [string, string])[],
 ): Promise<void> {
   const row = registry.require(group, 'v1', 'apiservices');
-  const groups = [...new Set(groupVersions.map(([name]) => name))];
+
   await Promise.all(
     groupVersions.map(async ([name, version]) => {
       const object: APIService = {
@@ -25,12 +52,8 @@ export async function publishApiServices(
         spec: {
           ...(name === '' ? {} : { group: name }),
           version,
-          groupPriorityMinimum: firstPriority - groups.indexOf(name) * 10,
-          versionPriority: /alpha/.test(version)
-            ? versionPriorities.alpha
-            : /beta/.test(version)
-              ? versionPriorities.beta
-              : versionPriorities.stable,
+          groupPriorityMinimum: groupPriorities[name.split('.')[0]!] ?? 100,
+          versionPriority: versionPriorities[`${version}.${name}`] ?? 15,
         },
       };
       if (registry.objects.cached(row, object.metadata!.name!) !== undefined) return;

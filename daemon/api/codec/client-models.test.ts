@@ -114,7 +114,7 @@ t.test('objects with every field set survive JSON and protobuf', (t) => {
   t.ok(kinds.length > 60);
   for (const { definition, model } of kinds) {
     const full = Object.fromEntries(
-      model.getAttributeTypeMap().map(({ baseName, type, format }) => [baseName, fullValue(type, format, 8)]),
+      model.getAttributeTypeMap().map(({ baseName, type, format }) => [baseName, fullValue(type, format, 16)]),
     );
     const value = withQuantities(definition, full) as Record<string, unknown>;
     const decoded = decodeObject<Record<string, unknown>>(definition, value);

@@ -168,7 +168,7 @@ export function decodeBody<T extends object>(
   if (kindName !== '' && kindName !== kind.kind) {
     const version = apiVersion === '' ? kind.version : apiVersion.slice(apiVersion.indexOf('/') + 1);
     throw badRequest(
-      `${kindName} in version "${version}" cannot be handled as a ${kind.kind}: converting (${version}.${kindName}) to (${kind.version}.${kind.kind}): unknown conversion`,
+      `${kindName} in version "${version}" cannot be handled as a ${kind.kind}: converting (${version}.${kindName}) to (${kind.group.split('.')[0] || 'core'}.${kind.kind}): unknown conversion`,
     );
   }
   if (apiVersion !== '' && apiVersion !== expected && kind.alsoAccepts?.includes(apiVersion) !== true) {

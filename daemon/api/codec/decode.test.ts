@@ -89,15 +89,28 @@ t.test('unknown fields are dropped and named by their path', async (t) => {
     ['properties.a.foo'],
   );
   t.same(unknownFields, ['extra', 'spec.containers[1].nmae', 'spec.foo']);
-  t.same(object.spec, { containers: [{ name: 'a' }, { name: 'b' }] });
+  t.same(object.spec, {
+    containers: [
+      { name: 'a', resources: {} },
+      { name: 'b', resources: {} },
+    ],
+  });
 });
 
 t.test('what Go would leave out is left out, and what it holds by value is there', async (t) => {
   const { object } = decodeObject(pod, {
     metadata: { labels: {}, annotations: null, finalizers: [], name: '' },
-    spec: { containers: [], nodeSelector: {}, securityContext: {} },
+    spec: { containers: [], nodeSelector: {}, securityContext: {}, hostNetwork: false, hostUsers: false },
   });
-  t.same(object, { metadata: { name: '' }, spec: { containers: [], securityContext: {} }, status: {} });
+  t.same(object, { metadata: {}, spec: { containers: [], securityContext: {}, hostUsers: false }, status: {} });
+  t.strictSame(decodeObject('io.k8s.api.core.v1.PodCondition', { reason: '' }).object, {
+    type: '',
+    status: '',
+    lastProbeTime: null,
+    lastTransitionTime: null,
+  });
+  const applied = { spec: { hostNetwork: false, volumes: [], nodeName: null } };
+  t.strictSame(decodeObject(pod, applied, true).object, applied, 'but for what is applied');
   t.same(decodeObject(configMap, { data: { a: null } }).object, { data: { a: '' }, metadata: {} });
 });
 

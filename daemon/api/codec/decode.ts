@@ -1,9 +1,11 @@
 import { canonicalQuantity, parseQuantity, QuantityError } from '../../apimachinery/quantity.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import { numberText } from '../../apimachinery/written-numbers.ts';
-import { isNumber, jsonKind } from '../patch/json-value.ts';
+import { copyJson, isNumber, jsonKind } from '../patch/json-value.ts';
 import { customDefinition } from './custom-definitions.ts';
+import { goFields } from './go-fields.ts';
 import { type Definition, definitionOf, type FieldType } from './schema.ts';
+import { emptyObject, zeroValue } from './zero-value.ts';
 
 /** A JSON value that does not fit its field; the message is the one Go's JSON decoder gives. */
 export class DecodeError extends Error {
@@ -22,6 +24,8 @@ interface DecodeState {
   /** Keys seen in the whole value: a parser that drops duplicate keys leaves fewer than the text had. */
   keys: number;
   readonly unknown: string[];
+  /** Nothing is left out for being empty, and nothing is filled in. */
+  readonly asSent: boolean;
 }
 
 /** `struct` and `goPath` word a type error as Go does; `path` (with indices) an unknown field. */
@@ -188,20 +192,6 @@ const scalars: Readonly<Record<string, Decoder>> = {
   'int-or-string': decodeIntOrString,
 };
 
-/** What a JSON null inside a list or map becomes: Go's zero value. */
-function zeroOf(type: FieldType): unknown {
-  if (typeof type !== 'string') return Array.isArray(type) ? [] : {};
-  if (type === 'string' || type === 'byte') return '';
-  if (type === 'boolean') return false;
-  if (type.startsWith('int') || type === 'double') return 0;
-  if (type.startsWith('@')) {
-    const definition = definitionOf(type.slice(1));
-    if (definition.t === undefined || definition.t === 'object') return {};
-    return definition.t === 'any' || definition.t === 'date-time' ? null : definition.t === 'int-or-string' ? 0 : '0';
-  }
-  return null;
-}
-
 /** `PodSpec` of `io.k8s.api.core.v1.PodSpec`. */
 function shortName(definition: string): string {
   return definition.slice(definition.lastIndexOf('.') + 1);
@@ -238,7 +228,7 @@ function compileList(element: FieldType, goType: string): Decoder {
       const item: unknown = value[i];
       list[i] =
         item === null
-          ? zeroOf(element)
+          ? zeroValue(element)
           : decode(item, state, isStruct ? { ...place, path: `${place.path}[${i}]` } : place);
     }
     return list;
@@ -257,7 +247,7 @@ function compileMap(element: FieldType, goType: string): Decoder {
       const item = (value as Record<string, unknown>)[key];
       const decoded =
         item === null
-          ? zeroOf(element)
+          ? zeroValue(element)
           : decode(item, state, isStruct ? { ...place, path: `${place.path}.${key}` } : place);
       if (key === '__proto__') {
         define(map, key, decoded);
@@ -271,22 +261,25 @@ function compileMap(element: FieldType, goType: string): Decoder {
 
 interface CompiledField {
   readonly decode: Decoder;
-  /** An empty list or map of an optional field is left out, as Go's `omitempty` does. */
+  /** Empty or zero, it is the same as left out. */
   readonly omitEmpty: boolean;
 }
 
 function compileStruct(name: string, definition: Definition): Decoder {
   const struct = shortName(name);
   let fields: Map<string, CompiledField> | undefined;
-  const always = structsByValue(definition);
-  const times = timesByValue[name.replace(/^io\.k8s\.api\./, '')] ?? [];
+  const empty = emptyObject(name);
+  const always = Object.keys(empty);
   // Compiled on first use: definitions such as JSONSchemaProps refer to themselves.
   const compile = (): Map<string, CompiledField> => {
     const compiled = new Map<string, CompiledField>();
     for (const [field, schema] of Object.entries(definition.fields ?? {})) {
+      const isPointer = goFields(name).get(field)?.isPointer === true;
+      const isMessage = typeof schema.t === 'string' && schema.t.startsWith('@');
       compiled.set(field, {
         decode: compileType(schema.t),
-        omitEmpty: typeof schema.t !== 'string' && !(definition.required?.includes(field) ?? false),
+        // No managers, said outright, is how they are reset.
+        omitEmpty: !isPointer && !isMessage && field !== 'managedFields',
       });
     }
     return compiled;
@@ -309,37 +302,19 @@ function compileStruct(name: string, definition: Definition): Decoder {
         state.keys += countKeys(item);
         continue;
       }
+      if (item === null && state.asSent) result[key] = null;
       if (item === null || item === undefined) continue;
       const decoded = field.decode(item, state, { struct, goPath: goPrefix + key, path: prefix + key });
-      if (field.omitEmpty && isEmpty(decoded)) continue;
+      if (field.omitEmpty && !state.asSent && isEmpty(decoded)) continue;
       result[key] = decoded;
     }
-    for (const key of always) if (result[key] === undefined) result[key] = {};
-    for (const key of times) if (result[key] === undefined) result[key] = null;
+    if (!state.asSent) for (const key of always) if (result[key] === undefined) result[key] = copyJson(empty[key]);
     return result;
   };
 }
 
-/** Times that Go holds by value and never leaves out: one that is not known is written as null. */
-const timesByValue: Readonly<Record<string, readonly string[]>> = {
-  'core.v1.Event': ['firstTimestamp', 'lastTimestamp', 'eventTime'],
-  'core.v1.PersistentVolumeClaimCondition': ['lastProbeTime'],
-  'core.v1.PodCondition': ['lastProbeTime'],
-  'events.v1.Event': ['deprecatedFirstTimestamp', 'deprecatedLastTimestamp'],
-};
-
-/** Structs that Go holds by value: there even when the text leaves them out. */
-function structsByValue(definition: Definition): string[] {
-  const names = definition.gvk === undefined ? ['spec', 'template', 'jobTemplate'] : ['metadata', 'spec', 'status'];
-  return names.filter((name) => {
-    const type = definition.fields?.[name]?.t;
-    if (typeof type !== 'string' || !type.startsWith('@') || definitionOf(type.slice(1)).fields === undefined)
-      return false;
-    return definition.gvk !== undefined || definition.required?.includes(name) === true;
-  });
-}
-
 function isEmpty(value: unknown): boolean {
+  if (typeof value !== 'object') return !value;
   if (Array.isArray(value)) return value.length === 0;
   for (const _ in value as object) return false;
   return true;
@@ -351,6 +326,7 @@ function structDecoder(name: string): Decoder {
     const definition = definitionOf(name);
     if (definition.t === 'date-time') decoder = decodeTime(name.endsWith('.MicroTime'));
     else if (name.endsWith('.resource.Quantity')) decoder = decodeQuantity;
+    else if (name.endsWith('.RawExtension')) decoder = copyAny;
     else if (definition.t !== undefined) decoder = compileType(definition.t);
     else decoder = compileStruct(name, definition);
     structDecoders.set(name, decoder);
@@ -362,12 +338,13 @@ const root: Place = { struct: '', goPath: '', path: '' };
 
 /**
  * A copy of `value` that holds only what `definition` knows, with types checked and quantities and times in canonical
- * form. Throws a `DecodeError` at the first value of a wrong type.
+ * form, as the original would write it: without `hostNetwork: false`, with `resources: {}`. `asSent`: with just the fields that it
+ * has, as an applied configuration is read. Throws a `DecodeError` at the first value of a wrong type.
  */
-export function decodeObject<T>(definition: string, value: unknown): Decoded<T> {
+export function decodeObject<T>(definition: string, value: unknown, asSent = false): Decoded<T> {
   const custom = customDefinition(definition);
   if (custom !== undefined) return custom.decode(value) as Decoded<T>;
-  const state: DecodeState = { keys: 0, unknown: [] };
+  const state: DecodeState = { keys: 0, unknown: [], asSent };
   const object = structDecoder(definition)(value, state, root) as T;
   return { object, unknownFields: state.unknown, keys: state.keys };
 }

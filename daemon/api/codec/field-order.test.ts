@@ -10,7 +10,7 @@ t.test('a shown object has its fields in the order of its type', (t) => {
   };
   t.equal(
     JSON.stringify(inFieldOrder('io.k8s.api.core.v1.Pod', pod)),
-    '{"kind":"Pod","apiVersion":"v1","metadata":{"name":"x","labels":{"b":"1","a":"2"}},' +
+    '{"kind":"Pod","apiVersion":"v1","metadata":{"name":"x","labels":{"a":"2","b":"1"}},' +
       '"spec":{"containers":[{"name":"c","image":"i"}],"nodeName":"n"}}',
   );
   t.end();

@@ -1,5 +1,6 @@
 import { isObject } from '../patch/json-value.ts';
 import { isCustomDefinition } from './custom-definitions.ts';
+import { goFields } from './go-fields.ts';
 import { definitionOf, type FieldType } from './schema.ts';
 
 /**
@@ -7,18 +8,16 @@ import { definitionOf, type FieldType } from './schema.ts';
  * a custom one by name. Only messages that show an object need it.
  */
 export function inFieldOrder(definition: string, object: unknown): unknown {
-  return isCustomDefinition(definition) ? sorted(object) : ordered(`@${definition}`, object);
+  return isCustomDefinition(definition) ? sortedByName(object) : ordered(`@${definition}`, object);
 }
 
-function sorted(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(sorted);
+/** As Go writes maps. */
+export function sortedByName(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sortedByName);
   if (!isObject(value)) return value;
   const names = Object.keys(value).sort();
-  return Object.fromEntries(names.map((name) => [name, sorted(value[name])]));
+  return Object.fromEntries(names.map((name) => [name, sortedByName(value[name])]));
 }
-
-/** The type of an object comes first, but it is no field of the message. */
-const typeFields = { kind: -2, apiVersion: -1 };
 
 function ordered(type: FieldType | undefined, value: unknown): unknown {
   if (Array.isArray(value)) {
@@ -28,11 +27,16 @@ function ordered(type: FieldType | undefined, value: unknown): unknown {
   if (!isObject(value)) return value;
   if (typeof type === 'object' && !Array.isArray(type)) {
     const element = (type as { map: FieldType }).map;
-    return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, ordered(element, item)]));
+    return Object.fromEntries(
+      Object.keys(value)
+        .sort()
+        .map((name) => [name, ordered(element, value[name])]),
+    );
   }
   const fields = typeof type === 'string' && type.startsWith('@') ? definitionOf(type.slice(1)).fields : undefined;
   if (fields === undefined) return value;
-  const place = (name: string) => fields[name]?.n ?? (typeFields as Record<string, number>)[name] ?? Infinity;
+  const order = [...goFields((type as string).slice(1)).keys()];
+  const place = (name: string) => (name in fields ? order.indexOf(name) : order.length);
   const names = Object.keys(value).sort((left, right) => place(left) - place(right));
   return Object.fromEntries(names.map((name) => [name, ordered(fields[name]?.t, value[name])]));
 }

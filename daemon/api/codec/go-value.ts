@@ -1,3 +1,5 @@
+import { stringifyExact } from '../../apimachinery/exact-json.ts';
+
 /** A value as Go prints it with `%+v`: what a refused patch is quoted as. */
 export function goValue(value: unknown): string {
   if (value === null || value === undefined) return '<nil>';
@@ -42,7 +44,7 @@ export function goQuoted(text: string): string {
 
 /** A value as Go writes it to JSON, safe for HTML. */
 export function goJson(value: unknown): string {
-  return JSON.stringify(value).replace(
+  return stringifyExact(value).replace(
     /[<>&\u2028\u2029]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );

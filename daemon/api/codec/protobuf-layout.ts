@@ -1,5 +1,5 @@
+import { type GoField, goFields } from './go-fields.ts';
 import { type Definition, definitionOf, type FieldType } from './schema.ts';
-import { significantZeros } from './significant-zeros.ts';
 
 /** One field of a message on the wire. */
 export interface WireField {
@@ -187,15 +187,15 @@ function shortName(definition: string): string {
 export function wireLayout(name: string): ReadonlyMap<number, WireField> {
   let layout = layouts.get(name);
   if (layout === undefined) {
-    layout = build(definitionOf(name), shortName(name));
+    layout = build(definitionOf(name), shortName(name), goFields(name));
     layouts.set(name, layout);
   }
   return layout;
 }
 
-function build(definition: Definition, name: string): Map<number, WireField> {
+function build(definition: Definition, name: string, held: ReadonlyMap<string, GoField>): Map<number, WireField> {
   const layout = new Map<number, WireField>();
-  const zeros = new Set([...(definition.required ?? []), ...(significantZeros[name]?.split(' ') ?? [])]);
+  const zeros = new Set([...held].filter(([, go]) => go.isPointer || go.isAlwaysWritten).map(([field]) => field));
   const entryOf = (field: string): WireField => ({
     name: field,
     type: definition.fields![field]!.t,

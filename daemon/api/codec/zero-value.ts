@@ -1,25 +1,37 @@
+import { goFields } from './go-fields.ts';
 import { definitionOf, type FieldType } from './schema.ts';
 
-/** Structs of objects and of templates that Go holds by value, whether the schema requires them or not. */
-const held: ReadonlySet<string> = new Set(['metadata', 'spec', 'status']);
-
-/** An object that says nothing, as Go has it before it reads one: what the schema requires is there, and empty. */
+/**
+ * An object that says nothing, as Go writes it. One thing differs, so that our types hold: a list that the schema requires is empty
+ * and a required pointer is absent, where Go has null. Nearly all such objects are refused.
+ */
 export function emptyObject(definition: string): Record<string, unknown> {
   const { fields = {}, required = [] } = definitionOf(definition);
-  return Object.fromEntries(
-    Object.entries(fields)
-      .filter(([name]) => required.includes(name) || held.has(name))
-      .map(([name, { t }]) => [name, zeroValue(t)]),
-  );
+  const object: Record<string, unknown> = {};
+  for (const [name, { isPointer, isAlwaysWritten }] of goFields(definition)) {
+    if (!isAlwaysWritten) continue;
+    const { t } = fields[name]!;
+    if (!required.includes(name) && (isPointer || typeof t !== 'string')) object[name] = null;
+    else if (!isPointer) object[name] = zeroValue(t);
+  }
+  return object;
 }
 
-function zeroValue(type: FieldType): unknown {
+/** Go's zero value of a type. */
+export function zeroValue(type: FieldType): unknown {
   if (typeof type !== 'string') return Array.isArray(type) ? [] : {};
-  if (type.startsWith('@')) {
-    const name = type.slice(1);
-    const { fields, t } = definitionOf(name);
-    return fields === undefined ? (t === undefined ? {} : null) : emptyObject(name);
-  }
-  if (type === 'boolean') return false;
-  return type.startsWith('int') || type === 'double' ? 0 : '';
+  if (!type.startsWith('@')) return scalarZeros[type] ?? null;
+  if (type.endsWith('.resource.Quantity')) return '0';
+  const { t } = definitionOf(type.slice(1));
+  return t === undefined ? emptyObject(type.slice(1)) : zeroValue(t);
 }
+
+const scalarZeros: Readonly<Record<string, unknown>> = {
+  string: '',
+  byte: '',
+  boolean: false,
+  int32: 0,
+  int64: 0,
+  double: 0,
+  'int-or-string': 0,
+};

@@ -349,8 +349,8 @@ t.test('custom resources', async (t) => {
       [patch('merge', { kind: 'Other' }), 422, /: kind: Invalid value: "Other": must be Widget$/],
       [
         patch('json', [{ op: 'put', path: '/a' }]),
-        400,
-        'invalid operation {"op":"put","path":"/a"}: unsupported operation',
+        422,
+        'the server rejected our request due to an error in our request',
       ],
       [patch('json', [{ op: 'test', path: '/spec/colour', value: null }]), 200, ''],
       [apply(one, { spec: { size: 'x' } }), 500, /: \.spec\.size: expected numeric \(int or float\), got string$/],

@@ -213,7 +213,7 @@ function rowOf(
       ...(version.deprecated === true ? [warning] : []),
       ...customFinalizerWarnings(object, old),
     ],
-    ...(hasStatus ? { statusStrategy } : {}),
+    ...(hasStatus ? { statusStrategy, resetFields: { status: ['metadata', 'spec'] } } : {}),
     ...(scale === undefined ? {} : { scale: customScale(scale) }),
     allowCreateOnUpdate: false,
     allowUnconditionalUpdate: false,

@@ -13,9 +13,9 @@ import {
   immutableMessage,
   invalid,
   invalidAll,
-  notSupported,
   required,
   tooMany,
+  validateChoice,
 } from '../validation/field-error.ts';
 import { dns1035Label } from '../validation/names.ts';
 import { validateWebhookClient } from '../validation/webhook-client.ts';
@@ -99,12 +99,12 @@ export function validateVersions(
       invalid(
         errors,
         'spec.versions',
-        spec.versions.map(({ name }) => name),
+        spec.versions.map(({ name }) => ({ Name: name })),
         'must contain unique version names',
       );
     names.add(version.name);
-    validateWarning(version.deprecationWarning, `${at}.deprecationWarning`, errors);
-    if (version.deprecationWarning !== undefined && version.deprecated !== true) {
+    if (version.deprecated === true) validateWarning(version.deprecationWarning, `${at}.deprecationWarning`, errors);
+    else if (version.deprecationWarning !== undefined) {
       invalid(
         errors,
         `${at}.deprecationWarning`,
@@ -177,14 +177,12 @@ function validateConversion(spec: CustomResourceDefinition['spec'], errors: Erro
   const { conversion } = spec ?? {};
   if (conversion === undefined) return;
   const { strategy, webhook } = conversion;
-  if (strategy !== 'None' && strategy !== 'Webhook') {
-    notSupported(errors, 'spec.conversion.strategy', strategy, ['None', 'Webhook']);
-    return;
-  }
+  if (!strategy) required(errors, 'spec.conversion.strategy');
+  else validateChoice(strategy, ['None', 'Webhook'], 'spec.conversion.strategy', errors);
   // The paths of the original's internal form, which its messages show.
   const at = 'spec.conversion.webhookClientConfig';
   const versionsAt = 'spec.conversion.conversionReviewVersions';
-  if (strategy === 'None') {
+  if (strategy !== 'Webhook') {
     const why = 'should not be set when strategy is not set to Webhook';
     if (webhook?.clientConfig !== undefined) forbidden(errors, at, why);
     if ((webhook?.conversionReviewVersions?.length ?? 0) > 0) forbidden(errors, versionsAt, why);

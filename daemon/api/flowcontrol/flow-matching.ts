@@ -7,8 +7,8 @@ import type {
 import type { Identity } from '../../client/api-client.ts';
 import type { RequestInfo, ResourceRequest } from '../http/request-info.ts';
 
-const holds = (list: readonly string[] | undefined, value: string): boolean =>
-  list !== undefined && (list.includes('*') || list.includes(value));
+const holds = (list: readonly string[] | null | undefined, value: string): boolean =>
+  !!list && (list.includes('*') || list.includes(value));
 
 function isSubject({ kind, user, group, serviceAccount }: Subject, identity: Identity): boolean {
   if (kind === 'User') return user?.name === '*' || user?.name === identity.name;

@@ -95,7 +95,10 @@ export class FrontDoor {
     const asked = info.query.get('timeout') ?? '';
     if (asked === '' || info.verb === 'watch' || isConnection(info)) return requestTimeoutMs;
     const millis = parseDuration(asked);
-    if (millis === undefined) throw badRequest('invalid timeout specified in the request URL');
+    if (millis === undefined)
+      throw badRequest(
+        `invalid timeout specified in the request URL - time: invalid duration ${JSON.stringify(asked)}`,
+      );
     return millis > 0 ? Math.min(millis, requestTimeoutMs) : requestTimeoutMs;
   }
 

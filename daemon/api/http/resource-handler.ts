@@ -7,6 +7,7 @@ import { notesOn } from '../audit/annotations.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody, duplicateFields, type RequestBody } from '../codec/decode-body.ts';
 import { countKeys } from '../codec/duplicate-keys.ts';
+import { goQuoted } from '../codec/go-value.ts';
 import { builtInGroups, resourceFacts } from '../codec/schema.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
@@ -27,6 +28,7 @@ import {
 import { scaleTable } from '../subresources/scale.ts';
 import { scaleKind } from '../subresources/scale-view.ts';
 import { toTable } from '../table/table.ts';
+import { pathSegment } from '../validation/names.ts';
 import { maxBodyBytes, mediaTypeOf, parseJson, parseYaml, readObjectBody, tooLarge } from './body.ts';
 import { readDeleteOptions } from './delete-options.ts';
 import { formOf, protobufOf } from './encode.ts';
@@ -162,7 +164,7 @@ export class ResourceHandler {
   }
 
   async #create(context: HandlerContext, row: ResourceRow): Promise<void> {
-    const { exchange, info, request } = context;
+    const { exchange, request } = context;
     const representation = representationFor(exchange, row);
     const write = this.#write(context, 'CreateOptions');
     const namespace = this.#requireNamespace(row, request);
@@ -172,7 +174,7 @@ export class ResourceHandler {
       handler === undefined
         ? await this.#api.registry.writes.create(row, namespace, body, write)
         : await handler({ api: this.#api, row, namespace, body, write });
-    void info;
+
     this.#sendObject(context, 201, stored, representation);
   }
 
@@ -358,6 +360,9 @@ export class ResourceHandler {
       fieldValidation,
       warn: (text) => context.warnings.push(text),
       notes: notesOn(context.exchange),
+      options: Object.fromEntries(
+        [...context.info.query].filter(([name]) => name === 'fieldManager' || name === 'fieldValidation'),
+      ),
     };
   }
 
@@ -416,11 +421,11 @@ function warnOfOrphans({ warnings }: HandlerContext, { orphansByDefault }: Resou
   if (orphansByDefault?.warning !== undefined) warnings.push(orphansByDefault.warning);
 }
 
-/** Paths of built-in resources lead nowhere for some methods; one that ends with a slash is that of an object. */
-function checkMethod({ exchange, info, request }: HandlerContext): void {
+/** Of built-in resources there is no HEAD, and no object whose name could not be a key. */
+function checkMethod({ exchange, request }: HandlerContext): void {
   if (exchange.method === 'HEAD') throw methodNotAllowed();
-  if (request.name !== '' || request.legacyWatch || !info.path.endsWith('/')) return;
-  throw info.verb === 'create' || info.verb === '' ? methodNotAllowed() : badRequest('name must be provided');
+  const problems = pathSegment(request.name);
+  if (problems.length > 0) throw badRequest(`Name parameter invalid: ${goQuoted(request.name)}: ${problems.join(';')}`);
 }
 
 /** Whether the path of a request has a namespace where the custom resource has one; lists and watches may span all. */

@@ -1,5 +1,4 @@
 import type { Agent } from 'node:https';
-import { apiError } from '../../apimachinery/api-error.ts';
 import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { liveAgent } from '../../tls/live-agent.ts';
@@ -9,8 +8,8 @@ import type { HandlerContext } from '../http/resource-handler.ts';
 import { commonHeaders } from '../http/response.ts';
 import { isWebSocketRequest, offeredProtocols, piecesAsMessages, respondInMessages } from '../http/websocket.ts';
 import type { Registry } from '../registry/registry.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
-import { badRequest, internalError, noSuchResource, serviceUnavailable } from '../status-errors.ts';
+import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import { badRequest, internalError, invalid, noSuchResource, serviceUnavailable } from '../status-errors.ts';
 import { passThrough, passUpgrade, type Upstream } from './pass-through.ts';
 import { tunnelPortForward, tunnelProtocol } from './port-forward-tunnel.ts';
 import { channelProtocol, translateStreams } from './stream-translator.ts';
@@ -275,6 +274,7 @@ function checkLogOptions(query: URLSearchParams, name: string): void {
     ['limitBytes', 1],
     ['sinceSeconds', 1],
   ];
+  const errors: FieldError[] = [];
   for (const [parameter, least] of numbers) {
     const value = query.get(parameter);
     if (value === null) continue;
@@ -283,13 +283,10 @@ function checkLogOptions(query: URLSearchParams, name: string): void {
     }
     if (Number(value) < least) {
       const why = least === 0 ? 'must be greater than or equal to 0' : 'must be greater than 0';
-      throw apiError('Invalid', `PodLogOptions "${name}" is invalid: ${parameter}: Invalid value: ${value}: ${why}`, {
-        name,
-        kind: 'PodLogOptions',
-        causes: [{ reason: 'FieldValueInvalid', message: `Invalid value: ${value}: ${why}`, field: parameter }],
-      });
+      errors.push({ type: 'FieldValueInvalid', field: parameter, detail: `Invalid value: ${value}: ${why}` });
     }
   }
+  if (errors.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, name, errors);
 }
 
 /** `[scheme:]name[:port]` */

@@ -1,5 +1,7 @@
 import { isAtomicStruct } from '../codec/atomic-structs.ts';
+import { goFields } from '../codec/go-fields.ts';
 import { apiFacts, type Definition, type FieldSchema, type FieldType } from '../codec/schema.ts';
+import { zeroValue } from '../codec/zero-value.ts';
 import type { Descriptions } from './descriptions.ts';
 
 /** OpenAPI 2.0 and 3.0 write a few things differently. */
@@ -26,14 +28,6 @@ const scalars: Readonly<Record<string, Json>> = {
   any: {},
 };
 
-/** Fields whose value is filled in when it is missing, as far as clients merge by them. */
-const defaults: Readonly<Record<string, unknown>> = {
-  'io.k8s.api.core.v1.ContainerPort.protocol': 'TCP',
-  'io.k8s.api.core.v1.ReplicationControllerSpec.replicas': 1,
-  'io.k8s.api.core.v1.ServicePort.protocol': 'TCP',
-  'io.k8s.api.resource.v1.DeviceToleration.operator': 'Equal',
-};
-
 export function refTo(set: SchemaSet, definition: string): Json {
   set.wanted.add(definition);
   return { $ref: `${set.flavour === 'v2' ? '#/definitions/' : '#/components/schemas/'}${definition}` };
@@ -52,13 +46,15 @@ function typeSchema(type: FieldType, set: SchemaSet): Json {
 function elementSchema(type: FieldType, set: SchemaSet): Json {
   const schema = typeSchema(type, set);
   if (set.flavour === 'v2') return schema;
+  if (defaultOf(type) === undefined) return schema;
   if ('$ref' in schema) return { allOf: [schema], default: defaultOf(type) };
-  return type === 'string' ? { ...schema, default: '' } : schema;
+  return { ...schema, default: defaultOf(type) };
 }
 
 function defaultOf(type: FieldType): unknown {
-  const definition = typeof type === 'string' && type.startsWith('@') ? apiFacts.definitions[type.slice(1)] : undefined;
-  return definition?.fields === undefined ? undefined : {};
+  if (typeof type !== 'string' || type === 'byte') return undefined;
+  if (!type.startsWith('@')) return zeroValue(type);
+  return apiFacts.definitions[type.slice(1)]?.fields === undefined ? undefined : {};
 }
 
 function fieldSchema(name: string, owner: string, field: FieldSchema, set: SchemaSet): Json {
@@ -66,8 +62,15 @@ function fieldSchema(name: string, owner: string, field: FieldSchema, set: Schem
   const description = set.descriptions[owner]?.[name] ?? describeReferred(field.t, set);
   const schema: Json = '$ref' in type && set.flavour === 'v3' ? { allOf: [type] } : { ...type };
   if (description !== undefined) schema['description'] = description;
-  const value = defaults[`${owner}.${name}`];
-  if (value !== undefined) schema['default'] = value;
+  const go = goFields(owner).get(name);
+  const value = go?.declaredDefault ?? (go?.isAlwaysWritten && !go.isPointer ? defaultOf(field.t) : undefined);
+  // The original takes all defaults out of the older document.
+  if (value !== undefined && set.flavour === 'v3') schema['default'] = value;
+  if (go?.values !== undefined) {
+    const element = ['items', 'additionalProperties'].find((key) => key in schema);
+    if (element === undefined) schema['enum'] = go.values;
+    else schema[element] = { ...(schema[element] as Json), enum: go.values };
+  }
   if (field.listMapKeys !== undefined) schema['x-kubernetes-list-map-keys'] = field.listMapKeys;
   if (field.listType !== undefined) schema['x-kubernetes-list-type'] = field.listType;
   if (field.mapType !== undefined) schema['x-kubernetes-map-type'] = field.mapType;

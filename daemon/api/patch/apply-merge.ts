@@ -1,8 +1,7 @@
 import { emptySet, type FieldSet, isMember } from './field-set.ts';
 import { copyJson, isObject, type JsonObject } from './json-value.ts';
-import { enforceOrder } from './list-order.ts';
-import { elementsOf } from './owned-fields.ts';
-import { fieldOf, type Shape } from './value-shape.ts';
+import { elementOf, elementsOf } from './owned-fields.ts';
+import { fieldOf, type ListShape, type Shape } from './value-shape.ts';
 
 /** The live object with an applied configuration laid over it. Shares nothing with either. */
 export function mergeApplied(live: unknown, config: unknown, shape: Shape): unknown {
@@ -11,6 +10,8 @@ export function mergeApplied(live: unknown, config: unknown, shape: Shape): unkn
 
 /** `live` is given away. */
 function merge(live: unknown, config: unknown, shape: Shape): unknown {
+  // Null takes a single value away; among the parts of a larger one it names none.
+  if (config === null && live !== undefined && shape.kind !== 'leaf' && shape.kind !== 'deduced') return live;
   if (isObject(config) && isObject(live) && shape.kind !== 'leaf') {
     for (const name in config) live[name] = merge(live[name], config[name], fieldOf(shape, name).shape);
     return live;
@@ -21,19 +22,27 @@ function merge(live: unknown, config: unknown, shape: Shape): unknown {
   return copyJson(config);
 }
 
-function mergeLists(
-  live: readonly unknown[],
-  config: readonly unknown[],
-  shape: Extract<Shape, { kind: 'keyed' | 'set' }>,
-): unknown[] {
+/** Applied elements keep their order. Those of others stay where they are, ahead of new ones (structured-merge-diff's order). */
+function mergeLists(live: readonly unknown[], config: readonly unknown[], shape: ListShape): unknown[] {
   const before = elementsOf(live, shape);
   const applied = elementsOf(config, shape);
   if (before === undefined || applied === undefined) return copyJson([...config]);
   const element: Shape = shape.kind === 'keyed' ? shape.element : { kind: 'leaf' };
-  const merged = new Map(before);
-  for (const [key, item] of applied) merged.set(key, merge(before.get(key), item, element));
-  const keys = enforceOrder([...merged.keys()], [...applied.keys()], [...before.keys()], '') as string[];
-  return keys.map((key) => merged.get(key));
+  const liveKeys = live.map((item) => elementOf(item, shape)!);
+  const shared = [...applied.keys()].filter((key) => before.has(key)).reverse();
+  const merged: unknown[] = [];
+  let at = 0;
+  const keepOthersUpTo = (key: string | undefined) => {
+    for (; at < live.length && liveKeys[at] !== key; at++) if (!applied.has(liveKeys[at]!)) merged.push(live[at]);
+  };
+  for (const [key, [item]] of applied) {
+    keepOthersUpTo(shared.at(-1));
+    const same = before.get(key);
+    if (same !== undefined) shared.pop();
+    merged.push(merge(same?.length === 1 ? same[0] : undefined, item, element));
+  }
+  keepOthersUpTo(undefined);
+  return merged;
 }
 
 /**
@@ -57,21 +66,13 @@ export function pruneUnowned(value: JsonObject, last: FieldSet, owned: FieldSet,
   }
 }
 
-function pruneList(
-  list: unknown[],
-  last: FieldSet,
-  owned: FieldSet,
-  shape: Extract<Shape, { kind: 'keyed' | 'set' }>,
-): unknown[] {
-  const elements = elementsOf(list, shape);
-  if (elements === undefined) return list;
-  for (const [key, item] of elements) {
-    const lastNode = last[key];
-    if (lastNode === undefined) continue;
-    const ownedNode = owned[key];
-    if (isMember(lastNode) && !isMember(ownedNode)) elements.delete(key);
-    else if (isObject(item) && shape.kind === 'keyed')
-      pruneUnowned(item, lastNode, ownedNode ?? emptySet, shape.element);
-  }
-  return [...elements.values()];
+function pruneList(list: unknown[], last: FieldSet, owned: FieldSet, shape: ListShape): unknown[] {
+  return list.filter((item) => {
+    const key = elementOf(item, shape) ?? '';
+    const [lastNode, ownedNode] = [last[key], owned[key]];
+    if (lastNode === undefined) return true;
+    if (isMember(lastNode) && !isMember(ownedNode)) return false;
+    if (isObject(item) && shape.kind === 'keyed') pruneUnowned(item, lastNode, ownedNode ?? emptySet, shape.element);
+    return true;
+  });
 }

@@ -18,6 +18,7 @@ import {
 import { equalJson } from './json-value.ts';
 import { trackUpdate } from './managed-fields.ts';
 import { addedFields, compareObjects } from './owned-fields.ts';
+import { resetFieldsOf } from './reset-fields.ts';
 import { shapeOfDefinition } from './value-shape.ts';
 
 const now = new Date('2026-01-01T00:00:00Z');
@@ -32,6 +33,7 @@ function apply(live: ConfigMap | undefined, manager: string, data: Record<string
     manager,
     subresource: '',
     apiVersion: 'v1',
+    reset: [],
     force,
     now,
   });
@@ -53,6 +55,7 @@ function applySpec(
     manager,
     subresource,
     apiVersion: 'apps/v1',
+    reset: resetFieldsOf({ handle: deployments }, subresource),
     force,
     now,
   });
@@ -175,10 +178,9 @@ t.test('lists by key', (t) => {
   const failed = (why: string) =>
     `failed to create typed patch object (/x; apps/v1, Kind=Deployment): .spec.template.spec${why}`;
   t.equal(
-    failure(() => applySpec(undefined, 'a', template({ image: '1' }))).message,
-    failed(
-      `.containers: element 0: associative list with keys has an element that omits all key fields ["name"] (and doesn't have default values for any key fields)`,
-    ),
+    failure(() => applySpec(undefined, 'a', template({ image: '1' }, { image: '2' }))).message,
+    failed('.containers: duplicate entries for key [name=""]'),
+    'a key that is left out is its zero value',
   );
   t.equal(
     failure(() => applySpec(undefined, 'a', template({ name: 'c' }, { name: 'c' }))).message,
@@ -316,5 +318,19 @@ t.test('what a new object adds is its difference from nothing', (t) => {
   t.same(addedFields({ metadata: {}, spec: { any: { a: [1], b: {} } } }, shapeOfDefinition('')), {
     'f:spec': { 'f:any': { '.': {}, 'f:a': {}, 'f:b': {} } },
   });
+  t.end();
+});
+
+t.test("a manager's time is that of its last change", (t) => {
+  const row = { handle: configmaps };
+  const first: ConfigMap = { metadata: { name: 'x' }, data: { a: '1' } };
+  trackUpdate(first, undefined, row, { manager: 'm', subresource: '', now });
+  const timeAfter = (a: string) => {
+    const next = { ...structuredClone(first), data: { a } };
+    trackUpdate(next, first, row, { manager: 'm', subresource: '', now: new Date('2027-01-01T00:00:00Z') });
+    return next.metadata.managedFields?.[0]?.time;
+  };
+  t.equal(timeAfter('1'), time);
+  t.equal(timeAfter('2'), '2027-01-01T00:00:00Z');
   t.end();
 });

@@ -2,20 +2,14 @@ import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { decodeObject } from '../codec/decode.ts';
 import { mergeApplied, pruneUnowned } from './apply-merge.ts';
-import {
-  difference,
-  emptySet,
-  equalSets,
-  type FieldSet,
-  intersection,
-  isEmptySet,
-  pathsOf,
-  union,
-} from './field-set.ts';
+import { difference, emptySet, type FieldSet, intersection, isEmptySet, pathsOf, union } from './field-set.ts';
 import { isObject, type JsonObject } from './json-value.ts';
+import { fieldsAppliedByClient, kubectlManager, updateLastApplied } from './last-applied.ts';
 import { unmanagedFields } from './managed-fields.ts';
 import { decodeManagers, encodeManagers, identify, type Manager, stamp, takeFromOthers } from './managers.ts';
 import { compareObjects, fieldsOf } from './owned-fields.ts';
+import type { ResetFields } from './reset-fields.ts';
+import { withoutReset } from './reset-fields.ts';
 import { refuseUndeclared, TypedPatchError, typedPatchFailure } from './typed-patch.ts';
 import { type Shape, shapeOfDefinition } from './value-shape.ts';
 
@@ -30,17 +24,13 @@ export interface ApplyRequest<T extends KubernetesObject> {
   readonly definition: string;
   readonly manager: string;
   readonly subresource: string;
+  /** What the path does not write. */
+  readonly reset: ResetFields;
   readonly apiVersion: string;
   /** Take over fields that others own. */
   readonly force: boolean;
   readonly now: Date;
 }
-
-/** Fields an apply through a path may not own: status belongs to its own path. */
-const strippedBySubresource: Readonly<Record<string, FieldSet>> = {
-  '': { 'f:status': emptySet },
-  status: { 'f:spec': emptySet },
-};
 
 /**
  * Server-side apply: the live object with the configuration merged in, what the applier no longer names taken out, and
@@ -51,50 +41,43 @@ const strippedBySubresource: Readonly<Record<string, FieldSet>> = {
  * to list entries without keys.
  */
 export function applyServerSide<T extends KubernetesObject>(request: ApplyRequest<T>): T {
-  const { live, definition, manager: name, subresource, apiVersion, force, now } = request;
+  const { live, definition, manager: name, subresource, reset, apiVersion, force, now } = request;
   if ((request.config.metadata?.managedFields ?? null) !== null) {
     throw apiError('BadRequest', 'metadata.managedFields must be nil');
   }
   const shape = shapeOfDefinition(definition);
   const { config, fields } = typedPatch(request.config, request.sent ?? request.config, definition, shape);
   const managers = decodeManagers(live?.metadata?.managedFields);
-  adoptUnmanaged(managers, live, definition, now);
+  adoptUnmanaged(managers, live, definition, reset, now);
   const identity = { name, operation: 'Apply' as const, apiVersion, subresource };
   const id = identify(identity);
   const last = managers.get(id)?.fields ?? emptySet;
-  const foreign = strippedBySubresource[subresource] ?? emptySet;
-  const wanted = removeBelow(difference(fields, union(unmanagedFields, foreign)), foreign);
+  const wanted = withoutReset(difference(fields, unmanagedFields), reset);
 
   const before = withoutManagedFields((live ?? {}) as JsonObject);
   const merged = mergeApplied(before, config, shape) as JsonObject;
+  // With the name, which nobody owns but every configuration has: the metadata stays when its last label goes.
   const owned = [...managers.values()]
     .filter((manager) => identify(manager) !== id)
-    .reduce((fields, manager) => union(fields, manager.fields), wanted);
+    .reduce((all, manager) => union(all, manager.fields), fields);
   pruneUnowned(merged, last, owned, shape);
 
   const comparison = compareObjects(before, merged, shape);
   // What the path does not write is no matter for a conflict, whatever the configuration says of it.
-  const touched = removeBelow(union(comparison.added, comparison.modified), foreign);
-  const removed = removeBelow(comparison.removed, foreign);
-  if (!force) refuseConflicts(managers, id, touched);
-  takeFromOthers(managers, id, union(intersectionOfOthers(managers, id, touched), removed));
+  const touched = withoutReset(union(comparison.added, comparison.modified), reset);
+  const removed = withoutReset(comparison.removed, reset);
+  const isKubectl = name === kubectlManager;
+  if (!force)
+    refuseConflicts(managers, id, isKubectl ? difference(touched, fieldsAppliedByClient(before, shape)) : touched);
+  if (isKubectl) updateLastApplied(merged, request.sent ?? request.config);
+  takeFromOthers(managers, id, union(touched, removed));
+  const time = Object.values(comparison).every(isEmptySet) ? managers.get(id)?.time : stamp(now, subresource);
   if (isEmptySet(wanted)) managers.delete(id);
-  else {
-    const time = equalSets(last, wanted)
-      ? (managers.get(id)?.time ?? stamp(now, subresource))
-      : stamp(now, subresource);
-    managers.set(id, { ...identity, time, fields: wanted });
-  }
+  else managers.set(id, { ...identity, time, fields: wanted });
   merged['metadata'] ??= {};
   const metadata = merged['metadata'] as JsonObject;
   metadata['managedFields'] = encodeManagers(managers);
   return merged as unknown as T;
-}
-
-/** Fields under which a whole branch is stripped, whatever it holds. */
-function removeBelow(set: FieldSet, branches: FieldSet): FieldSet {
-  const kept = Object.entries(set).filter(([element]) => !(element in branches));
-  return Object.fromEntries(kept);
 }
 
 /** An object from before its fields were managed: what is there belongs to someone who came before. */
@@ -102,12 +85,13 @@ function adoptUnmanaged(
   managers: Map<string, Manager>,
   live: KubernetesObject | undefined,
   definition: string,
+  reset: ResetFields,
   now: Date,
 ): void {
   if (live === undefined || managers.size > 0) return;
   const shape = shapeOfDefinition(definition);
   const { added } = compareObjects({}, live as JsonObject, shape);
-  const fields = difference(added, unmanagedFields);
+  const fields = withoutReset(difference(added, unmanagedFields), reset);
   if (isEmptySet(fields)) return;
   const manager: Manager = {
     name: 'before-first-apply',
@@ -118,14 +102,6 @@ function adoptUnmanaged(
     fields,
   };
   managers.set(identify(manager), manager);
-}
-
-function intersectionOfOthers(managers: ReadonlyMap<string, Manager>, id: string, touched: FieldSet): FieldSet {
-  let fields = emptySet;
-  for (const [other, manager] of managers) {
-    if (other !== id) fields = union(fields, intersection(manager.fields, touched));
-  }
-  return fields;
 }
 
 function managerText({ name, operation, apiVersion, subresource }: Manager): string {
@@ -179,7 +155,7 @@ function typedPatch(whole: KubernetesObject, sent: KubernetesObject, definition:
       const config = withoutNulls(value);
       return { config, fields: fieldsOf(config, shape) };
     }
-    const { object: config, unknownFields } = decodeObject<JsonObject>(definition, value);
+    const { object: config, unknownFields } = decodeObject<JsonObject>(definition, value, true);
     refuseUndeclared(value, shape, unknownFields);
     return { config, fields: fieldsOf(config, shape) };
   } catch (error) {

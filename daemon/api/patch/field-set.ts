@@ -94,16 +94,15 @@ export function elementText(element: string): string {
   }
 }
 
-/** The fields in a set, each as a path in words. */
+/** The fields in a set, each as a path in words: at each level first its own, then those below them. */
 export function pathsOf(set: FieldSet, prefix = ''): string[] {
-  const paths: string[] = [];
-  for (const [element, node] of Object.entries(set)) {
-    if (element === self) continue;
-    const path = prefix + elementText(element);
-    if (isMember(node)) paths.push(path);
-    paths.push(...pathsOf(node, path));
-  }
-  return paths;
+  const elements = Object.keys(set)
+    .filter((element) => element !== self)
+    .sort(compareElements);
+  return [
+    ...elements.filter((element) => isMember(set[element])).map((element) => prefix + elementText(element)),
+    ...elements.flatMap((element) => pathsOf(set[element]!, prefix + elementText(element))),
+  ];
 }
 
 const kindOrder = ['.', 'f', 'k', 'v', 'i'];

@@ -14,38 +14,12 @@ function undecodable(value: unknown, what: string): Error {
   return apiError('BadRequest', `error decoding patch: json: cannot unmarshal ${jsonKind(value)} into Go ${what}`);
 }
 
-/** What an operation needs besides its path. */
-const needs: Readonly<Record<string, 'value' | 'from' | undefined>> = {
-  add: 'value',
-  replace: 'value',
-  move: 'from',
-  copy: 'from',
-  remove: undefined,
-  test: undefined,
-};
-
-/** Why something is no operation, in the words of the original's library. */
-function fault(operation: unknown): string | undefined {
-  const fields = (operation ?? {}) as JsonObject;
-  const { op } = fields;
-  if (typeof op !== 'string' || !(op in needs)) return 'unsupported operation';
-  if (fields['path'] === undefined) return "failed to decode 'path': operation missing path field: missing value";
-  const need = needs[op];
-  if (need === undefined || need in fields) return undefined;
-  return `failed to decode '${need}': operation, missing ${need} field: missing value`;
-}
-
 function checkOperation(operation: unknown): void {
   if (operation !== null && !isObject(operation)) throw undecodable(operation, 'value of type handlers.jsonPatchOp');
   for (const name of ['op', 'path', 'from']) {
     const value = operation?.[name] ?? '';
     if (typeof value !== 'string') throw undecodable(value, `struct field jsonPatchOp.${name} of type string`);
   }
-  const why = fault(operation);
-  if (why === undefined) return;
-  const entries = Object.entries(operation ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  const text = operation === null ? 'null' : JSON.stringify(Object.fromEntries(entries));
-  throw apiError('BadRequest', `invalid operation ${text}: ${why}`);
 }
 
 /** Whether a path leads to a field that is not there, of an object that is. */
@@ -70,10 +44,20 @@ export function applyJsonPatch(object: unknown, patch: unknown): unknown {
   let document = copyJson(object);
   try {
     for (const operation of copyJson(patch) as (Operation & { value?: unknown })[]) {
+      // The library has one more operation than the RFC.
+      if (operation.op === '_get') throw unprocessablePatch();
       // What is not there is as good as null.
       const isTestOfNothing = operation.op === 'test' && (operation.value ?? null) === null;
       if (isTestOfNothing && isAbsent(document, operation.path)) continue;
-      document = jsonpatch.applyOperation(document, operation, true, true, true).newDocument;
+      // Against the RFC the original replaces a field that is not there, and `kubectl patch` is used so.
+      const isAddition = operation.op === 'replace' && operation.path !== '' && isAbsent(document, operation.path);
+      document = jsonpatch.applyOperation(
+        document,
+        { value: null, ...operation, ...(isAddition && { op: 'add' }) } as Operation,
+        true,
+        true,
+        true,
+      ).newDocument;
     }
     return document;
   } catch (error) {

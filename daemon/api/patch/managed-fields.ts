@@ -1,8 +1,9 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf } from '../../apimachinery/resource.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
+import { jsonEqual } from '../registry/deep-equal.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { difference, emptySet, equalSets, type FieldSet, intersection, isEmptySet, union } from './field-set.ts';
+import { difference, emptySet, type FieldSet, intersection, isEmptySet, union } from './field-set.ts';
 import { isObject, type JsonObject } from './json-value.ts';
 import {
   capUpdaters,
@@ -10,11 +11,11 @@ import {
   encodeEntry,
   encodeManagers,
   identify,
-  type Manager,
   stamp,
   takeFromOthers,
 } from './managers.ts';
 import { addedFields, compareObjects } from './owned-fields.ts';
+import { type ResetFields, resetFieldsOf, withoutReset } from './reset-fields.ts';
 import { shapeOfDefinition } from './value-shape.ts';
 
 /** Fields that only the server writes: nobody owns them. */
@@ -53,10 +54,13 @@ export interface TrackedWrite {
 export function trackUpdate(
   object: KubernetesObject,
   old: KubernetesObject | undefined,
-  row: Pick<ResourceRow, 'handle'>,
+  row: Pick<ResourceRow, 'handle' | 'resetFields' | 'scale'>,
   write: TrackedWrite,
 ): void {
-  if (write.operation === 'Apply') return;
+  if (write.operation === 'Apply') {
+    if (object.metadata?.managedFields?.length === 0) delete object.metadata.managedFields;
+    return;
+  }
   object.metadata ??= {};
   const { metadata } = object;
   const sent = metadata.managedFields;
@@ -73,7 +77,9 @@ export function trackUpdate(
     return;
   }
   const managers = decodeManagers(source);
-  const comparison = compareObjects((old ?? {}) as JsonObject, object as JsonObject, shape);
+  const reset = resetFieldsOf(row, write.subresource);
+  const comparison = compareObjects(writtenPart(old ?? {}, reset), writtenPart(object, reset), shape);
+  const removed = withoutReset(comparison.removed, reset);
   const identity = {
     name: write.manager,
     operation: 'Update' as const,
@@ -81,24 +87,35 @@ export function trackUpdate(
     subresource: write.subresource,
   };
   const id = identify(identity);
-  const changed = union(comparison.modified, comparison.added);
+  const changed = withoutReset(difference(union(comparison.modified, comparison.added), unmanagedFields), reset);
   // Through its scale an object shows who owns the replicas: when no one does, writing them there makes no owner.
-  const isOwned = [...managers.values()].some((manager) => !isEmptySet(intersection(manager.fields, changed)));
-  if (write.subresource === 'scale' && !isOwned) {
+  const isOwned = () => [...managers.values()].some((manager) => !isEmptySet(intersection(manager.fields, changed)));
+  if (write.subresource === 'scale' && !isOwned()) {
     metadata.managedFields = [...source!];
     return;
   }
-  takeFromOthers(managers, id, union(changed, comparison.removed));
-  const before = managers.get(id)?.fields ?? emptySet;
-  const fields = difference(union(difference(before, comparison.removed), changed), unmanagedFields);
+  takeFromOthers(managers, id, union(changed, removed));
+  const before = managers.get(id);
+  // A scale has no field for replicas that are zero: they are taken away, and nobody's then.
+  const isToZero = write.subresource === 'scale' && row.scale?.replicas(object) === 0;
+  const fields = isToZero ? emptySet : union(difference(before?.fields ?? emptySet, removed), changed);
+  const time = isEmptySet(changed) ? before?.time : stamp(write.now, write.subresource);
   if (isEmptySet(fields)) managers.delete(id);
-  else if (!equalSets(before, fields)) {
-    const manager: Manager = { ...identity, time: stamp(write.now, write.subresource), fields };
-    managers.set(id, manager);
-  }
+  else managers.set(id, { ...identity, time, fields });
   capUpdaters(managers);
   if (managers.size === 0) delete metadata.managedFields;
   else metadata.managedFields = encodeManagers(managers);
+}
+
+/** An object without the large parts that need no comparing: a status write does not look at the spec. */
+function writtenPart(object: KubernetesObject, reset: ResetFields): JsonObject {
+  const part: JsonObject = {};
+  for (const name in object) {
+    if (name === 'kind' || name === 'apiVersion' || reset.some((path) => path.length === 1 && path[0] === `f:${name}`))
+      continue;
+    part[name] = (object as JsonObject)[name];
+  }
+  return part;
 }
 
 /** A list with nothing in it, or with one entry that says nothing: who managed what is to be forgotten. */
@@ -114,12 +131,17 @@ function isReadable({ fieldsType, fieldsV1 }: ManagedFieldsEntry): boolean {
 }
 
 /** Nearly every create: one writer, who owns all there is. */
-function trackCreate(object: KubernetesObject, row: Pick<ResourceRow, 'handle'>, write: TrackedWrite): void {
-  const { apiVersion: _version, kind: _kind, ...rest } = object as JsonObject;
-  // A status that is written through its own path only is the server's at first.
-  if (write.subresource === '' && row.handle.subresources.includes('status')) delete rest['status'];
-  const fields = difference(addedFields(rest, shapeOfDefinition(row.handle.definition)), unmanagedFields);
-  if (isEmptySet(fields)) return;
+function trackCreate(
+  object: KubernetesObject,
+  row: Pick<ResourceRow, 'handle' | 'resetFields'>,
+  write: TrackedWrite,
+): void {
+  const written = writtenPart(object, resetFieldsOf(row, write.subresource));
+  const fields = difference(addedFields(written, shapeOfDefinition(row.handle.definition)), unmanagedFields);
+  if (isEmptySet(fields)) {
+    delete object.metadata!.managedFields;
+    return;
+  }
   const entry = encodeEntry({
     name: write.manager,
     operation: 'Update',
@@ -130,3 +152,19 @@ function trackCreate(object: KubernetesObject, row: Pick<ResourceRow, 'handle'>,
   });
   object.metadata!.managedFields = [entry];
 }
+
+/**
+ * In place: an object that differs from `old` in nothing but the times of its managers gets the old times, so that applying the same
+ * again writes nothing. Only now can that be seen: a configuration may name values that are the same as none.
+ */
+export function keepTimesIfUnchanged(object: KubernetesObject, old: KubernetesObject): void {
+  const [entries, before] = [object.metadata?.managedFields, old.metadata?.managedFields];
+  if (entries === undefined || entries.length !== before?.length) return;
+  if (!jsonEqual(object.metadata, old.metadata, managedFieldsKey) || !jsonEqual(object, old, metadataKey)) return;
+  if (entries.every((entry) => before.some((other) => jsonEqual(entry, other, timeKey))))
+    object.metadata!.managedFields = before;
+}
+
+const managedFieldsKey = new Set(['managedFields']);
+const metadataKey = new Set(['metadata']);
+const timeKey = new Set(['time']);

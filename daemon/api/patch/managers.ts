@@ -100,7 +100,7 @@ export function capUpdaters(managers: Map<string, Manager>): void {
   managers.set(identify(ancient), ancient);
 }
 
-/** When a manager's fields were last other than they were before; of a write through `scale` that is not kept. */
+/** When a manager has last changed something; of a write through `scale` that is not kept. */
 export function stamp(now: Date, subresource: string): string | undefined {
   return subresource === 'scale' ? undefined : formatTime(now);
 }

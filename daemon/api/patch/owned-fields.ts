@@ -2,7 +2,7 @@ import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { elementText, emptySet, type FieldSet, makeNode } from './field-set.ts';
 import { equalJson, isObject, type JsonObject } from './json-value.ts';
 import { TypedPatchError } from './typed-patch.ts';
-import { fieldOf, keyElement, type Shape } from './value-shape.ts';
+import { fieldOf, keyElement, type ListShape, type Shape } from './value-shape.ts';
 
 /** The fields that an applied configuration names, and so owns. */
 export function fieldsOf(value: JsonObject, shape: Shape): FieldSet {
@@ -38,7 +38,7 @@ function fieldNode(value: unknown, shape: Shape, member: boolean, path: string):
         );
       }
       if (element in children) throw new TypedPatchError(`${path}: duplicate entries for key ${elementText(element)}`);
-      children[element] = fieldNode(item, shape.element, true, path) ?? emptySet;
+      children[element] = fieldNode(item, shape.element, true, path + elementText(element)) ?? emptySet;
     }
     return makeNode(member, children);
   }
@@ -55,6 +55,10 @@ function fieldNode(value: unknown, shape: Shape, member: boolean, path: string):
       children[element] = emptySet;
     }
     return makeNode(member, children);
+  }
+  if (Array.isArray(value) && shape.kind === 'leaf' && typeof shape.holds === 'object') {
+    // Owned as a whole, but keys within it may not repeat either.
+    for (const [index, item] of value.entries()) fieldNode(item, shape.holds.list, true, `${path}[${index}]`);
   }
   return emptySet;
 }
@@ -77,7 +81,9 @@ function addedChildren(now: JsonObject, shape: Shape, parentIsNew: boolean): Rec
     const value = now[name];
     if (value === undefined) continue;
     const field = fieldOf(shape, name);
-    const node = addedNode(value, field.shape, parentIsNew || field.always === undefined);
+    const isNew = parentIsNew || field.always === undefined;
+    const isOther = !isNew && field.shape.kind === 'leaf' && !equalJson(value, field.always);
+    const node = addedNode(value, field.shape, isNew || isOther);
     if (node === undefined) continue;
     children ??= {};
     children[field.element] = node;
@@ -91,8 +97,9 @@ function addedNode(value: unknown, shape: Shape, isNew: boolean): FieldSet | und
       const elements = shape.kind === 'keyed' || shape.kind === 'set' ? elementsOf(value, shape) : undefined;
       if (elements === undefined || elements.size === 0) return isNew ? emptySet : undefined;
       const children: Record<string, FieldSet> = {};
-      for (const [key, item] of elements) {
-        children[key] = (shape.kind === 'keyed' ? addedNode(item, shape.element, true) : undefined) ?? emptySet;
+      for (const [key, items] of elements) {
+        const hasParts = shape.kind === 'keyed' && items.length === 1;
+        children[key] = (hasParts ? addedNode(items[0], shape.element, true) : undefined) ?? emptySet;
       }
       return makeNode(isNew, children);
     }
@@ -152,7 +159,7 @@ function compareFields(old: JsonObject, now: JsonObject, shape: Shape, added = f
     const after = now[name];
     if (before === after) continue;
     const { element, shape: child, always } = fieldOf(shape, name);
-    const changes = compareValue(added ? before : (before ?? always), after, child);
+    const changes = compareValue(added || before !== undefined ? before : always, after, child);
     if (changes !== undefined) parts.add(element, changes);
   }
   for (const name in old) {
@@ -173,12 +180,12 @@ function compareValue(old: unknown, now: unknown, shape: Shape): Changes | undef
   const removed = now === undefined;
   const vacant = isVacant(old) && isVacant(now);
   if (!vacant && (shape.kind === 'struct' || shape.kind === 'map' || shape.kind === 'deduced')) {
-    if ((added || isObject(old)) && (removed || isObject(now))) {
+    if (isObject(old ?? {}) && isObject(now ?? {})) {
       return compareFields((old ?? {}) as JsonObject, (now ?? {}) as JsonObject, shape, added, removed);
     }
   }
   if (!vacant && (shape.kind === 'keyed' || shape.kind === 'set')) {
-    if ((added || Array.isArray(old)) && (removed || Array.isArray(now))) {
+    if (Array.isArray(old ?? []) && Array.isArray(now ?? [])) {
       const before = elementsOf((old ?? []) as unknown[], shape);
       const after = elementsOf((now ?? []) as unknown[], shape);
       if (before !== undefined && after !== undefined) return compareElements(before, after, shape, added, removed);
@@ -190,37 +197,43 @@ function compareValue(old: unknown, now: unknown, shape: Shape): Changes | undef
 }
 
 function compareElements(
-  before: ReadonlyMap<string, unknown>,
-  after: ReadonlyMap<string, unknown>,
-  shape: Extract<Shape, { kind: 'keyed' | 'set' }>,
+  before: ReadonlyMap<string, readonly unknown[]>,
+  after: ReadonlyMap<string, readonly unknown[]>,
+  shape: ListShape,
   added: boolean,
   removed: boolean,
 ): Changes {
   const element: Shape = shape.kind === 'keyed' ? shape.element : { kind: 'leaf' };
   const parts = new Parts();
-  for (const [key, item] of after) {
-    const changes = compareValue(before.get(key), item, element);
-    if (changes !== undefined) parts.add(key, changes);
-  }
-  for (const [key, item] of before) {
-    if (after.has(key)) continue;
-    const changes = compareValue(item, undefined, element);
-    if (changes !== undefined) parts.add(key, changes);
-  }
+  const compare = (key: string, old: readonly unknown[] = [], now: readonly unknown[] = []): void => {
+    const single = (items: readonly unknown[]) => (items.length === 1 ? items[0] : undefined);
+    const repeated = (items: readonly unknown[]) => (items.length > 1 ? items : undefined);
+    parts.add(key, compareValue(single(old), single(now), element) ?? nothing);
+    parts.add(key, compareValue(repeated(old), repeated(now), { kind: 'leaf' }) ?? nothing);
+  };
+  for (const [key, items] of after) compare(key, before.get(key), items);
+  for (const [key, items] of before) if (!after.has(key)) compare(key, items);
   return parts.changes(added, removed);
 }
 
-/** The elements of a list by path element; undefined when two share one, or one has no key: then it is a leaf. */
-export function elementsOf(
-  list: readonly unknown[],
-  shape: Extract<Shape, { kind: 'keyed' | 'set' }>,
-): Map<string, unknown> | undefined {
-  const elements = new Map<string, unknown>();
+/** How sets of fields name an element of a list; undefined when it has no key. */
+export function elementOf(item: unknown, shape: ListShape): string | undefined {
+  if (shape.kind === 'set') return `v:${stringifyExact(item)}`;
+  return isObject(item) ? keyElement(shape, item) : undefined;
+}
+
+/**
+ * The elements of a list by their names, undefined when one has none. Plain writes may repeat a key, as with two variables of one name: those
+ * are owned as a whole.
+ */
+export function elementsOf(list: readonly unknown[], shape: ListShape): Map<string, unknown[]> | undefined {
+  const elements = new Map<string, unknown[]>();
   for (const item of list) {
-    const element =
-      shape.kind === 'set' ? `v:${stringifyExact(item)}` : isObject(item) ? keyElement(shape, item) : undefined;
-    if (element === undefined || elements.has(element)) return undefined;
-    elements.set(element, item);
+    const element = elementOf(item, shape);
+    if (element === undefined) return undefined;
+    const same = elements.get(element);
+    if (same === undefined) elements.set(element, [item]);
+    else same.push(item);
   }
   return elements;
 }

@@ -106,7 +106,7 @@ t.test('strategic merge of keyed lists', (t) => {
   );
   t.equal(
     failure(() => strategic(before, { spec: { containers: [{ image: 'z' }] } })),
-    '400 map: map[image:z] does not contain declared merge key: name',
+    '500 map: map[image:z] does not contain declared merge key: name',
   );
   t.equal(
     failure(() => strategic(before, 'x')),

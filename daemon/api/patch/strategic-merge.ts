@@ -177,7 +177,7 @@ function applyListDirectives(
 
 function requireMergeKey(item: JsonObject, mergeKey: string): void {
   if (item[mergeKey] === undefined || item[mergeKey] === null) {
-    throw bad(`map: ${goMap(item)} does not contain declared merge key: ${mergeKey}`);
+    throw unexplained(`map: ${goMap(item)} does not contain declared merge key: ${mergeKey}`);
   }
 }
 

@@ -1,7 +1,9 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { isAtomicStruct } from '../codec/atomic-structs.ts';
 import { customDefinition } from '../codec/custom-definitions.ts';
+import { goFields } from '../codec/go-fields.ts';
 import { apiFacts, type FieldSchema, type FieldType } from '../codec/schema.ts';
+import { emptyObject } from '../codec/zero-value.ts';
 
 /**
  * How server-side apply sees a value. A `leaf` has one owner as a whole: scalars, and what is declared atomic. `deduced`:
@@ -19,6 +21,8 @@ export type Shape =
       readonly defaults: Readonly<Record<string, unknown>>;
       readonly element: Shape;
     };
+
+export type ListShape = Extract<Shape, { kind: 'keyed' | 'set' }>;
 
 /** What a leaf must be, where only one kind of value will do; `list`: each element of this shape. */
 export type Held = 'string' | 'numeric' | 'boolean' | { readonly list: Shape };
@@ -46,60 +50,41 @@ const scalars: Readonly<Record<string, Shape>> = {
   boolean: { kind: 'leaf', holds: 'boolean' },
 };
 
-/** Struct fields that the original holds by value: they are there, empty, before anyone sets something in them. */
-const alwaysThere = new Set([
-  'clientConfig',
-  'daemonEndpoints',
-  'jobTemplate',
-  'kubeletEndpoint',
-  'lastState',
-  'loadBalancer',
-  'metadata',
-  'names',
-  'nodeInfo',
-  'resources',
-  'source',
-  'spec',
-  'state',
-  'status',
-  'strategy',
-  'template',
-  'updateStrategy',
-]);
-
-/** Values that key fields have when they are left out. */
-const keyDefaults: Readonly<Record<string, unknown>> = { protocol: 'TCP' };
-
 const structs = new Map<string, Shape>();
 
-function structShape(name: string): Shape {
+/** `isGranular`: a field may say that the parts of an atomic struct have owners of their own. */
+function structShape(name: string, isGranular = false): Shape {
+  if (isAtomicStruct(name) && !isGranular) return leaf;
   const known = structs.get(name);
   if (known !== undefined) return known;
   const definition = apiFacts.definitions[name];
-  if (definition?.fields === undefined || isAtomicStruct(name)) return leaf;
+  if (definition?.fields === undefined) return leaf;
   const fields = new Map<string, ShapeField>();
   // Known before it is whole: definitions may lead back to themselves.
   const shape: Shape = { kind: 'struct', fields };
   structs.set(name, shape);
+  const empty = emptyObject(name);
   for (const [field, facts] of Object.entries(definition.fields)) {
-    const fieldShape = shapeOf(facts.t, facts);
-    const isList = fieldShape.kind === 'keyed' && definition.required?.includes(field) === true;
-    const always = isList ? [] : fieldShape.kind === 'struct' && alwaysThere.has(field) ? {} : undefined;
-    fields.set(field, { element: `f:${field}`, shape: fieldShape, always });
+    fields.set(field, { element: `f:${field}`, shape: shapeOf(facts.t, facts), always: empty[field] });
   }
   return shape;
 }
 
 function shapeOf(type: FieldType, facts: Partial<FieldSchema>): Shape {
   if (facts.mapType === 'atomic') return leaf;
-  if (typeof type === 'string') return type.startsWith('@') ? structShape(type.slice(1)) : (scalars[type] ?? leaf);
+  if (typeof type === 'string')
+    return type.startsWith('@') ? structShape(type.slice(1), facts.mapType === 'granular') : (scalars[type] ?? leaf);
   if (Array.isArray(type)) {
     if (facts.listType === 'set') return { kind: 'set' };
     if (facts.listType !== 'map' || facts.listMapKeys === undefined) {
       return { kind: 'leaf', holds: { list: shapeOf(type[0] as FieldType, {}) } };
     }
     const keys = [...facts.listMapKeys].sort();
-    const defaults = Object.fromEntries(keys.flatMap((key) => (key in keyDefaults ? [[key, keyDefaults[key]]] : [])));
+    const element = (type[0] as string).slice(1);
+    const empty = emptyObject(element);
+    const defaults = Object.fromEntries(
+      keys.map((key) => [key, goFields(element).get(key)?.declaredDefault ?? empty[key]]),
+    );
     return { kind: 'keyed', keys, defaults, element: shapeOf(type[0] as FieldType, {}) };
   }
   return { kind: 'map', value: shapeOf((type as { map: FieldType }).map, {}) };
@@ -109,7 +94,8 @@ const metadataDefinition = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 /** The shape of the objects of a definition; an empty name is a custom resource's: only its metadata is known. */
 export function shapeOfDefinition(definition: string): Shape {
-  if (definition !== '') return customDefinition(definition)?.shape ?? structShape(definition);
+  if (definition !== '')
+    return customDefinition(definition)?.shape ?? structs.get(definition) ?? structShape(definition);
   const known = structs.get('');
   if (known !== undefined) return known;
   const shape: Shape = {

@@ -1,10 +1,11 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
 import t from 'tap';
+import { goFields } from '../codec/go-fields.ts';
 import { decodeProtobuf } from '../codec/protobuf.ts';
 import { isRawJson } from '../codec/protobuf-layout.ts';
 import { apiFacts, definitionOf, type FieldType } from '../codec/schema.ts';
-import { significantZeros } from '../codec/significant-zeros.ts';
+
 import { equalJson } from '../patch/json-value.ts';
 import { encodeMessage, fillMessage } from './encode.ts';
 import { decodeObject, encodeObject, encodeWatchFrame, listHead, payload, sealEnvelope } from './envelope.ts';
@@ -41,7 +42,8 @@ const zeros: Readonly<Record<string, unknown>> = { string: '', boolean: false, i
 /** The same, and zero where that is not the same as absent. */
 function fieldValue(definition: string, field: string, type: FieldType, depth: number): fc.Arbitrary<unknown> {
   const value = typeValue(type, depth);
-  const says = significantZeros[definition.split('.').slice(-3).join('.')]?.split(' ').includes(field) === true;
+  const { isPointer, isAlwaysWritten } = goFields(definition).get(field)!;
+  const says = isPointer || isAlwaysWritten;
   return says && typeof type === 'string' && type in zeros ? fc.oneof(value, fc.constant(zeros[type])) : value;
 }
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { ApiError, isApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
+import { cloneWithFractions } from '../customresources/fractions.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { alreadyExists, generatedNameTaken, unexplained } from '../status-errors.ts';
 import { generatedName } from './generated-name.ts';
@@ -18,6 +19,8 @@ import {
 } from './write-request.ts';
 
 const generateNameAttempts = 8;
+
+const serversOwn = ['uid', 'creationTimestamp', 'deletionTimestamp', 'deletionGracePeriodSeconds', 'selfLink'] as const;
 
 /** CREATE of every resource: what Kubernetes' `rest.BeforeCreate` and generic store do. */
 export class Creation {
@@ -45,21 +48,29 @@ export class Creation {
       if (metadata.name !== undefined && metadata.name !== '') throw nameMismatch(metadata.name, name);
       metadata.name = name;
     }
+    // Of a PUT or an apply it is the version of what is gone.
+    if (name !== '') delete metadata.resourceVersion;
     if (!write.dryRun && isVersion(metadata.resourceVersion)) {
       throw unexplained('resourceVersion should not be set on objects to be created');
     }
     // What is only tried answers with what it was given.
     if (!write.dryRun || !isVersion(metadata.resourceVersion)) delete metadata.resourceVersion;
     dropRepeatedOwners(object, write.warn, false);
-    const generated = !metadata.name && !!metadata.generateName;
-    const template = generated ? { ...metadata } : undefined;
     row.defaults?.(object);
+    for (const field of serversOwn) if (metadata[field] !== undefined) delete metadata[field];
+    // What admission and the server itself add belongs to nobody.
+    this.#parts.track?.(object, undefined, row, tracked(write, '', new Date()));
+    // Those who may change an object see it before it has a generated name, a uid or a time.
+    const target = { row, namespace, name: metadata.name ?? '', subresource: '' };
+    await this.#parts.admission.admit(admissionOf('CREATE', target, object, undefined, write));
+    dropRepeatedOwners(object, write.warn, true);
+    if (row.handle.namespaced) setNamespace(row, object, namespace);
+    const generated = !metadata.name && !!metadata.generateName;
     for (let attempt = 1; ; attempt++) {
-      if (generated) {
-        metadata.name = generatedName(template!.generateName!);
-      }
+      if (generated) metadata.name = generatedName(metadata.generateName!);
       try {
-        return await this.#createNamed(row, namespace, object, write);
+        // What is made of one name must not be left for the next.
+        return await this.#createNamed(row, namespace, generated ? cloneWithFractions(object) : object, write);
       } catch (error) {
         if (!isApiError(error, 'AlreadyExists')) throw error;
         if (!generated) throw await this.#whetherDeleted(row, cacheKey(namespace, metadata.name!), error);
@@ -84,26 +95,20 @@ export class Creation {
     const now = new Date();
     const metadata = object.metadata!;
     const context = writeContext(write, namespace, '', now);
-    // Admission plug-ins must see the identity that the object will have.
+
     metadata.uid = randomUUID();
     metadata.creationTimestamp = formatTime(now);
-    delete metadata.deletionTimestamp;
-    delete metadata.deletionGracePeriodSeconds;
-    delete metadata.selfLink;
-    delete metadata.generation;
+
+    if (row.hasGeneration && !row.generationStartsUnset) metadata.generation = 1;
+    row.prepareForCreate?.(object, context);
     const target = { row, namespace, name: metadata.name ?? '', subresource: '' };
     const admission = admissionOf('CREATE', target, object, undefined, write);
-    // What admission and the server itself add belongs to nobody.
-    this.#parts.track?.(object, undefined, row, tracked(write, '', now));
-    await this.#parts.admission.admit(admission);
-    dropRepeatedOwners(object, write.warn, true);
-    if (row.hasGeneration) metadata.generation = 1;
-    row.prepareForCreate?.(object, context);
     const held = this.#parts.reservations.reserve?.(row, object, undefined);
     return this.#parts.reservations.holding(held, async () => {
+      refuseInvalid(row, metadata.name ?? '', held?.errors ?? []);
       refuseInvalid(row, metadata.name ?? '', [
         ...(metadata.name ? [] : [nameRequired]),
-        ...(held?.errors ?? []),
+
         ...(row.validate?.(object, context) ?? []),
       ]);
       for (const warning of row.warnings?.(object, undefined) ?? []) write.warn(warning);

@@ -84,6 +84,7 @@ export class Deletion {
         identity: write.identity,
         dryRun: write.dryRun,
         warn: write.warn,
+        options,
         ...(write.notes && { notes: write.notes }),
       };
       if (write.isAdmitted !== true) {
@@ -107,14 +108,15 @@ export class Deletion {
       }
       if (write.dryRun) return this.#gone(row, view);
       const result = await this.#objects.remove(current, write.fence);
-      if ('revision' in result) return this.#gone(row, view.withRevision(result.revision));
+      if ('revision' in result) return this.#gone(row, view, result.revision);
       current = result.newer;
     }
     throw modified(row.handle, name);
   }
 
-  #gone(row: ResourceRow, object: StoredObject): Deleted {
-    if (returnsDeleted.has(row.storage)) return { object, gone: true };
+  #gone(row: ResourceRow, object: StoredObject, revision?: number): Deleted {
+    if (returnsDeleted.has(row.storage))
+      return { object: revision === undefined ? object : object.withRevision(revision), gone: true };
     return { status: successStatus(row.handle, object.name, object.object.metadata?.uid) };
   }
 }

@@ -47,7 +47,8 @@ export function changedSystemMetadata(next: KubernetesObject, old: KubernetesObj
   const before = old.metadata as Record<string, unknown>;
   const errors: Errors = [];
   const refuse = (field: string) => invalid(errors, `metadata.${field}`, metadata[field], immutableMessage);
-  if (metadata['uid'] && metadata['uid'] !== before['uid']) refuse('uid');
+  for (const field of ['name', 'namespace', 'uid'])
+    if (metadata[field] && metadata[field] !== before[field]) refuse(field);
   if (metadata['deletionTimestamp'] && before['deletionTimestamp'] === undefined) refuse('deletionTimestamp');
   const grace = metadata['deletionGracePeriodSeconds'];
   if (grace !== undefined && grace !== before['deletionGracePeriodSeconds']) refuse('deletionGracePeriodSeconds');
@@ -58,11 +59,8 @@ export function keepSystemMetadata(next: KubernetesObject, old: KubernetesObject
   const metadata = next.metadata as Record<string, unknown>;
   const before = old.metadata as Record<string, unknown>;
   for (const field of systemMetadata) {
-    if (before[field] === undefined) delete metadata[field];
-    else metadata[field] = before[field];
-  }
-  if (metadata['managedFields'] === undefined && before['managedFields'] !== undefined) {
-    metadata['managedFields'] = before['managedFields'];
+    if (before[field] !== undefined) metadata[field] = before[field];
+    else if (metadata[field] !== undefined) delete metadata[field];
   }
 }
 

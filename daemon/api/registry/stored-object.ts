@@ -2,6 +2,7 @@ import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
+import { DecodeError, decodeObject } from '../codec/decode.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { cloneObject } from './clone-object.ts';
 
@@ -119,7 +120,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   get object(): T {
     let object = this.#object?.deref();
     if (object === undefined) {
-      object = this.#decode();
+      object = inPresentForm(this.row, this.#decode());
       this.#object = new WeakRef(object);
     }
     return object;
@@ -243,6 +244,21 @@ function ownForm(row: ResourceRow, object: KubernetesObject): KubernetesObject {
 
 export function viewOf(stored: StoredObject, row: ResourceRow): StoredObject | Promise<StoredObject> {
   return row.convert === undefined ? stored.viewAs(row) : viewsOf([stored], row).then(([view]) => view!);
+}
+
+/**
+ * What an older Balsa or another server has stored may have `hostNetwork: false`, or lack what is always there now. Whoever compares it
+ * with what comes in would see a change where there is none.
+ */
+function inPresentForm<T extends KubernetesObject>({ handle }: ResourceRow, object: T): T {
+  if (isCustomDefinition(handle.definition)) return object;
+  try {
+    return decodeObject<T>(handle.definition, object).object;
+  } catch (error) {
+    // It can still be read and deleted.
+    if (error instanceof DecodeError) return object;
+    throw error;
+  }
 }
 
 function typeFirst(row: ResourceRow, object: KubernetesObject): KubernetesObject {

@@ -1,5 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { AdmissionRequest } from '../admission/admission.ts';
+import { keepTimesIfUnchanged } from '../patch/managed-fields.ts';
 import type { FieldError, WriteContext } from '../resources/resource-row.ts';
 import { invalid, modified, notFound, unexplained } from '../status-errors.ts';
 import { jsonEqual } from './deep-equal.ts';
@@ -132,12 +133,18 @@ export class Update {
     }
     const changed = changedSystemMetadata(next, old);
     keepSystemMetadata(next, old);
+    if (oldMetadata.managedFields !== undefined) metadata.managedFields ??= oldMetadata.managedFields;
     row.defaults?.(next);
-    const strategy = strategyOf(row, subresource);
-    strategy.prepareForUpdate?.(next, old, context);
+    // What admission and the server itself change belongs to nobody.
+    if (write.isUntracked !== true) this.#parts.track?.(next, old, row, tracked(write, subresource, now));
     const admission = admissionOf('UPDATE', target, next, old, write);
     if (write.isAdmitted !== true) await this.#parts.admission.admit(admission);
     dropRepeatedOwners(next, write.warn, true);
+    // Admission may not make another object of it either.
+    refuseInvalid(row, metadata.name ?? '', changedSystemMetadata(next, old));
+    keepSystemMetadata(next, old);
+    // After admission, which may change no more through this path than the writer may.
+    strategyOf(row, subresource).prepareForUpdate?.(next, old, context);
     const held = subresource === '' ? this.#parts.reservations.reserve?.(row, next, old) : undefined;
     try {
       return (await this.#finishUpdate(target, old, next, write, context, admission, held, changed))
@@ -171,26 +178,26 @@ export class Update {
     const isBinding = subresource === 'binding';
     if (row.hasGeneration) {
       const noted =
-        row.generationCountsAnnotations === true &&
+        row.generationCounts !== undefined &&
         subresource === '' &&
-        !jsonEqual(metadata.annotations ?? {}, oldMetadata.annotations ?? {});
+        !jsonEqual(metadata[row.generationCounts] ?? {}, oldMetadata[row.generationCounts] ?? {});
       const changed = !isBinding && (noted || !jsonEqual(next, old, row.generationIgnores ?? notSpec));
       const generation = (oldMetadata.generation ?? 0) + (changed ? 1 : 0);
       if (generation > 0) metadata.generation = generation;
     }
-    if (changed.length === 0 && jsonEqual(next, old)) return false;
-    if (!isBinding) this.#parts.track?.(next, old, row, tracked(write, subresource, context.now));
+
     const metadataErrors = [...metadataChanges(next, old), ...changed];
+    refuseInvalid(row, name, held?.errors ?? []);
     refuseInvalid(row, name, [
-      ...(held?.errors ?? []),
       // Checked for all kinds, and by each kind again: the original says it twice.
       ...metadataErrors,
       ...metadataErrors,
       ...(strategy.validateUpdate?.(next, old, context) ?? []),
     ]);
-    if (subresource !== 'status') for (const warning of row.warnings?.(next, old) ?? []) write.warn(warning);
+    for (const warning of strategy.warnings?.(next, old) ?? []) write.warn(warning);
     if (write.isAdmitted !== true) await this.#parts.admission.validate(admission);
-    return true;
+    keepTimesIfUnchanged(next, old);
+    return !jsonEqual(next, old);
   }
 }
 

@@ -22,6 +22,10 @@ export interface WriteRequest {
   readonly operation?: 'Update' | 'Apply';
   /** Admission has been asked about the request that this write is a part of. */
   readonly isAdmitted?: boolean;
+  /** What a request to a subresource changes by the way belongs to no manager. */
+  readonly isUntracked?: boolean;
+  /** As the client has sent them, for admission. */
+  readonly options?: object | undefined;
   /** Who leads no more must not write any more. */
   readonly fence?: Fence | undefined;
 }
@@ -71,7 +75,7 @@ export interface WriteParts {
 }
 
 export function refuseInvalid(row: ResourceRow, name: string, errors: readonly FieldError[]): void {
-  if (errors.length > 0) throw invalid(row.handle, name, errors);
+  if (errors.length > 0) throw invalid(row.stored?.handle ?? row.handle, name, errors);
 }
 
 /** What admission is told of a write. `object` and `old` are those that will be stored and replaced. */
@@ -80,7 +84,7 @@ export function admissionOf(
   { row, namespace, name, subresource }: UpdateTarget,
   object: KubernetesObject,
   old: KubernetesObject | undefined,
-  { identity, dryRun, warn, notes }: WriteRequest,
+  { identity, dryRun, warn, notes, options }: WriteRequest,
 ): AdmissionRequest {
   return {
     operation,
@@ -94,6 +98,7 @@ export function admissionOf(
     dryRun,
     warn,
     ...(notes && { notes }),
+    options,
   };
 }
 

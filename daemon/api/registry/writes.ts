@@ -5,7 +5,7 @@ import { decodeBody, invalidPatch, type RequestBody } from '../codec/decode-body
 import { inFieldOrder } from '../codec/field-order.ts';
 import { cloneWithFractions } from '../customresources/fractions.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { conflict, notFound } from '../status-errors.ts';
+import { conflict } from '../status-errors.ts';
 import { registryPrefix } from './cache-hub.ts';
 import { Creation } from './creation.ts';
 import { dropRepeatedOwners, nameMismatch, setNamespace } from './object-metadata.ts';
@@ -45,11 +45,12 @@ export class Writes {
     return this.createObject(row, namespace, object, write, name);
   }
 
-  /** PUT. */
+  /** PUT. `requireCreate` fails when the writer may not create what is not there. */
   async put(
     target: UpdateTarget,
     body: RequestBody,
     write: WriteRequest,
+    requireCreate: () => Promise<void>,
   ): Promise<{ object: StoredObject; created: boolean }> {
     const { row, name, namespace } = target;
     const next = decodeBody<KubernetesObject>(row.handle, body, write.fieldValidation, write.warn);
@@ -59,15 +60,15 @@ export class Writes {
     dropRepeatedOwners(next, write.warn, false);
     const allowCreate = row.allowCreateOnUpdate === true && target.subresource === '';
     const compute = (current: KubernetesObject) => {
-      checkUid(row, cacheKey(namespace, name), next.metadata?.uid, current.metadata?.uid);
+      checkPrecondition(row, cacheKey(namespace, name), next.metadata?.uid, current.metadata?.uid);
       return cloneWithFractions(next);
     };
     try {
       return { object: await this.update(target, compute, write), created: false };
     } catch (error) {
       if (!allowCreate || !isApiError(error, 'NotFound') || error.status.details?.name !== name) throw error;
-      checkUid(row, cacheKey(namespace, name), next.metadata.uid, '');
-      if (next.metadata.resourceVersion) throw notFound(row.handle, name);
+      checkPrecondition(row, cacheKey(namespace, name), next.metadata.uid, '');
+      await requireCreate();
       return { object: await this.createObject(row, namespace, cloneWithFractions(next), write, name), created: true };
     }
   }
@@ -109,11 +110,17 @@ export class Writes {
 }
 
 /** Whoever replaces an object may say which one: another of the same name is left alone. */
-export function checkUid(row: ResourceRow, key: string, wanted: string | undefined, found: string | undefined): void {
+export function checkPrecondition(
+  row: ResourceRow,
+  key: string,
+  wanted: string | undefined,
+  found: string | undefined,
+  what: 'UID' | 'ResourceVersion' = 'UID',
+): void {
   if (!wanted || wanted === found) return;
   throw conflict(
     row.handle,
     key.slice(key.indexOf('/') + 1),
-    `StorageError: invalid object, Code: 4, Key: ${registryPrefix}${row.storage}/${key}, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: UID in precondition: ${wanted}, UID in object meta: ${found}`,
+    `StorageError: invalid object, Code: 4, Key: ${registryPrefix}${row.storage}/${key}, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: ${what} in precondition: ${wanted}, ${what} in object meta: ${found}`,
   );
 }

@@ -41,12 +41,17 @@ export const appsRows: readonly ResourceRow[] = [
       keepStatus(daemonSet, old);
       countTemplateGeneration(daemonSet, old);
     },
-    statusStrategy: { prepareForUpdate: keepSpec },
+    statusStrategy: {
+      prepareForUpdate: (daemonSet, old) => {
+        keepSpec(daemonSet, old);
+        countTemplateGeneration(daemonSet, old);
+      },
+    },
   }),
   defineRow(deployments, {
     ...workload,
     shortNames: ['deploy'],
-    generationCountsAnnotations: true,
+    generationCounts: 'annotations',
     defaults: defaultDeployment,
     scale: workloadScale,
     ...separateStatus({ initialStatus: () => ({}), statusKeeps: 'labels' }),

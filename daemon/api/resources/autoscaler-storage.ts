@@ -2,19 +2,25 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { HorizontalPodAutoscaler as AutoscalerV1 } from '../../apimachinery/types/autoscaling-v1.ts';
 import type { HorizontalPodAutoscaler, MetricSpec, MetricStatus } from '../../apimachinery/types/autoscaling-v2.ts';
 import { horizontalpodautoscalers } from '../../apimachinery/types/resources.ts';
+import { DecodeError, decodeObject } from '../codec/decode.ts';
+import {
+  annotatedBehavior,
+  annotatedMetric,
+  behaviorAnnotation,
+  behaviorOfAnnotation,
+  conditionsAnnotation,
+  currentMetricsAnnotation,
+  metricOfAnnotation,
+  metricsAnnotation,
+} from './autoscaler-annotations.ts';
+import { defaultAutoscaler } from './defaults/autoscaling.ts';
 import type { StoredAs } from './resource-row.ts';
-
-/** Annotations in which v1 carries what it has no field for. */
-const metricsAnnotation = 'autoscaling.alpha.kubernetes.io/metrics';
-const behaviorAnnotation = 'autoscaling.alpha.kubernetes.io/behavior';
-const conditionsAnnotation = 'autoscaling.alpha.kubernetes.io/conditions';
-const currentMetricsAnnotation = 'autoscaling.alpha.kubernetes.io/current-metrics';
 
 function isCpuUtilization(metric: MetricSpec): boolean {
   return metric.type === 'Resource' && metric.resource?.name === 'cpu' && metric.resource.target.type === 'Utilization';
 }
 
-function cpuStatus(metrics: readonly MetricStatus[] | undefined): number | undefined {
+function cpuStatus(metrics: readonly MetricStatus[] | null | undefined): number | undefined {
   return metrics?.find((metric) => metric.resource?.name === 'cpu')?.resource?.current.averageUtilization;
 }
 
@@ -25,10 +31,14 @@ function fromStored(stored: KubernetesObject): AutoscalerV1 {
   const cpu = metrics?.find(isCpuUtilization);
   const others = metrics?.filter((metric) => metric !== cpu) ?? [];
   const annotations: Record<string, string> = { ...metadata.annotations };
-  if (others.length > 0) annotations[metricsAnnotation] = JSON.stringify(others);
-  if (behavior !== undefined) annotations[behaviorAnnotation] = JSON.stringify(behavior);
+  if (others.length > 0)
+    annotations[metricsAnnotation] = JSON.stringify(others.map((metric) => annotatedMetric(metric, 'target')));
+  if (behavior !== undefined) annotations[behaviorAnnotation] = JSON.stringify(annotatedBehavior(behavior));
   if (conditions !== undefined) annotations[conditionsAnnotation] = JSON.stringify(conditions);
-  if (currentMetrics !== undefined) annotations[currentMetricsAnnotation] = JSON.stringify(currentMetrics);
+  if (currentMetrics)
+    annotations[currentMetricsAnnotation] = JSON.stringify(
+      currentMetrics.map((metric) => annotatedMetric(metric, 'current')),
+    );
   const utilization = cpu?.resource?.target.averageUtilization;
   const current = cpuStatus(currentMetrics);
   return {
@@ -44,30 +54,48 @@ function fromStored(stored: KubernetesObject): AutoscalerV1 {
   };
 }
 
-function parsed(annotations: Record<string, string>, key: string): unknown {
+/** Takes an annotation away, and yields it as the object of v2 that `place` makes of it. */
+function taken(
+  annotations: Record<string, string>,
+  key: string,
+  place: (value: unknown) => object,
+): HorizontalPodAutoscaler | undefined {
   const text = annotations[key];
   delete annotations[key];
   if (text === undefined) return undefined;
   try {
-    return JSON.parse(text);
+    return decodeObject<HorizontalPodAutoscaler>(horizontalpodautoscalers.definition, place(JSON.parse(text))).object;
   } catch (error) {
     // The annotation is the user's to write: one that does not parse says nothing, as in the original.
-    if (error instanceof SyntaxError) return undefined;
+    if (error instanceof SyntaxError || error instanceof DecodeError) return undefined;
     throw error;
   }
 }
 
+const metricsOf = (value: unknown, amount: 'target' | 'current') =>
+  Array.isArray(value) ? value.map((metric) => metricOfAnnotation(metric, amount)) : undefined;
+
 function toStored(object: AutoscalerV1): HorizontalPodAutoscaler {
   const annotations: Record<string, string> = { ...object.metadata.annotations };
   const { targetCPUUtilizationPercentage, ...spec } = object.spec;
-  const { currentCPUUtilizationPercentage: _current, ...status } = object.status ?? { desiredReplicas: 0 };
-  const others = parsed(annotations, metricsAnnotation);
-  const behavior = parsed(annotations, behaviorAnnotation);
-  const conditions = parsed(annotations, conditionsAnnotation);
-  const currentMetrics = parsed(annotations, currentMetricsAnnotation);
-  const metrics: MetricSpec[] = Array.isArray(others) ? others : [];
+  const { currentCPUUtilizationPercentage: averageUtilization, ...status } = object.status ?? { desiredReplicas: 0 };
+  const metrics =
+    taken(annotations, metricsAnnotation, (value) => ({ spec: { metrics: metricsOf(value, 'target') } }))?.spec
+      .metrics ?? [];
+  const behavior = taken(annotations, behaviorAnnotation, (value) => ({
+    spec: { behavior: behaviorOfAnnotation(value) },
+  }))?.spec.behavior;
+  const conditions = taken(annotations, conditionsAnnotation, (value) => ({ status: { conditions: value } }))?.status
+    ?.conditions;
+  const currentMetrics =
+    taken(annotations, currentMetricsAnnotation, (value) => ({
+      status: { currentMetrics: metricsOf(value, 'current') },
+    }))?.status?.currentMetrics ??
+    (averageUtilization === undefined
+      ? null
+      : [{ type: 'Resource', resource: { name: 'cpu', current: { averageUtilization } } }]);
   if (targetCPUUtilizationPercentage !== undefined) {
-    metrics.unshift({
+    metrics.push({
       type: 'Resource',
       resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: targetCPUUtilizationPercentage } },
     });
@@ -81,10 +109,12 @@ function toStored(object: AutoscalerV1): HorizontalPodAutoscaler {
     status: {
       ...status,
       ...(conditions === undefined ? {} : { conditions }),
-      ...(currentMetrics === undefined ? {} : { currentMetrics }),
+      currentMetrics,
     },
   };
-  return result as unknown as HorizontalPodAutoscaler;
+  const stored = decodeObject<HorizontalPodAutoscaler>(horizontalpodautoscalers.definition, result).object;
+  defaultAutoscaler(stored);
+  return stored;
 }
 
 /** Autoscalers are stored as v2; v1 keeps what it cannot say in annotations. */

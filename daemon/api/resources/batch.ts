@@ -1,7 +1,7 @@
 import { cronjobs, jobs } from '../../apimachinery/types/resources.ts';
 import { defaultCronJob, defaultJob } from './defaults/workloads.ts';
 import { defineRow } from './define-row.ts';
-import { defaultJobLabels, generateJobSelector } from './job-strategy.ts';
+import { generateJobSelector } from './job-strategy.ts';
 import type { ResourceRow } from './resource-row.ts';
 import { jobFields } from './selectable-fields.ts';
 import { keepSpec, keepStatus, separateStatus } from './status-separation.ts';
@@ -27,7 +27,6 @@ export const batchRows: readonly ResourceRow[] = [
     prepareForCreate: (job) => {
       job.status = {};
       generateJobSelector(job);
-      defaultJobLabels(job);
     },
     prepareForUpdate: keepStatus,
     statusStrategy: { prepareForUpdate: keepSpec },

@@ -1,6 +1,7 @@
 import { formatTime } from '../../apimachinery/time.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { WriteContext } from './resource-row.ts';
+import { setOrDelete } from './status-separation.ts';
 
 const snapshotGroup = 'snapshot.storage.k8s.io';
 
@@ -9,12 +10,14 @@ const snapshotGroup = 'snapshot.storage.k8s.io';
  * `dataSourceRef`, which older clients do not know.
  */
 export function dropForeignDataSource({ spec }: PersistentVolumeClaim, old?: PersistentVolumeClaim): void {
+  // Sources in other namespaces are off in the original too.
+  if (spec.dataSourceRef?.namespace && old?.spec.dataSourceRef === undefined) delete spec.dataSourceRef;
   const { dataSource, dataSourceRef } = spec;
   if (dataSource === undefined || dataSourceRef !== undefined || old?.spec.dataSource !== undefined) return;
   if (!isClaimOrSnapshot(dataSource)) delete spec.dataSource;
 }
 
-function isClaimOrSnapshot({ apiGroup, kind }: { apiGroup?: string; kind: string }): boolean {
+function isClaimOrSnapshot({ apiGroup, kind }: { apiGroup?: string | null; kind: string }): boolean {
   return apiGroup ? apiGroup === snapshotGroup && kind === 'VolumeSnapshot' : kind === 'PersistentVolumeClaim';
 }
 
@@ -26,12 +29,17 @@ export function normalizeDataSources(claim: PersistentVolumeClaim): void {
     spec.dataSourceRef = { ...dataSource };
   } else if (dataSource === undefined && dataSourceRef !== undefined && !dataSourceRef.namespace) {
     const { apiGroup, kind, name } = dataSourceRef;
-    if (isClaimOrSnapshot(dataSourceRef))
-      spec.dataSource = { ...(apiGroup === undefined ? {} : { apiGroup }), kind, name };
+    spec.dataSource = { apiGroup: apiGroup ?? null, kind, name };
   }
 }
 
-export function preparePersistentVolumeStatus(volume: PersistentVolume, old: PersistentVolume, context: WriteContext) {
-  if (volume.status === undefined || volume.status.phase === old.status?.phase) return;
-  volume.status.lastPhaseTransitionTime = formatTime(context.now);
+/** The time of a new phase is now, unless the writer says another. */
+export function preparePersistentVolumeStatus(
+  { status = {} }: PersistentVolume,
+  old: PersistentVolume,
+  context: WriteContext,
+): void {
+  const before = old.status?.lastPhaseTransitionTime;
+  if ((status.lastPhaseTransitionTime ?? before) !== before) return;
+  setOrDelete(status, 'lastPhaseTransitionTime', status.phase === old.status?.phase ? before : formatTime(context.now));
 }

@@ -1,4 +1,6 @@
+import { randomUUID } from 'node:crypto';
 import { formatTime } from '../../apimachinery/time.ts';
+import type { ServiceAccount } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,
   endpoints,
@@ -36,6 +38,11 @@ import { coreEventFields, namespaceFields, nodeFields, replicaFields, secretFiel
 import { serviceRow } from './service.ts';
 import { keepSpec, keepStatus, separateStatus } from './status-separation.ts';
 
+/** Of the secrets of an account only the names count. */
+function keepSecretNames(account: ServiceAccount): void {
+  account.secrets &&= account.secrets.map(({ name }) => (name === undefined ? {} : { name }));
+}
+
 /** The core group, v1. */
 export const coreRows: readonly ResourceRow[] = [
   podRow,
@@ -54,7 +61,14 @@ export const coreRows: readonly ResourceRow[] = [
     selectableFields: coreEventFields,
     hasNoDependents: true,
   }),
-  defineRow(limitranges, { shortNames: ['limits'], allowCreateOnUpdate: true, defaults: defaultLimitRange }),
+  defineRow(limitranges, {
+    shortNames: ['limits'],
+    allowCreateOnUpdate: true,
+    defaults: defaultLimitRange,
+    prepareForCreate: ({ metadata }) => {
+      metadata.name ||= randomUUID();
+    },
+  }),
   defineRow(namespaces, {
     shortNames: ['ns'],
     defaults: defaultNamespace,
@@ -71,9 +85,21 @@ export const coreRows: readonly ResourceRow[] = [
     storage: 'minions',
     defaults: defaultNode,
     selectableFields: nodeFields,
-    // A kubelet registers its node with the status it has: only updates drop it.
-    prepareForUpdate: keepStatus,
-    statusStrategy: { prepareForUpdate: keepSpec },
+    // A kubelet registers its node with the status it has: only updates drop it. Configuring kubelets through the API is no more.
+    prepareForCreate: (node) => {
+      delete node.spec.configSource;
+      delete node.status?.config;
+    },
+    prepareForUpdate: (node, old) => {
+      keepStatus(node, old);
+      delete node.spec.configSource;
+    },
+    statusStrategy: {
+      prepareForUpdate: (node, old) => {
+        keepSpec(node, old);
+        delete node.status?.config;
+      },
+    },
   }),
   defineRow(persistentvolumeclaims, {
     shortNames: ['pvc'],
@@ -122,5 +148,9 @@ export const coreRows: readonly ResourceRow[] = [
     ...separateStatus({ initialStatus: () => ({}) }),
   }),
   defineRow(secrets, { defaults: defaultSecret, selectableFields: secretFields }),
-  defineRow(serviceaccounts, { shortNames: ['sa'] }),
+  defineRow(serviceaccounts, {
+    shortNames: ['sa'],
+    prepareForCreate: keepSecretNames,
+    prepareForUpdate: keepSecretNames,
+  }),
 ];

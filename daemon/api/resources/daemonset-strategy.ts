@@ -2,7 +2,7 @@ import type { DaemonSet } from '../../apimachinery/types/apps-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
 
 /** Where apps/v1 keeps the template's generation, a field of older versions. */
-const templateGeneration = 'deprecated.daemonset.template.generation';
+export const templateGeneration = 'deprecated.daemonset.template.generation';
 
 export function startTemplateGeneration(daemonSet: DaemonSet): void {
   daemonSet.metadata.annotations = { ...daemonSet.metadata.annotations, [templateGeneration]: '1' };

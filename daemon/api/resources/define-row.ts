@@ -1,5 +1,6 @@
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { builtinColumns } from '../table/builtin-columns.ts';
+import { warnOfStatusAddresses } from '../validation/address-warnings.ts';
 import { warningsOf } from '../validation/warnings.ts';
 import type { Column, ResourceRow, UpdateStrategy } from './resource-row.ts';
 import { validationOf } from './validation-of-row.ts';
@@ -34,7 +35,13 @@ export function defineRow<T extends KubernetesObject>(handle: Resource<T>, facts
     validateUpdate: rules.validateUpdate,
     ...(given.statusStrategy === undefined
       ? {}
-      : { statusStrategy: { validateUpdate: rules.validateStatusUpdate, ...given.statusStrategy } }),
+      : {
+          statusStrategy: {
+            validateUpdate: rules.validateStatusUpdate,
+            warnings: warnOfStatusAddresses,
+            ...given.statusStrategy,
+          },
+        }),
     ...(subresources.length === 0 ? {} : { subresourceStrategies: Object.fromEntries(subresources) }),
   };
 }

@@ -17,3 +17,12 @@ export function markDefinitionDeleted(crd: CustomResourceDefinition): void {
     }),
   };
 }
+
+/** A version counts as stored from the write that makes it the storage version. */
+export function prepareDefinitionForUpdate(crd: CustomResourceDefinition, old: CustomResourceDefinition): void {
+  const stored = crd.spec.versions?.find(({ storage }) => storage);
+  crd.status = {
+    ...old.status,
+    storedVersions: [...new Set([...(old.status?.storedVersions ?? []), ...(stored ? [stored.name] : [])])],
+  };
+}

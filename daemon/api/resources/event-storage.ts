@@ -17,7 +17,7 @@ const renamed = [
 function rename(object: object, apiVersion: string, pairs: readonly (readonly [string, string])[]): object {
   const names = new Map(pairs);
   const result: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(object)) result[names.get(name) ?? name] = value;
+  for (const [name, value] of Object.entries(object)) if (value !== '') result[names.get(name) ?? name] = value;
   result['apiVersion'] = apiVersion;
   return result;
 }
@@ -31,5 +31,6 @@ export const eventsStoredAsCore: StoredAs<Event> = {
       'events.k8s.io/v1',
       renamed.map(([event, core]) => [core, event]),
     ) as Event,
-  toStored: (event) => rename(event, 'v1', renamed) as CoreEvent,
+  toStored: (event) =>
+    ({ reportingComponent: '', reportingInstance: '', ...rename(event, 'v1', renamed) }) as CoreEvent,
 };

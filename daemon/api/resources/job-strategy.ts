@@ -1,4 +1,5 @@
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
+import { equalJson } from '../patch/json-value.ts';
 
 /** Labels that tie pods to their Job, under the group's prefix and, for older readers, bare. */
 const controllerUid = 'controller-uid';
@@ -15,6 +16,8 @@ export function generateJobSelector(job: Job): void {
   job.spec.template.metadata ??= {};
   job.spec.template.metadata.labels ??= {};
   const { labels } = job.spec.template.metadata;
+  // A Job without labels of its own has those of its pods: `kubectl get jobs -l job-name=...` finds it.
+  const inherits = equalJson(job.metadata.labels ?? {}, labels);
   for (const [key, value] of [
     [jobName, name],
     [controllerUid, uid],
@@ -22,13 +25,8 @@ export function generateJobSelector(job: Job): void {
     labels[key] ??= value;
     labels[prefix + key] ??= value;
   }
+  if (inherits) job.metadata.labels = { ...labels };
   job.spec.selector ??= {};
   job.spec.selector.matchLabels ??= {};
   job.spec.selector.matchLabels[prefix + controllerUid] ??= uid;
-}
-
-/** A Job without labels has those of its pods: `kubectl get jobs -l job-name=...` finds it. */
-export function defaultJobLabels({ metadata, spec }: Job): void {
-  const { labels } = spec.template.metadata ?? {};
-  if (labels !== undefined && Object.keys(metadata.labels ?? {}).length === 0) metadata.labels = { ...labels };
 }

@@ -33,10 +33,11 @@ import {
   defaultPriorityLevel,
   defaultResourceClaim,
   defaultResourceClaimTemplate,
+  defaultResourceSlice,
 } from './defaults/platform.ts';
 import { defaultEndpointSlice } from './defaults/service.ts';
 import { defineRow } from './define-row.ts';
-import { markDefinitionDeleted } from './definition-strategy.ts';
+import { markDefinitionDeleted, prepareDefinitionForUpdate } from './definition-strategy.ts';
 import { eventsStoredAsCore } from './event-storage.ts';
 import type { ResourceRow } from './resource-row.ts';
 import { eventFields, requestFields, sliceFields } from './selectable-fields.ts';
@@ -57,6 +58,11 @@ export const platformRows: readonly ResourceRow[] = [
     shortNames: ['csr'],
     defaults: defaultCertificateSigningRequest,
     selectableFields: requestFields,
+    resetFields: {
+      '': ['spec', 'status'],
+      status: ['spec', 'status.conditions'],
+      approval: ['spec', 'status.certificate'],
+    },
     prepareForCreate: prepareRequestForCreate,
     prepareForUpdate: prepareRequestForUpdate,
     statusStrategy: { prepareForUpdate: prepareRequestStatus },
@@ -74,14 +80,15 @@ export const platformRows: readonly ResourceRow[] = [
     },
     ...separateStatus({
       initialStatus: ({ spec }) => ({
-        conditions: [],
+        conditions: null,
         acceptedNames: { plural: '', kind: '' },
         storedVersions: (spec?.versions ?? []).filter(({ storage }) => storage).map(({ name }) => name),
       }),
     }),
+    prepareForUpdate: prepareDefinitionForUpdate,
     markDeleted: markDefinitionDeleted,
   }),
-  defineRow(endpointslices, { hasGeneration: true, defaults: defaultEndpointSlice }),
+  defineRow(endpointslices, { hasGeneration: true, generationCounts: 'labels', defaults: defaultEndpointSlice }),
   defineRow(eventsGroupevents, {
     shortNames: ['ev'],
     allowCreateOnUpdate: true,
@@ -117,6 +124,6 @@ export const platformRows: readonly ResourceRow[] = [
   defineRow(deviceclasses, { hasGeneration: true }),
   defineRow(resourceclaims, { defaults: defaultResourceClaim, ...separateStatus(emptyStatus) }),
   defineRow(resourceclaimtemplates, { defaults: defaultResourceClaimTemplate }),
-  defineRow(resourceslices, { hasGeneration: true, selectableFields: sliceFields }),
-  defineRow(runtimeclasses, { allowUnconditionalUpdate: false }),
+  defineRow(resourceslices, { hasGeneration: true, defaults: defaultResourceSlice, selectableFields: sliceFields }),
+  defineRow(runtimeclasses, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false }),
 ];

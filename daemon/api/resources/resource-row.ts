@@ -45,6 +45,8 @@ export interface WriteContext {
 
 /** What a write through a path (the object itself, or one subresource) may change, and what must hold after it. */
 export interface UpdateStrategy<T> {
+  /** What a client is told of a write that is accepted. */
+  readonly warnings?: (object: T, old: T | undefined) => string[];
   /** In place: resets what this path may not change (status on the main path, everything else on `status`). */
   readonly prepareForUpdate?: (object: T, old: T, context: WriteContext) => void;
   readonly validateUpdate?: (object: T, old: T, context: WriteContext) => FieldError[];
@@ -94,10 +96,14 @@ export interface ResourceRow<T extends KubernetesObject = KubernetesObject> exte
   readonly normalizeStored?: (object: T) => void;
   readonly prepareForCreate?: (object: T, context: WriteContext) => void;
   readonly validate?: (object: T, context: WriteContext) => FieldError[];
-  readonly warnings?: (object: T, old: T | undefined) => string[];
   readonly statusStrategy?: UpdateStrategy<T>;
   /** Strategies of further subresources whose body is the object: `ephemeralcontainers`, `resize`, `approval`, `finalize`. */
   readonly subresourceStrategies?: Readonly<Record<string, UpdateStrategy<T>>>;
+  /**
+   * By subresource (empty: the object itself), the fields that its writers never own, such as `metadata.labels`. Default: `spec` for
+   * `status`, and `status` for the others.
+   */
+  readonly resetFields?: Readonly<Record<string, readonly string[]>>;
   /** How this served version reads and writes the objects of another version, the one that is stored. */
   readonly stored?: StoredAs<T>;
   /**
@@ -111,8 +117,10 @@ export interface ResourceRow<T extends KubernetesObject = KubernetesObject> exte
   readonly hasGeneration?: boolean;
   /** Fields that may change without a new generation; absent: metadata and status. */
   readonly generationIgnores?: ReadonlySet<string>;
-  /** A change of the annotations bumps the generation too: Deployments only. */
-  readonly generationCountsAnnotations?: boolean;
+  /** A change of this part of the metadata bumps the generation too. */
+  readonly generationCounts?: 'annotations' | 'labels';
+  /** The generation is not set at creation: it counts changes only. */
+  readonly generationStartsUnset?: true;
   /** PUT of an object that does not exist creates it (default false). */
   readonly allowCreateOnUpdate?: boolean;
   /** PUT without resourceVersion overwrites (default true). */

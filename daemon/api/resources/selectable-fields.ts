@@ -16,12 +16,15 @@ type Fields = Readonly<Record<string, string>>;
 
 export const podFields = ({ spec, status }: Pod): Fields => ({
   'spec.nodeName': spec.nodeName ?? '',
+  'spec.host': spec.nodeName ?? '',
   'spec.restartPolicy': spec.restartPolicy ?? '',
   'spec.schedulerName': spec.schedulerName ?? '',
   'spec.serviceAccountName': spec.serviceAccountName ?? '',
   'spec.hostNetwork': String(spec.hostNetwork ?? false),
   'status.phase': status?.phase ?? '',
   'status.podIP': status?.podIP ?? '',
+  // The original takes this name, and has no value for it.
+  'status.podIPs': '',
   'status.nominatedNodeName': status?.nominatedNodeName ?? '',
 });
 

@@ -6,7 +6,7 @@ import type { FieldError } from './resource-row.ts';
 import { chooseFamilies, type IpFamily } from './service-families.ts';
 import { ServiceIpPool } from './service-ip-pool.ts';
 import { PortPool } from './service-port-pool.ts';
-import { wantsClusterIp, wantsHealthCheckPort, wantsNodePorts } from './service-strategy.ts';
+import { mayHaveNodePorts, wantsClusterIp, wantsHealthCheckPort, wantsNodePorts } from './service-strategy.ts';
 
 export interface ServiceAllocatorOptions {
   /** One range, or two of different families: the first is the primary. */
@@ -112,8 +112,11 @@ export class ServiceAllocator {
     const errors: Errors = [];
     const undo: (() => void)[] = [];
     const own = old === undefined ? { ips: [], ports: [] } : holdings(old);
-    this.#allocateIps(service, new Set(own.ips), errors, undo);
-    if (errors.length === 0) this.#allocatePorts(service, new Set(own.ports), errors, undo);
+    // Another address in place of the first is for validation to refuse.
+    const isReplaced = own.ips.length > 0 && service.spec.clusterIP !== old?.spec.clusterIP;
+    if (!isReplaced) this.#allocateIps(service, new Set(own.ips), errors, undo);
+    if (errors.length === 0 && mayHaveNodePorts(service))
+      this.#allocatePorts(service, new Set(own.ports), errors, undo);
     const release = () => {
       for (const step of undo.splice(0)) step();
     };

@@ -1,5 +1,6 @@
-import type { Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
+import type { Service } from '../../apimachinery/types/core-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
+import { isExternallyReachable } from './defaults/service.ts';
 import { keepStatus, setOrDelete } from './status-separation.ts';
 
 /** Node ports are given to services of these types. */
@@ -33,7 +34,9 @@ export function prepareServiceForUpdate(service: Service, old: Service): void {
   if (service.spec.type !== 'LoadBalancer' && old.spec.type === 'LoadBalancer') service.status = { loadBalancer: {} };
 }
 
-const portKey = (port: ServicePort) => `${port.protocol}/${port.port}`;
+export function mayHaveNodePorts({ spec }: Service): boolean {
+  return spec.type === 'NodePort' || spec.type === 'LoadBalancer';
+}
 
 function keepAllocated(service: Service, old: Service): void {
   const { spec } = service;
@@ -46,10 +49,10 @@ function keepAllocated(service: Service, old: Service): void {
     if (spec.ipFamilyPolicy === undefined) setOrDelete(spec, 'ipFamilyPolicy', old.spec.ipFamilyPolicy);
   }
   if (wantsNodePorts(service) && wantsNodePorts(old)) {
-    const before = new Map((old.spec.ports ?? []).map((port) => [portKey(port), port.nodePort]));
+    const before = new Map((old.spec.ports ?? []).map((port) => [port.name, port.nodePort]));
     const taken = new Set((spec.ports ?? []).map((port) => port.nodePort).filter(Boolean));
     for (const port of spec.ports ?? []) {
-      const known = before.get(portKey(port));
+      const known = before.get(port.name);
       if (!port.nodePort && known !== undefined && !taken.has(known)) port.nodePort = known;
     }
   }
@@ -73,6 +76,8 @@ function alignClusterIps({ spec }: Service, { spec: before }: Service): void {
 /** Fields a change of type leaves without meaning, unless the update itself sets them to something new. */
 function dropTypeDependentFields(service: Service, old: Service | undefined): void {
   const { spec } = service;
+  if (spec.type === 'ExternalName' && ['Cluster', 'Local'].includes(spec.internalTrafficPolicy ?? ''))
+    delete spec.internalTrafficPolicy;
   if (old === undefined) return;
   if (!wantsClusterIp(service) && wantsClusterIp(old)) {
     if (equalJson(spec.clusterIPs, old.spec.clusterIPs)) {
@@ -82,11 +87,11 @@ function dropTypeDependentFields(service: Service, old: Service | undefined): vo
     if (equalJson(spec.ipFamilies, old.spec.ipFamilies)) delete spec.ipFamilies;
     if (spec.ipFamilyPolicy === old.spec.ipFamilyPolicy) delete spec.ipFamilyPolicy;
   }
-  if (!wantsNodePorts(service) && wantsNodePorts(old)) {
-    const before = new Map((old.spec.ports ?? []).map((port) => [portKey(port), port.nodePort]));
-    for (const port of spec.ports ?? []) {
-      if (port.nodePort === before.get(portKey(port)) && spec.type !== 'LoadBalancer') delete port.nodePort;
-    }
+  if (!mayHaveNodePorts(service) && mayHaveNodePorts(old)) {
+    const before = new Set(old.spec.ports?.map(({ nodePort }) => nodePort));
+    const { ports = [] } = spec;
+    if (ports.every(({ nodePort }) => !nodePort || before.has(nodePort)))
+      for (const port of ports) delete port.nodePort;
   }
   if (!wantsHealthCheckPort(service) && wantsHealthCheckPort(old)) {
     if (spec.healthCheckNodePort === old.spec.healthCheckNodePort) delete spec.healthCheckNodePort;
@@ -97,9 +102,7 @@ function dropTypeDependentFields(service: Service, old: Service | undefined): vo
     }
     if (spec.loadBalancerClass === old.spec.loadBalancerClass) delete spec.loadBalancerClass;
   }
-  const isExternal = spec.type === 'NodePort' || spec.type === 'LoadBalancer';
-  const wasExternal = old.spec.type === 'NodePort' || old.spec.type === 'LoadBalancer';
-  if (!isExternal && wasExternal && (spec.externalIPs?.length ?? 0) === 0) {
+  if (!isExternallyReachable(service) && isExternallyReachable(old)) {
     if (spec.externalTrafficPolicy === old.spec.externalTrafficPolicy) delete spec.externalTrafficPolicy;
   }
 }

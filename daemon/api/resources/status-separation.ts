@@ -1,5 +1,5 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { UpdateStrategy, WriteContext } from './resource-row.ts';
+import type { ResourceRow, UpdateStrategy, WriteContext } from './resource-row.ts';
 
 interface WithStatus extends KubernetesObject {
   spec?: unknown;
@@ -17,6 +17,7 @@ interface SeparatedStrategies<T> {
   readonly prepareForCreate: (object: T, context: WriteContext) => void;
   readonly prepareForUpdate: (object: T, old: T, context: WriteContext) => void;
   readonly statusStrategy: UpdateStrategy<T>;
+  readonly resetFields?: ResourceRow['resetFields'];
 }
 
 /**
@@ -29,6 +30,9 @@ export function separateStatus<T extends KubernetesObject>(separation: Separatio
       (object as WithStatus).status = separation.initialStatus(object, context);
     },
     prepareForUpdate: keepStatus,
+    ...(separation.statusKeeps && {
+      resetFields: { status: ['spec', separation.statusKeeps === 'labels' ? 'metadata.labels' : 'metadata'] },
+    }),
     statusStrategy: {
       prepareForUpdate: (object, old) => {
         keepSpec(object, old);

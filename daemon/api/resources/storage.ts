@@ -13,7 +13,12 @@ import { separateStatus } from './status-separation.ts';
 
 /** The group storage.k8s.io, v1. */
 export const storageRows: readonly ResourceRow[] = [
-  defineRow(csidrivers, { hasGeneration: true, allowUnconditionalUpdate: false, defaults: defaultCsiDriver }),
+  defineRow(csidrivers, {
+    hasGeneration: true,
+    generationStartsUnset: true,
+    allowUnconditionalUpdate: false,
+    defaults: defaultCsiDriver,
+  }),
   defineRow(csinodes, { allowUnconditionalUpdate: false }),
   defineRow(csistoragecapacities, { allowUnconditionalUpdate: false }),
   defineRow(storageclasses, { shortNames: ['sc'], defaults: defaultStorageClass }),

@@ -195,6 +195,8 @@ t.test('two views of one stored object', (t) => {
     metadata: { name: 'e' },
     message: 'n',
     involvedObject: { name: 'p' },
+    reportingComponent: '',
+    reportingInstance: '',
   });
   t.same(stored!.fromStored(core), event);
 
@@ -204,7 +206,7 @@ t.test('two views of one stored object', (t) => {
     apiVersion: 'autoscaling/v1',
     kind: 'HorizontalPodAutoscaler',
     metadata: { name: 'h' },
-    spec: { scaleTargetRef: target, maxReplicas: 3, targetCPUUtilizationPercentage: 50 },
+    spec: { scaleTargetRef: target, minReplicas: 1, maxReplicas: 3, targetCPUUtilizationPercentage: 50 },
     status: { currentReplicas: 1, desiredReplicas: 2 },
   };
   const v2 = autoscaler.toStored(v1);
@@ -214,7 +216,7 @@ t.test('two views of one stored object', (t) => {
     type: 'Resource',
     resource: { name: 'memory', target: { type: 'AverageValue', averageValue: '1Gi' } },
   };
-  const rich = { ...v2, spec: { scaleTargetRef: target, maxReplicas: 3, metrics: [memory] } };
+  const rich = { ...v2, spec: { scaleTargetRef: target, minReplicas: 1, maxReplicas: 3, metrics: [memory] } };
   t.same(autoscaler.toStored(autoscaler.fromStored(rich)), rich, 'what v1 has no field for survives in annotations');
   t.end();
 });

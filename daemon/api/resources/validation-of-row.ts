@@ -34,7 +34,7 @@ export function validationOf(handle: Resource): RowValidation {
   const name = kind.name ?? defaultNameCheck;
   const withMeta = (object: KubernetesObject, rest: (errors: Errors) => void): Errors => {
     const errors: Errors = [];
-    validateObjectMeta(object, handle.namespaced, name, errors, looseGroups.has(handle.group));
+    validateObjectMeta(object, handle.namespaced, name, errors, kind.anyFinalizer ?? looseGroups.has(handle.group));
     rest(errors);
     return errors;
   };

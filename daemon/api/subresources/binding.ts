@@ -1,8 +1,10 @@
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
 import { cloneObject } from '../registry/clone-object.ts';
+import { cacheKey } from '../registry/stored-object.ts';
+import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate, VirtualResource } from '../resource-api.ts';
-import { conflict, invalid } from '../status-errors.ts';
+import { badRequest, conflict, invalid } from '../status-errors.ts';
 
 const bindingKind = { group: '', version: 'v1', kind: 'Binding', definition: 'io.k8s.api.core.v1.Binding' };
 
@@ -10,6 +12,7 @@ const bindingKind = { group: '', version: 'v1', kind: 'Binding', definition: 'io
 async function bind({ api, row, namespace, name, body, write }: SubresourceCreate): Promise<object> {
   const binding = body as Binding;
   const { target } = binding;
+  if ((binding.metadata.name ?? name) !== name) throw badRequest('name in URL does not match name in Binding object');
   if (target?.kind !== undefined && target.kind !== '' && target.kind !== 'Node') {
     throw invalid(bindingKind, name, [
       {
@@ -28,11 +31,9 @@ async function bind({ api, row, namespace, name, body, write }: SubresourceCreat
     (current) => {
       const pod = cloneObject(current) as Pod;
       const refuse = (why: string) => conflict({ group: '', resource: 'pods/binding' }, name, why);
-      if (binding.metadata?.uid && binding.metadata.uid !== pod.metadata?.uid) {
-        throw refuse(
-          `Precondition failed: UID in precondition: ${binding.metadata.uid}, UID in object meta: ${pod.metadata?.uid}`,
-        );
-      }
+      const key = cacheKey(namespace, name);
+      checkPrecondition(row, key, binding.metadata.uid, pod.metadata.uid);
+      checkPrecondition(row, key, binding.metadata.resourceVersion, pod.metadata.resourceVersion, 'ResourceVersion');
       if (pod.metadata?.deletionTimestamp !== undefined) {
         throw refuse(`pod ${name} is being deleted, cannot be assigned to a host`);
       }
@@ -53,13 +54,15 @@ async function bind({ api, row, namespace, name, body, write }: SubresourceCreat
       conditions.push({
         type: 'PodScheduled',
         status: 'True',
+        lastProbeTime: null,
         lastTransitionTime: formatTime(),
         ...(pod.metadata?.generation === undefined ? {} : { observedGeneration: pod.metadata.generation }),
-      } as (typeof conditions)[number]);
+      });
       pod.status = { ...pod.status, conditions };
+      delete pod.status.nominatedNodeName;
       return pod;
     },
-    write,
+    { ...write, isUntracked: true },
   );
   return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 };
 }

@@ -6,9 +6,9 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Eviction, PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
 import { cloneObject } from '../registry/clone-object.ts';
 import { cacheKey } from '../registry/stored-object.ts';
-import { checkUid } from '../registry/writes.ts';
+import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate } from '../resource-api.ts';
-import { badRequest, forbidden, internalError } from '../status-errors.ts';
+import { badRequest, forbidden, unexplained } from '../status-errors.ts';
 
 const evictionKind = {
   group: 'policy',
@@ -35,7 +35,7 @@ async function evict(request: SubresourceCreate): Promise<object> {
   const { api, row, namespace, name, body, write } = request;
   const eviction = body as Eviction;
   if (eviction.metadata?.name !== undefined && eviction.metadata.name !== name) {
-    throw badRequest(`name in URL does not match name in Eviction object: ${eviction.metadata.name}`);
+    throw badRequest('name in URL does not match name in Eviction object');
   }
   const options = eviction.deleteOptions ?? {};
   const dryRun = write.dryRun || (options.dryRun ?? []).includes('All');
@@ -75,16 +75,17 @@ async function markEvicted(
       const condition = {
         type: 'DisruptionTarget',
         status: 'True',
+        lastProbeTime: null,
         reason: 'EvictionByEvictionAPI',
         message: 'Eviction API: evicting',
       };
       next.status = { ...next.status, conditions: withCondition(next.status?.conditions, condition) };
-      checkUid(row, cacheKey(namespace, name), uid, next.metadata.uid);
+      checkPrecondition(row, cacheKey(namespace, name), uid, next.metadata.uid);
       // The write refuses a pod that has changed by this.
       if (resourceVersion !== undefined) next.metadata.resourceVersion = resourceVersion;
       return next;
     },
-    write,
+    { ...write, isUntracked: true },
   );
   return marked.object.metadata?.resourceVersion;
 }
@@ -100,7 +101,7 @@ async function takeDisruption({ api, namespace, write }: SubresourceCreate, pod:
     });
   if (matching.length === 0) return;
   if (matching.length > 1) {
-    throw internalError(
+    throw unexplained(
       'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
     );
   }
@@ -142,9 +143,20 @@ async function takeDisruption({ api, namespace, write }: SubresourceCreate, pod:
       }
       now.disruptionsAllowed = allowed - 1;
       now.disruptedPods = { ...now.disruptedPods, [pod.metadata!.name!]: formatTime() };
+      if (allowed === 1) {
+        const exhausted = {
+          type: 'DisruptionAllowed',
+          status: 'False',
+          reason: 'InsufficientPods',
+          message: '',
+          observedGeneration: now.observedGeneration,
+          lastTransitionTime: formatTime(),
+        };
+        now.conditions = withCondition(now.conditions, exhausted);
+      }
       return next;
     },
-    { ...write, dryRun },
+    { ...write, dryRun, fieldManager: 'kube-apiserver' },
   );
 }
 

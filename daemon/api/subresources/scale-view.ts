@@ -18,12 +18,13 @@ export function scaleOf(row: ResourceRow, object: KubernetesObject): Scale {
   const { scale } = row;
   if (scale === undefined) throw noSuchResource();
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata ?? {};
+  const replicas = scale.replicas(object) ?? noReplicas;
   const selector = scale.selector(object);
   return {
     kind: 'Scale',
     apiVersion: 'autoscaling/v1',
     metadata: { name, namespace, uid, resourceVersion, creationTimestamp },
-    spec: { replicas: scale.replicas(object) ?? noReplicas },
+    spec: replicas === 0 ? {} : { replicas },
     status: { replicas: scale.statusReplicas(object), ...(selector === '' ? {} : { selector }) },
   };
 }

@@ -6,12 +6,15 @@ import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody, type RequestBody } from '../codec/decode-body.ts';
 import { applyServerSide } from '../patch/apply.ts';
 import { applyPatch } from '../patch/patch.ts';
+import { resetFieldsOf } from '../patch/reset-fields.ts';
 import { refuseMistyped, refuseOtherType } from '../patch/typed-patch.ts';
 import { shapeOfDefinition } from '../patch/value-shape.ts';
 import { cloneObject } from '../registry/clone-object.ts';
 import { nameMismatch } from '../registry/object-metadata.ts';
 import type { Registry } from '../registry/registry.ts';
+import { cacheKey } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
+import { checkPrecondition } from '../registry/writes.ts';
 import type { Column, ResourceRow } from '../resources/resource-row.ts';
 import { badRequest, internalError, invalid, modified, noSuchResource } from '../status-errors.ts';
 import { scaleColumns } from '../table/autoscaler-columns.ts';
@@ -90,6 +93,7 @@ export class ScaleApi {
         config: patch as Scale,
         definition: scaleKind.definition,
         manager: write.fieldManager,
+        reset: resetFieldsOf(row, 'scale'),
         subresource: 'scale',
         apiVersion: scaleVersion,
         force,
@@ -111,6 +115,7 @@ export class ScaleApi {
       { row, namespace, name, subresource: 'scale' },
       (current) => {
         const wanted = next(scaleOf(row, current), current);
+        checkPrecondition(row, cacheKey(namespace, name), wanted.metadata?.uid, current.metadata?.uid);
         const replicas = wanted.spec?.replicas ?? 0;
         if (replicas === noReplicas) throw badRequest(`the spec replicas field "${pathOf(row)}" cannot be empty`);
         // Those of a custom resource are validated with it.
@@ -148,5 +153,9 @@ function pathOf({ scale }: ResourceRow): string {
 /** kubectl's table of one scale. */
 export function scaleTable(scale: Scale): Table {
   const columns = scaleColumns as readonly Column<never>[] as readonly Column<KubernetesObject>[];
-  return toTable({ columns }, [scale], { now: new Date(), isList: false });
+  return toTable({ columns }, [scale], {
+    now: new Date(),
+    isList: false,
+    metadata: { resourceVersion: scale.metadata.resourceVersion },
+  });
 }

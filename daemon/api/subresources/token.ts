@@ -35,7 +35,10 @@ async function issue(
   const request = body as TokenRequest;
   const account = (await api.registry.reads.get(row, namespace, name)).object as ServiceAccount;
   if (request.metadata?.name && request.metadata.name !== name) {
-    throw badRequest(`the name of the object (${request.metadata.name}) does not match the name on the URL (${name})`);
+    const detail = `Invalid value: ${JSON.stringify(request.metadata.name)}: must match the service account name if specified`;
+    throw invalid({ group: authentication.group, kind: 'TokenRequest' }, name, [
+      { type: 'FieldValueInvalid', field: 'metadata.name', detail },
+    ]);
   }
   const seconds = request.spec?.expirationSeconds ?? defaultSeconds;
   const wrongExpiry = (why: string) =>
@@ -45,7 +48,7 @@ async function issue(
   if (seconds < minSeconds) throw wrongExpiry('may not specify a duration less than 10 minutes');
   if (seconds > maxSeconds) throw wrongExpiry('may not specify a duration larger than 2^32 seconds');
   const audiences = request.spec?.audiences?.length ? request.spec.audiences : apiAudiences;
-  const reference = request.spec?.boundObjectRef;
+  const reference = request.spec?.boundObjectRef ?? undefined;
   // A kubelet gets tokens for what runs on its node alone, and only as long as that is there.
   const requester = nodeNameOf(write.identity);
   if (requester !== undefined) {
@@ -61,7 +64,7 @@ async function issue(
     const resource = boundResources[kind];
     if (resource === undefined) {
       throw badRequest(
-        `cannot bind token to object of type ${reference.apiVersion ?? ''}, Kind=${reference.kind ?? ''}`,
+        `cannot bind token to object of type ${reference.apiVersion?.includes('/') ? '' : '/'}${reference.apiVersion ?? ''}, Kind=${reference.kind ?? ''}`,
       );
     }
     const boundRow = api.registry.require('', 'v1', resource);
@@ -69,7 +72,7 @@ async function issue(
     const uid = stored.object.metadata?.uid ?? '';
     if (reference.uid && reference.uid !== uid) {
       throw conflict(
-        boundRow.handle,
+        { group: '', resource: kind },
         reference.name ?? '',
         `the UID in the bound object reference (${reference.uid}) does not match the UID in record. The object might have been deleted and then recreated`,
       );
@@ -118,7 +121,7 @@ async function issue(
   return {
     kind: 'TokenRequest',
     apiVersion: 'authentication.k8s.io/v1',
-    metadata: { name, namespace, creationTimestamp: formatTime() },
+    metadata: { name, namespace, uid: account.metadata.uid, creationTimestamp: formatTime() },
     spec: { audiences, expirationSeconds: seconds, boundObjectRef: reference ?? null },
     status: { token, expirationTimestamp: formatTime(told) },
   };

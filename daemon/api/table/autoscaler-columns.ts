@@ -9,6 +9,7 @@ import type {
   MetricTarget,
   MetricValueStatus,
 } from '../../apimachinery/types/autoscaling-v2.ts';
+import { autoscalersStoredAsV2 } from '../resources/autoscaler-storage.ts';
 import type { Column } from '../resources/resource-row.ts';
 import { ageColumn, integer, nameColumn, text } from './column.ts';
 
@@ -42,7 +43,7 @@ function parts(spec: MetricSpec, status: MetricStatus | undefined): MetricParts 
 
 function metricText(spec: MetricSpec, status: MetricStatus | undefined): string {
   const { label, target, current } = parts(spec, status);
-  if (target?.averageUtilization !== undefined) {
+  if (spec.type.endsWith('Resource') && target?.averageUtilization !== undefined) {
     const now = current?.averageUtilization;
     return `${label}${now === undefined ? '<unknown>' : `${now}%`}/${target.averageUtilization}%`;
   }
@@ -79,16 +80,9 @@ export const autoscalerColumns: readonly Column<HorizontalPodAutoscaler>[] = [
   ageColumn,
 ];
 
-export const autoscalerV1Columns: readonly Column<HorizontalPodAutoscalerV1>[] = [
-  nameColumn,
-  text('Reference', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
-  text('Targets', ({ spec, status }) => {
-    if (spec.targetCPUUtilizationPercentage === undefined) return '<none>';
-    const current = status?.currentCPUUtilizationPercentage;
-    return `cpu: ${current === undefined ? '<unknown>' : `${current}%`}/${spec.targetCPUUtilizationPercentage}%`;
-  }),
-  text('MinPods', ({ spec }) => (spec.minReplicas === undefined ? '<unset>' : String(spec.minReplicas))),
-  text('MaxPods', ({ spec }) => spec.maxReplicas),
-  text('Replicas', ({ status }) => status?.currentReplicas ?? 0),
-  ageColumn,
-];
+/** The table shows all metrics, which the older version keeps in annotations. */
+export const autoscalerV1Columns: readonly Column<HorizontalPodAutoscalerV1>[] = autoscalerColumns.map((column) => ({
+  ...column,
+  cell: (object, now, list) =>
+    column.cell(autoscalersStoredAsV2.toStored(object) as HorizontalPodAutoscaler, now, list),
+}));

@@ -19,7 +19,7 @@ interface Restarts {
 function countRestarts(restarts: Restarts, { restartCount, lastState }: ContainerStatus): void {
   restarts.count += restartCount;
   const finished = lastState?.terminated?.finishedAt;
-  if (finished !== undefined && (parseTime(finished) ?? 0) > (parseTime(restarts.last) ?? 0)) restarts.last = finished;
+  if (finished && (parseTime(finished) ?? 0) > (parseTime(restarts.last) ?? 0)) restarts.last = finished;
 }
 
 function endOf({ state }: ContainerStatus): string | undefined {
@@ -65,6 +65,8 @@ export function summarizePod(pod: Pod): PodSummary {
   for (const container of status.initContainerStatuses ?? []) {
     countRestarts(restarts, container);
     if (sidecars.has(container.name)) countRestarts(sidecarRestarts, container);
+    // Those after the one that is under way have not begun.
+    if (container.state?.terminated?.exitCode !== 0 && !(sidecars.has(container.name) && container.started)) break;
   }
   const progress = initProgress(pod, sidecars, counts);
   if (progress !== undefined) reason = progress;

@@ -1,6 +1,7 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
+import { decodeObject } from '../codec/decode.ts';
 import { resourceRows } from '../resources/table.ts';
 import { bookmarkTable, toTable } from './table.ts';
 
@@ -208,11 +209,9 @@ t.test('what depends on the other objects of a list', (t) => {
 
 t.test('every kind shows a bare object without failing', (t) => {
   for (const row of resourceRows) {
-    const object = { metadata: { name: 'x' } } as KubernetesObject;
+    const { object } = decodeObject<KubernetesObject>(row.handle.definition, { metadata: { name: 'x' } });
     row.defaults?.(object);
-    const untyped = ['RoleBinding', 'ClusterRoleBinding', 'IngressClass', 'VolumeAttributesClass', 'FlowSchema'];
-    if (row.defaults === undefined && untyped.includes(row.handle.kind)) continue;
-    t.equal(toTable(row, [{ spec: {}, ...object } as KubernetesObject], { now }).rows?.length, 1, row.handle.kind);
+    t.equal(toTable(row, [object], { now }).rows?.length, 1, row.handle.kind);
   }
   t.end();
 });

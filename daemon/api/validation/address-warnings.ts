@@ -1,4 +1,6 @@
 import { formatIp, parseIp } from '../../apimachinery/ip-range.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import type { PodStatus, ServiceStatus } from '../../apimachinery/types/core-v1.ts';
 import { canonicalCidr, cidrErrors } from './addresses.ts';
 
 /** Of an IPv6 range that has a shorter text. */
@@ -16,4 +18,16 @@ export function warnOfAddress(address: string | undefined, at: string): string[]
   const canonical = formatIp(parsed);
   if (canonical === address) return [];
   return [`${at}: IPv6 address "${address}" should be in RFC 5952 canonical format ("${canonical}")`];
+}
+
+/** Of the addresses in a status that is written. */
+export function warnOfStatusAddresses({ status }: KubernetesObject & { status?: PodStatus & ServiceStatus }): string[] {
+  return [
+    ...(['podIPs', 'hostIPs'] as const).flatMap((list) =>
+      (status?.[list] ?? []).flatMap(({ ip }, index) => warnOfAddress(ip, `status.${list}[${index}].ip`)),
+    ),
+    ...(status?.loadBalancer?.ingress ?? []).flatMap(({ ip }, index) =>
+      warnOfAddress(ip, `status.loadBalancer.ingress[${index}]`),
+    ),
+  ];
 }

@@ -40,3 +40,8 @@ export function canonicalCidr(value: string): string {
   const { family, first } = new IpRange(value);
   return `${formatIp({ family, value: first })}/${value.split('/')[1]}`;
 }
+
+/** Whether two of these addresses or ranges are of one IP family. */
+export function repeatsFamily(addresses: readonly string[]): boolean {
+  return new Set(addresses.map((address) => address.includes(':'))).size < addresses.length;
+}

@@ -8,10 +8,21 @@ import type {
   ValidatingAdmissionPolicyBinding,
 } from '../../apimachinery/types/admissionregistration-v1.ts';
 import { checkMutatingPolicy, checkValidatingPolicy } from '../admission/policy/expression-checks.ts';
-import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
+import { validateConditions } from './conditions.ts';
+import {
+  type Errors,
+  forbidden,
+  invalid,
+  invalidAll,
+  notSupported,
+  refuseRepeated,
+  required,
+  validateChoice,
+  validateOptional,
+} from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
-import { dns1035Label, dns1123Subdomain, pathSegment } from './names.ts';
-import { validateRules } from './webhooks.ts';
+import { dns1035Label, dns1123Subdomain, pathSegment, qualifiedName } from './names.ts';
+import { failurePolicies, validateMatch } from './webhooks.ts';
 
 /** The changes that a policy can make to an object need one that stays. */
 const mutatingOperations = ['*', 'CONNECT', 'CREATE', 'UPDATE'];
@@ -53,16 +64,33 @@ function validateConstraints(constraints: MatchResources | undefined, errors: Er
     return;
   }
   if ((constraints.resourceRules?.length ?? 0) === 0) required(errors, `${at}.resourceRules`);
-  validateRules(constraints.resourceRules, `${at}.resourceRules`, errors);
+  validateMatch(constraints, at, errors);
 }
 
 export function validateAdmissionPolicy(policy: ValidatingAdmissionPolicy, errors: Errors): void {
   const { matchConstraints, validations = [], auditAnnotations = [] } = policy.spec ?? {};
+  validateChoice(policy.spec?.failurePolicy, failurePolicies, 'spec.failurePolicy', errors);
   validateParamKind(policy.spec?.paramKind, errors);
   validateConstraints(matchConstraints, errors);
   if (validations.length === 0 && auditAnnotations.length === 0) {
-    required(errors, 'spec.validations', 'validations or auditAnnotations must contain at least one item');
+    for (const list of ['validations', 'auditAnnotations'])
+      required(errors, `spec.${list}`, 'validations or auditAnnotations must contain at least one item');
   }
+  for (const [index, { message, reason }] of validations.entries()) {
+    const at = `spec.validations[${index}]`;
+    if (message?.trim() === '') invalid(errors, `${at}.message`, message, 'must be non-empty if specified');
+    else if (/[\r\n]/.test(message?.trim() ?? ''))
+      invalid(errors, `${at}.message`, message, 'must not contain line breaks');
+    validateChoice(reason, ['Forbidden', 'Invalid', 'RequestEntityTooLarge'], `${at}.reason`, errors);
+  }
+  for (const [index, { key }] of auditAnnotations.entries())
+    validateOptional(`${policy.metadata.name}/${key}`, qualifiedName, `spec.auditAnnotations[${index}].key`, errors);
+  refuseRepeated(
+    auditAnnotations.map(({ key }) => key),
+    'spec.auditAnnotations',
+    errors,
+    '.key',
+  );
   checkValidatingPolicy(policy, errors);
 }
 
@@ -71,6 +99,7 @@ const reinvocationPolicies = ['IfNeeded', 'Never'];
 
 export function validateMutatingPolicy(policy: MutatingAdmissionPolicy, errors: Errors): void {
   const { matchConstraints, mutations = [], reinvocationPolicy } = policy.spec ?? {};
+  validateChoice(policy.spec?.failurePolicy, failurePolicies, 'spec.failurePolicy', errors);
   validateParamKind(policy.spec?.paramKind, errors);
   validateConstraints(matchConstraints, errors);
   validateMutatingOperations(matchConstraints, 'spec.matchConstraints', errors);
@@ -123,7 +152,7 @@ function validateBindingSpec(spec: BindingSpec | undefined, errors: Errors): voi
   if (!policyName) required(errors, 'spec.policyName');
   else invalidAll(errors, 'spec.policyName', policyName, dns1123Subdomain(policyName));
   validateParamRef(paramRef, errors);
-  validateRules(matchResources?.resourceRules, 'spec.matchResources.resourceRules', errors);
+  validateMatch(matchResources, 'spec.matchResources', errors);
 }
 
 export function validateMutatingBinding({ spec }: MutatingAdmissionPolicyBinding, errors: Errors): void {
@@ -134,17 +163,31 @@ export function validateMutatingBinding({ spec }: MutatingAdmissionPolicyBinding
 export function validatePolicyBinding({ spec }: ValidatingAdmissionPolicyBinding, errors: Errors): void {
   validateBindingSpec(spec, errors);
   const actions = spec?.validationActions ?? [];
-  if (actions.length === 0) required(errors, 'spec.validationActions');
+  if (actions.length === 0) required(errors, 'spec.validationActions', 'at least one validation action is required');
+  refuseRepeated(actions, 'spec.validationActions', errors);
   for (const [index, action] of actions.entries()) {
     if (!['Audit', 'Deny', 'Warn'].includes(action)) {
       notSupported(errors, `spec.validationActions[${index}]`, action, ['Audit', 'Deny', 'Warn']);
     }
   }
   if (actions.includes('Deny') && actions.includes('Warn')) {
-    forbidden(
+    invalid(
       errors,
       'spec.validationActions',
+      actions,
       'must not contain both Deny and Warn (repeating the same validation failure information in the API response and headers serves no purpose)',
     );
   }
+}
+
+export function validatePolicyStatus(
+  { status }: ValidatingAdmissionPolicy,
+  _old: ValidatingAdmissionPolicy,
+  errors: Errors,
+): void {
+  for (const [index, warning] of (status?.typeChecking?.expressionWarnings ?? []).entries()) {
+    for (const name of ['warning', 'fieldRef'] as const)
+      if (!warning[name]) required(errors, `status.typeChecking.expressionWarnings[${index}].${name}`);
+  }
+  validateConditions(status?.conditions, 'status.conditions', errors);
 }

@@ -8,6 +8,7 @@ import type {
   MetricSpec,
   MetricTarget,
 } from '../../apimachinery/types/autoscaling-v2.ts';
+import { autoscalersStoredAsV2 } from '../resources/autoscaler-storage.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { aboveZero, dns1123Label, notNegative, pathSegment, positive } from './names.ts';
 import { validateContainerResourceName } from './resources.ts';
@@ -228,22 +229,24 @@ function validateSpec(
   for (const [index, metric] of (spec.metrics ?? []).entries()) {
     validateMetric(metric, `spec.metrics[${index}]`, errors);
   }
+  if (spec.minReplicas === 0 && !spec.metrics?.some(({ type }) => type === 'Object' || type === 'External')) {
+    forbidden(
+      errors,
+      'spec.metrics',
+      'must specify at least one Object or External metric to support scaling to zero replicas',
+    );
+  }
   validateRules(spec.behavior?.scaleUp, 'spec.behavior.scaleUp', errors);
   validateRules(spec.behavior?.scaleDown, 'spec.behavior.scaleDown', errors);
 }
 
 export function validateAutoscalerV1(autoscaler: AutoscalerV1, errors: Errors): void {
-  validateSpecV1(autoscaler, undefined, errors);
+  validateSpec(asStored(autoscaler), undefined, errors);
 }
 
 export function validateAutoscalerV1Update(autoscaler: AutoscalerV1, old: AutoscalerV1, errors: Errors): void {
-  validateSpecV1(autoscaler, old, errors);
+  validateSpec(asStored(autoscaler), asStored(old), errors);
 }
 
-function validateSpecV1({ spec }: AutoscalerV1, old: AutoscalerV1 | undefined, errors: Errors): void {
-  validateBounds(spec, old?.spec, errors);
-  const target = spec.targetCPUUtilizationPercentage;
-  // The rules are those of the newer version, and name its fields.
-  const field = 'spec.metrics[0].resource.target.averageUtilization';
-  if (target !== undefined && target < 1) invalid(errors, field, target, positive);
-}
+/** The rules are those of the newer version, and name its fields. */
+const asStored = (autoscaler: AutoscalerV1) => autoscalersStoredAsV2.toStored(autoscaler) as HorizontalPodAutoscaler;

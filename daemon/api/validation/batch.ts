@@ -28,7 +28,7 @@ function validateIndexed(spec: JobSpec, field: string, errors: Errors): void {
   };
   if (completions === undefined) required(errors, `${field}.completions`, 'when completion mode is Indexed');
   if (parallelism > mostIndexedPods) atMost('parallelism', mostIndexedPods, ' when completion mode is Indexed');
-  if (completions !== undefined && (maxFailedIndexes ?? 0) > completions) {
+  if (completions !== undefined && maxFailedIndexes !== undefined && maxFailedIndexes > completions) {
     invalid(errors, `${field}.maxFailedIndexes`, maxFailedIndexes, 'must be less than or equal to completions');
   }
   atMost('maxFailedIndexes', mostIndexedPods);
@@ -63,10 +63,9 @@ function validateJobSpec(spec: JobSpec, field: string, errors: Errors): void {
   }
   if (spec.managedBy !== undefined) validateManager(spec.managedBy, `${field}.managedBy`, errors);
   if (spec.completionMode === 'Indexed') validateIndexed(spec, field, errors);
-  else {
-    if (spec.completionMode !== 'NonIndexed') {
-      notSupported(errors, `${field}.completionMode`, spec.completionMode, ['NonIndexed', 'Indexed']);
-    }
+  else if (spec.completionMode !== 'NonIndexed') {
+    notSupported(errors, `${field}.completionMode`, spec.completionMode, ['NonIndexed', 'Indexed']);
+  } else {
     for (const name of ['backoffLimitPerIndex', 'maxFailedIndexes'] as const) {
       if (spec[name] !== undefined) invalid(errors, `${field}.${name}`, spec[name], 'requires indexed completion mode');
     }
@@ -124,9 +123,10 @@ export function validateJob(job: Job, errors: Errors): void {
 
 function validateSelectingSpec(spec: JobSpec, errors: Errors): void {
   validateJobSpec(spec, 'spec', errors);
+  if (spec.selector === undefined) required(errors, 'spec.selector');
   const before = errors.length;
   validateLabelSelector(spec.selector, 'spec.selector', errors);
-  if (spec.selector === undefined) required(errors, 'spec.selector');
+
   const labels = spec.template.metadata?.labels ?? {};
   if (errors.length === before && !labelSelectorMatcher(spec.selector).matches(labels)) {
     invalid(
@@ -147,6 +147,7 @@ function validateIndexedName({ metadata: { name = '' }, spec }: Job, errors: Err
 }
 
 export function validateJobUpdate(job: Job, old: Job, errors: Errors): void {
+  if (job.spec.manualSelector !== true) validateGenerated(job, job.spec.template.metadata?.labels ?? {}, errors);
   validateSelectingSpec(job.spec, errors);
   const { completions, parallelism } = job.spec;
   if (job.spec.completionMode !== 'Indexed') {
@@ -261,8 +262,9 @@ function validateTimeZone(zone: string, errors: Errors): void {
 
 function knownTimeZone(zone: string): boolean {
   try {
-    new Intl.DateTimeFormat('en', { timeZone: zone });
-    return true;
+    // Intl takes a name in any case, and may answer with another for the same zone.
+    const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: zone }).resolvedOptions();
+    return timeZone === zone || timeZone.toLowerCase() !== zone.toLowerCase();
   } catch (error) {
     if (error instanceof RangeError) return false;
     throw error;

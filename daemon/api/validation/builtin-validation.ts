@@ -1,4 +1,6 @@
+import { formatIp, parseIp } from '../../apimachinery/ip-range.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import { ipErrors } from './addresses.ts';
 import * as policies from './admission-policies.ts';
 import * as autoscaling from './autoscaling.ts';
 import * as batch from './batch.ts';
@@ -7,17 +9,20 @@ import * as core from './core.ts';
 import * as data from './data.ts';
 import { validateResourceClaimStatus } from './device-allocation.ts';
 import * as devices from './devices.ts';
+import * as endpoints from './endpoints.ts';
+import * as events from './events.ts';
 import type { Errors } from './field-error.ts';
 import * as flowcontrol from './flowcontrol.ts';
 import * as ingresses from './ingresses.ts';
 import { validateJobStatus } from './job-status.ts';
-import { dns1123Label, dns1123Subdomain, ipMessage, isIp, pathSegment } from './names.ts';
+import { dns1123Label, dns1123Subdomain, pathSegment } from './names.ts';
 import * as networking from './networking.ts';
 import type { NameCheck } from './object-meta.ts';
 import * as claims from './persistent-volume-claims.ts';
 import * as volumes from './persistent-volumes.ts';
 import * as platform from './platform.ts';
 import * as pod from './pod.ts';
+import { validatePodStatusUpdate } from './pod-status.ts';
 import * as podSubresources from './pod-subresources.ts';
 import { validatePodUpdate } from './pod-update.ts';
 import * as quotas from './quotas.ts';
@@ -38,6 +43,8 @@ type ValidateUpdate = (object: never, old: never, errors: Errors, writer?: strin
 export interface KindRules {
   /** Default: a DNS-1123 subdomain. */
   readonly name?: NameCheck;
+  /** Its finalizers need no domain. */
+  readonly anyFinalizer?: true;
   readonly validate?: Validate;
   /** Of the main path; default: `validate` of the new object. */
   readonly validateUpdate?: ValidateUpdate;
@@ -45,12 +52,16 @@ export interface KindRules {
   readonly subresources?: Readonly<Record<string, ValidateUpdate>>;
 }
 
-const ipName: NameCheck = (name) => (isIp(name) ? [] : [ipMessage]);
+const ipName: NameCheck = (name) => {
+  if (ipErrors(name).length > 0) return ipErrors(name);
+  const canonical = formatIp(parseIp(name)!);
+  return canonical === name ? [] : [`must be in canonical form ("${canonical}")`];
+};
 
 const rules: Readonly<Record<string, KindRules>> = {
   '/configmaps': { validate: data.validateConfigMap, validateUpdate: data.validateConfigMapUpdate },
-  '/endpoints': { validate: service.validateEndpoints },
-  '/events': { validate: core.validateEvent },
+  '/endpoints': { validate: endpoints.validateEndpoints },
+  '/events': { name: pathSegment, anyFinalizer: true, validate: events.validateEvent },
   '/limitranges': { validate: quotas.validateLimitRange },
   '/namespaces': {
     name: dns1123Label,
@@ -75,7 +86,7 @@ const rules: Readonly<Record<string, KindRules>> = {
   '/pods': {
     validate: pod.validatePod,
     validateUpdate: validatePodUpdate,
-    validateStatusUpdate: podSubresources.validatePodStatusUpdate,
+    validateStatusUpdate: validatePodStatusUpdate,
     subresources: {
       ephemeralcontainers: podSubresources.validateEphemeralUpdate,
       resize: podSubresources.validatePodResize,
@@ -86,7 +97,11 @@ const rules: Readonly<Record<string, KindRules>> = {
     validate: workloads.validateReplicationController,
     validateStatusUpdate: workloadStatus.validateReplicationControllerStatus,
   },
-  '/resourcequotas': { validate: quotas.validateResourceQuota, validateUpdate: quotas.validateResourceQuotaUpdate },
+  '/resourcequotas': {
+    validate: quotas.validateResourceQuota,
+    validateUpdate: quotas.validateResourceQuotaUpdate,
+    validateStatusUpdate: quotas.validateResourceQuotaStatus,
+  },
   '/secrets': { validate: data.validateSecret, validateUpdate: data.validateSecretUpdate },
   '/services': {
     name: dns1123Label,
@@ -97,14 +112,22 @@ const rules: Readonly<Record<string, KindRules>> = {
   'admissionregistration.k8s.io/mutatingwebhookconfigurations': { validate: webhooks.validateWebhooks },
   'admissionregistration.k8s.io/mutatingadmissionpolicies': { validate: policies.validateMutatingPolicy },
   'admissionregistration.k8s.io/mutatingadmissionpolicybindings': { validate: policies.validateMutatingBinding },
-  'admissionregistration.k8s.io/validatingadmissionpolicies': { validate: policies.validateAdmissionPolicy },
+  'admissionregistration.k8s.io/validatingadmissionpolicies': {
+    validate: policies.validateAdmissionPolicy,
+    validateStatusUpdate: policies.validatePolicyStatus,
+  },
   'admissionregistration.k8s.io/validatingadmissionpolicybindings': { validate: policies.validatePolicyBinding },
   'admissionregistration.k8s.io/validatingwebhookconfigurations': { validate: webhooks.validateWebhooks },
   'apiextensions.k8s.io/customresourcedefinitions': {
     validate: platform.validateCustomResourceDefinition,
     validateUpdate: platform.validateCustomResourceDefinitionUpdate,
+    validateStatusUpdate: platform.validateDefinitionStatus,
   },
-  'apiregistration.k8s.io/apiservices': { name: pathSegment, validate: platform.validateApiService },
+  'apiregistration.k8s.io/apiservices': {
+    name: pathSegment,
+    validate: platform.validateApiService,
+    validateStatusUpdate: platform.validateApiServiceStatus,
+  },
   'apps/controllerrevisions': {
     validate: workloads.validateControllerRevision,
     validateUpdate: workloads.validateControllerRevisionUpdate,
@@ -134,10 +157,12 @@ const rules: Readonly<Record<string, KindRules>> = {
   'autoscaling/horizontalpodautoscalers': {
     validate: autoscaling.validateAutoscaler,
     validateUpdate: autoscaling.validateAutoscalerUpdate,
+    validateStatusUpdate: workloadStatus.validateAutoscalerStatus,
   },
   'autoscaling/v1/horizontalpodautoscalers': {
     validate: autoscaling.validateAutoscalerV1,
     validateUpdate: autoscaling.validateAutoscalerV1Update,
+    validateStatusUpdate: workloadStatus.validateAutoscalerStatus,
   },
   'batch/cronjobs': { validate: batch.validateCronJob, validateUpdate: batch.validateCronJobUpdate },
   'batch/jobs': {
@@ -154,11 +179,18 @@ const rules: Readonly<Record<string, KindRules>> = {
   },
   'coordination.k8s.io/leases': { validate: platform.validateLease },
   'discovery.k8s.io/endpointslices': {
-    validate: service.validateEndpointSlice,
-    validateUpdate: service.validateEndpointSliceUpdate,
+    validate: endpoints.validateEndpointSlice,
+    validateUpdate: endpoints.validateEndpointSliceUpdate,
   },
-  'flowcontrol.apiserver.k8s.io/flowschemas': { validate: flowcontrol.validateFlowSchema },
-  'flowcontrol.apiserver.k8s.io/prioritylevelconfigurations': { validate: flowcontrol.validatePriorityLevel },
+  'events.k8s.io/events': { validate: events.validateNewerEvent, validateUpdate: events.validateNewerEventUpdate },
+  'flowcontrol.apiserver.k8s.io/flowschemas': {
+    validate: flowcontrol.validateFlowSchema,
+    validateStatusUpdate: flowcontrol.validateFlowStatus,
+  },
+  'flowcontrol.apiserver.k8s.io/prioritylevelconfigurations': {
+    validate: flowcontrol.validatePriorityLevel,
+    validateStatusUpdate: flowcontrol.validateFlowStatus,
+  },
   'networking.k8s.io/ingressclasses': {
     validate: ingresses.validateIngressClass,
     validateUpdate: ingresses.validateIngressClassUpdate,
@@ -182,10 +214,12 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateUpdate: networking.validateServiceCidrUpdate,
   },
   'node.k8s.io/runtimeclasses': {
+    anyFinalizer: true,
     validate: platform.validateRuntimeClass,
     validateUpdate: platform.validateRuntimeClassUpdate,
   },
   'policy/poddisruptionbudgets': {
+    name: pathSegment,
     validate: platform.validateDisruptionBudget,
     validateStatusUpdate: platform.validateDisruptionStatus,
   },
@@ -232,6 +266,7 @@ const rules: Readonly<Record<string, KindRules>> = {
   'storage.k8s.io/volumeattachments': {
     validate: storage.validateVolumeAttachment,
     validateUpdate: storage.validateVolumeAttachmentUpdate,
+    validateStatusUpdate: storage.validateVolumeAttachmentStatus,
   },
   'storage.k8s.io/volumeattributesclasses': {
     validate: storage.validateAttributesClass,

@@ -1,4 +1,7 @@
+// Needed by @peculiar/x509's dependency injection before it is loaded.
+import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
+import { Pkcs10CertificateRequest } from '@peculiar/x509';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
@@ -39,7 +42,7 @@ const keyUsages: readonly string[] = [
 function validateSignerName(signerName: string, errors: Errors): void {
   const field = 'spec.signerName';
   if (signerName === '') {
-    required(errors, field, 'signerName must be provided');
+    required(errors, field);
     return;
   }
   if (signerName === 'kubernetes.io/legacy-unknown') {
@@ -67,13 +70,25 @@ function validateLabelsOf(name: string, check: typeof dns1123Label, errors: Erro
   invalidAll(errors, 'spec.signerName', name, problems);
 }
 
+/** Its signature is checked by the signer. */
+function isReadable(request: string): boolean {
+  try {
+    new Pkcs10CertificateRequest(Buffer.from(request, 'base64').toString('latin1'));
+    return true;
+  } catch {
+    // Whatever the parser throws, it is about the bytes.
+    return false;
+  }
+}
+
 export function validateCertificateRequest({ spec }: CertificateSigningRequest, errors: Errors): void {
-  if (!spec.request) invalid(errors, 'spec.request', '', 'PEM block type must be CERTIFICATE REQUEST');
+  if (!spec.request) invalid(errors, 'spec.request', null, 'PEM block type must be CERTIFICATE REQUEST');
   else if (!/-----BEGIN CERTIFICATE REQUEST-----/.test(Buffer.from(spec.request, 'base64').toString('latin1'))) {
     invalid(errors, 'spec.request', spec.request, 'PEM block type must be CERTIFICATE REQUEST');
-  }
+  } else if (!isReadable(spec.request))
+    invalid(errors, 'spec.request', spec.request, 'asn1: syntax error: truncated tag or length');
   const { usages = [] } = spec;
-  if (usages.length === 0) required(errors, 'spec.usages', 'usages must be provided');
+  if (usages.length === 0) required(errors, 'spec.usages');
   for (const [index, usage] of usages.entries()) {
     const at = `spec.usages[${index}]`;
     if (!keyUsages.includes(usage)) notSupported(errors, at, usage, keyUsages);

@@ -8,7 +8,7 @@ import { equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
 import { aboveZero, dns1123Label, dns1123Subdomain } from './names.ts';
-import { validateAnnotations, validateLabels } from './object-meta.ts';
+import { validateTemplateMetadata } from './object-meta.ts';
 
 /** What a claim asks for: one of its own, one of a pod's volume, and those a StatefulSet makes for its pods. */
 
@@ -38,10 +38,10 @@ type ClaimSpec = PersistentVolumeClaim['spec'];
 
 /** What a new volume is filled from: a claim, or an object of another group that a driver knows. */
 function validateDataSource(source: TypedObjectReference, field: string, errors: Errors): void {
-  const { apiGroup = '', kind, name, namespace } = source;
+  const { apiGroup, kind, name, namespace } = source;
   if (!name) required(errors, `${field}.name`);
   if (!kind) required(errors, `${field}.kind`);
-  if (apiGroup !== '') invalidAll(errors, `${field}.apiGroup`, apiGroup, dns1123Subdomain(apiGroup));
+  if (apiGroup) invalidAll(errors, `${field}.apiGroup`, apiGroup, dns1123Subdomain(apiGroup));
   else if (kind !== 'PersistentVolumeClaim') {
     invalid(errors, field, kind ?? '', "must be 'PersistentVolumeClaim' when referencing the default apiGroup");
   }
@@ -79,9 +79,15 @@ export function validateClaimSpec(spec: ClaimSpec, at: string, errors: Errors): 
 
 /** The claim that comes and goes with a pod: all it may have besides what it asks for are labels and annotations. */
 export function validateClaimTemplate(template: PersistentVolumeClaimTemplate, at: string, errors: Errors): void {
-  const { labels, annotations, ...others } = template.metadata ?? {};
-  validateAnnotations(annotations, `${at}.metadata.annotations`, errors);
-  validateLabels(labels, `${at}.metadata.labels`, errors);
-  for (const name in others) forbidden(errors, `${at}.metadata.${name}`, 'cannot be set for an ephemeral volume');
+  validateTemplateMetadata(template.metadata, `${at}.metadata`, errors);
   validateClaimSpec(template.spec ?? {}, `${at}.spec`, errors);
+}
+
+/** None of them is below zero. */
+export function validateAmounts(amounts: Record<string, string> | undefined, field: string, errors: Errors): void {
+  for (const [name, text] of Object.entries(amounts ?? {})) {
+    const amount = tryParseQuantity(text);
+    if (amount === undefined || amount.sign >= 0) continue;
+    invalid(errors, `${field}[${name}]`, Number(amount.milliValue() / 1000n), 'must be a valid resource quantity');
+  }
 }

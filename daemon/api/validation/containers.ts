@@ -25,7 +25,7 @@ import { validateLocalPath } from './volumes.ts';
 
 const protocols = ['SCTP', 'TCP', 'UDP'];
 const pullPolicies = ['Always', 'IfNotPresent', 'Never'];
-const messagePolicies = ['FallbackToLogsOnError', 'File'];
+const messagePolicies = ['File', 'FallbackToLogsOnError'];
 
 /** What the containers of one pod share. */
 export interface PodFrame {
@@ -287,12 +287,12 @@ export function validateInitContainers(
     if (container.name && names.has(container.name)) duplicate(errors, `${at}.name`, container.name);
     names.add(container.name);
     validateHostPorts([container], field, errors);
+    validateRestartPolicy(container, at, errors);
     if (container.restartPolicy === 'Always') {
       validateLifecycle(container.lifecycle, frame.gracePeriod, `${at}.lifecycle`, errors);
       validateProbes(container, at, errors);
       continue;
     }
-    validateRestartPolicy(container, at, errors);
     for (const name of sidecarOnly) {
       if (container[name] !== undefined) {
         forbidden(errors, `${at}.${name}`, 'may not be set for init containers without restartPolicy=Always');

@@ -1,8 +1,8 @@
 import { labelKeyErrors, labelValueErrors } from '../../apimachinery/label-syntax.ts';
-import type { Event, Namespace, Node } from '../../apimachinery/types/core-v1.ts';
+import type { Namespace, Node } from '../../apimachinery/types/core-v1.ts';
 import { goJson } from '../codec/go-value.ts';
 import { equalJson } from '../patch/json-value.ts';
-import { cidrErrors } from './addresses.ts';
+import { cidrErrors, repeatsFamily } from './addresses.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll } from './field-error.ts';
 import { validateStandardFinalizer } from './object-meta.ts';
 import { validateQuantityOf } from './resources.ts';
@@ -43,6 +43,8 @@ export function validateNode(node: Node, errors: Errors): void {
   for (const [index, cidr] of (spec.podCIDRs ?? []).entries()) {
     invalidAll(errors, `spec.podCIDRs[${index}]`, cidr, cidrErrors(cidr));
   }
+  if (repeatsFamily(spec.podCIDRs ?? []))
+    invalid(errors, 'spec.podCIDRs', spec.podCIDRs, 'may specify no more than one CIDR for each IP family');
 }
 
 /** What gives nodes their ranges. It may add one of the second IP family, as a cluster gets that while it runs. */
@@ -59,6 +61,7 @@ export function validateNodeUpdate(node: Node, old: Node, errors: Errors, writer
   if (old.spec.providerID && node.spec.providerID !== old.spec.providerID) {
     forbidden(errors, 'spec.providerID', 'node updates may not change providerID except from "" to valid');
   }
+  if (node.spec.externalID !== old.spec.externalID) forbidden(errors, 'spec.externalID', 'may not be updated');
   // The original looks at them twice, and lists what is wrong twice.
   if (node.spec.taints !== undefined) validateTaints(node.spec.taints, errors);
 }
@@ -98,18 +101,5 @@ export function validateNamespaceStatus(namespace: Namespace, _old: Namespace, e
     }
   } else if (phase !== 'Terminating') {
     invalid(errors, 'status.Phase', phase, "may only be 'Terminating' if `deletionTimestamp` is not empty");
-  }
-}
-
-export function validateEvent(event: Event, errors: Errors): void {
-  const { involvedObject, metadata } = event;
-  const namespace = involvedObject.namespace ?? '';
-  const expected = namespace === '' ? 'default' : namespace;
-  if (
-    metadata.namespace !== undefined &&
-    metadata.namespace !== expected &&
-    !(namespace === '' && metadata.namespace === 'kube-system')
-  ) {
-    invalid(errors, 'involvedObject.namespace', namespace, 'does not match event.namespace');
   }
 }

@@ -21,7 +21,7 @@ import {
 } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain, isCidr } from './names.ts';
 import { validateNodeSelector } from './scheduling.ts';
-import { validateDriverName } from './storage.ts';
+import { validateDriverName } from './volumes.ts';
 import { validateImmutable } from './workloads.ts';
 
 /** The status of a claim: which devices it has been given, for whom, and what their drivers say of them. */
@@ -120,7 +120,8 @@ function validateDevice(
     invalid(errors, field, keyOf(status), 'must be an allocated device in the claim');
   }
   if (status.shareID !== undefined) validateShareId(status.shareID, `${field}.shareID`, errors);
-  const { conditions = [], networkData } = status;
+  const { networkData } = status;
+  const conditions = status.conditions ?? [];
   if (conditions.length > mostConditions) {
     tooMany(errors, `${field}.conditions`, conditions.length, mostConditions);
   }

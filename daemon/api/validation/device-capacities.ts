@@ -85,7 +85,7 @@ export function validateCapacity(capacity: DeviceCapacity, isShared: boolean, fi
   }
   const name = validValues.length > 0 ? 'validValues' : 'validRange';
   if (validValues.length === 0 && validRange === undefined) return;
-  const standard = quantity(policy.default);
+  const standard = quantity(policy.default ?? undefined);
   if (standard === undefined) {
     required(errors, `${at}.default`, `required when ${name} is defined`);
     return;

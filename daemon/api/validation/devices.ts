@@ -15,18 +15,19 @@ import type {
 import { deviceSelectorProblem } from '../cel/device-selector.ts';
 import { isObject } from '../patch/json-value.ts';
 import {
-  duplicate,
   type Errors,
   invalid,
   invalidAll,
   notSupported,
+  refuseRepeated,
   required,
   tooLong,
   tooMany,
 } from './field-error.ts';
 import { aboveZero, cIdentifier, dns1123Label, dns1123Subdomain } from './names.ts';
+import { validateTemplateMetadata } from './object-meta.ts';
 import { isExtended } from './resources.ts';
-import { validateDriverName } from './storage.ts';
+import { validateDriverName } from './volumes.ts';
 import { validateImmutable } from './workloads.ts';
 
 /** Dynamic resource allocation: what is claimed, and the classes it is claimed from. */
@@ -39,25 +40,20 @@ const mostIdentifierLength = 32;
 
 /** Each item of a list that is not too long; of one that is, nothing else is said. */
 export function validateList<T>(
-  items: readonly T[] | undefined,
+  items: readonly T[] | null | undefined,
   most: number,
   field: string,
   errors: Errors,
   validate: (item: T, field: string) => void,
   keyOf?: (item: T) => string,
 ): void {
-  if (items === undefined) return;
+  if (!items) return;
   if (items.length > most) {
     tooMany(errors, field, items.length, most);
     return;
   }
   for (const [index, item] of items.entries()) validate(item, `${field}[${index}]`);
-  const keys = new Set<string>();
-  for (const [index, item] of (keyOf === undefined ? [] : items).entries()) {
-    const key = keyOf!(item);
-    if (keys.has(key)) duplicate(errors, `${field}[${index}]`, key);
-    keys.add(key);
-  }
+  if (keyOf !== undefined) refuseRepeated(items.map(keyOf), field, errors);
 }
 
 function validateIdentifier(name: string, field: string, errors: Errors): void {
@@ -155,9 +151,9 @@ function validateRequest(request: DeviceRequest, field: string, errors: Errors):
 }
 
 /** Requests by name, and alternatives of a request as `request/alternative`. */
-function namesIn({ requests = [] }: DeviceClaim): ReadonlySet<string> {
+function namesIn({ requests }: DeviceClaim): ReadonlySet<string> {
   return new Set(
-    requests.flatMap(({ name, firstAvailable = [] }) => [name, ...firstAvailable.map((one) => `${name}/${one.name}`)]),
+    requests?.flatMap(({ name, firstAvailable = [] }) => [name, ...firstAvailable.map((one) => `${name}/${one.name}`)]),
   );
 }
 
@@ -209,6 +205,7 @@ export function validateResourceClaimUpdate(claim: ResourceClaim, old: ResourceC
 }
 
 export function validateResourceClaimTemplate({ spec }: ResourceClaimTemplate, errors: Errors): void {
+  validateTemplateMetadata(spec.metadata, 'spec.metadata', errors);
   validateClaim(spec.spec.devices ?? {}, 'spec.spec.devices', errors);
 }
 
@@ -227,7 +224,7 @@ export function validateDeviceClass({ spec }: DeviceClass, errors: Errors): void
   validateList(config, mostItems, 'spec.config', errors, ({ opaque }, at) => {
     validateOpaque(opaque, `${at}.opaque`, errors);
   });
-  if (name !== undefined && (!isExtended(name) || labelKeyErrors(`requests.${name}`).length > 0)) {
+  if (name !== undefined && !isExtended(name)) {
     invalid(errors, 'spec.extendedResourceName', name, 'must be a valid extended resource name');
   }
 }

@@ -40,7 +40,10 @@ export function notSupported(errors: Errors, field: string, value: unknown, supp
   errors.push({
     type: 'FieldValueNotSupported',
     field,
-    detail: withDetail(`Unsupported value: ${shown(value)}`, list === '' ? '' : `supported values: ${list}`),
+    detail: withDetail(
+      `Unsupported value: ${shown(value === undefined ? '' : value)}`,
+      list === '' ? '' : `supported values: ${list}`,
+    ),
   });
 }
 
@@ -60,3 +63,32 @@ export function invalidAll(errors: Errors, field: string, value: unknown, messag
 }
 
 export const immutableMessage = 'field is immutable';
+
+/** A value that may be left out, and is one of a few otherwise. */
+export function validateChoice(
+  value: string | undefined,
+  supported: readonly string[],
+  field: string,
+  errors: Errors,
+): void {
+  if (value !== undefined && !supported.includes(value)) notSupported(errors, field, value, supported);
+}
+
+/** Each of `keys` once. They are those of the list `field`; `within`: where an element has its key, such as `.name`. */
+export function refuseRepeated(keys: readonly unknown[], field: string, errors: Errors, within = ''): void {
+  const seen = new Set<unknown>();
+  for (const [index, key] of keys.entries()) {
+    if (seen.has(key)) duplicate(errors, `${field}[${index}]${within}`, key);
+    seen.add(key);
+  }
+}
+
+/** A text that may be left out, and passes `check` otherwise, be it empty. */
+export function validateOptional(
+  value: string | undefined,
+  check: (value: string) => readonly string[],
+  field: string,
+  errors: Errors,
+): void {
+  if (value !== undefined) invalidAll(errors, field, value, check(value));
+}

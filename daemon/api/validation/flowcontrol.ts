@@ -1,13 +1,16 @@
 import type {
   ExemptPriorityLevelConfiguration,
   FlowSchema,
+  LimitedPriorityLevelConfiguration,
   LimitResponse,
   NonResourcePolicyRule,
   PriorityLevelConfiguration,
   ResourcePolicyRule,
   Subject,
 } from '../../apimachinery/types/flowcontrol-v1.ts';
-import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
+import { mandatory } from '../flowcontrol/default-objects.ts';
+import { jsonEqual } from '../registry/deep-equal.ts';
+import { type Errors, forbidden, invalid, invalidAll, notSupported, refuseRepeated, required } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain, inclusiveRange } from './names.ts';
 
 const verbs = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'proxy', 'update', 'watch'];
@@ -100,7 +103,20 @@ function validateSubject(subject: Subject, at: string, errors: Errors): void {
   else invalidAll(errors, field, namespace, dns1123Label(namespace));
 }
 
+/** The objects that every cluster needs are as they are. */
+function keepMandatory(
+  objects: readonly (FlowSchema | PriorityLevelConfiguration)[],
+  name: string | undefined,
+  spec: object,
+  errors: Errors,
+): void {
+  const fixed = objects.find(({ metadata }) => metadata.name === name);
+  if (fixed !== undefined && !jsonEqual(fixed.spec, spec))
+    invalid(errors, 'spec', spec, `spec of '${name}' must equal the fixed value`);
+}
+
 export function validateFlowSchema({ metadata, spec }: FlowSchema, errors: Errors): void {
+  keepMandatory(mandatory.schemas, metadata.name, spec, errors);
   const precedence = spec.matchingPrecedence ?? 0;
   const field = 'spec.matchingPrecedence';
   if (precedence <= 0) invalid(errors, field, precedence, 'must be a positive value');
@@ -165,14 +181,20 @@ function validateResponse({ type, queuing }: LimitResponse, field: string, error
 }
 
 /** What the two types of levels have in common. */
-function validateShares(level: ExemptPriorityLevelConfiguration, field: string, errors: Errors): void {
-  const { nominalConcurrencyShares: shares = 0, lendablePercent: lent = 0 } = level;
+function validateShares(
+  level: ExemptPriorityLevelConfiguration | LimitedPriorityLevelConfiguration,
+  field: string,
+  errors: Errors,
+): void {
+  const [shares, lent] = [level.nominalConcurrencyShares ?? 0, level.lendablePercent ?? 0];
   if (shares < 0) invalid(errors, `${field}.nominalConcurrencyShares`, shares, 'must be a non-negative integer');
   if (lent < 0 || lent > 100) invalid(errors, `${field}.lendablePercent`, lent, inclusiveRange(0, 100));
 }
 
 export function validatePriorityLevel({ metadata, spec }: PriorityLevelConfiguration, errors: Errors): void {
   const { type = '', limited, exempt } = spec;
+  // What the exempt level lends is the administrator's to say.
+  if (type !== 'Exempt') keepMandatory(mandatory.levels, metadata.name, spec, errors);
   if ((metadata.name === 'exempt') !== (type === 'Exempt')) {
     invalid(errors, 'spec.type', type, "must be 'Exempt' if and only if `name` is 'exempt'");
   }
@@ -197,4 +219,15 @@ export function validatePriorityLevel({ metadata, spec }: PriorityLevelConfigura
   if (limit < 0) {
     invalid(errors, 'spec.limited.borrowingLimitPercent', limit, 'if specified, must be a non-negative integer');
   }
+}
+
+/** Of schemas and of levels: each condition has a type of its own. */
+export function validateFlowStatus(
+  { status }: FlowSchema | PriorityLevelConfiguration,
+  _old: unknown,
+  errors: Errors,
+): void {
+  const types = (status?.conditions ?? []).map(({ type = '' }) => type);
+  for (const [index, type] of types.entries()) if (type === '') required(errors, `status.conditions[${index}].type`);
+  refuseRepeated(types, 'status.conditions', errors, '.type');
 }

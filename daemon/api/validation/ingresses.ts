@@ -33,7 +33,7 @@ function validateBackend(backend: IngressBackend, field: string, errors: Errors)
   } else if (resource !== undefined) {
     const { apiGroup } = resource;
     const at = `${field}.resource`;
-    if (apiGroup !== undefined) invalidAll(errors, `${at}.apiGroup`, apiGroup, dns1123Subdomain(apiGroup));
+    if (typeof apiGroup === 'string') invalidAll(errors, `${at}.apiGroup`, apiGroup, dns1123Subdomain(apiGroup));
     for (const name of ['kind', 'name'] as const) {
       const value = resource[name];
       if (!value) required(errors, `${at}.${name}`);
@@ -143,10 +143,10 @@ export function validateIngressClass({ spec }: IngressClass, errors: Errors): vo
   validateDomainPath(controller, 'spec.controller', errors);
   if (parameters === undefined) return;
   const { apiGroup } = parameters;
-  if (apiGroup) invalidAll(errors, 'spec.parameters.apiGroup', apiGroup, dns1123Subdomain(apiGroup));
+  if (apiGroup !== undefined) invalidAll(errors, 'spec.parameters.apiGroup', apiGroup, dns1123Subdomain(apiGroup));
   for (const name of ['kind', 'name'] as const) {
     const value = parameters[name];
-    if (!value) required(errors, `spec.parameters.${name}`, `${name} is required`);
+    if (!value) required(errors, `spec.parameters.${name}`);
     else invalidAll(errors, `spec.parameters.${name}`, value, pathSegment(value));
   }
   if (!['Cluster', 'Namespace'].includes(parameters.scope ?? '')) {
@@ -156,14 +156,14 @@ export function validateIngressClass({ spec }: IngressClass, errors: Errors): vo
     const field = 'spec.parameters.namespace';
     if (namespace === undefined) required(errors, field, "`parameters.scope` is set to 'Namespace'");
     else invalidAll(errors, field, namespace, dns1123Label(namespace));
-  } else if (parameters.scope === 'Cluster' && parameters.namespace) {
+  } else if (parameters.scope === 'Cluster' && parameters.namespace !== undefined) {
     forbidden(errors, 'spec.parameters.namespace', "`parameters.scope` is set to 'Cluster'");
   }
 }
 
 export function validateIngressClassUpdate(ingressClass: IngressClass, old: IngressClass, errors: Errors): void {
   if (ingressClass.spec?.controller !== old.spec?.controller) {
-    invalid(errors, 'spec.controller', ingressClass.spec?.controller, immutableMessage);
+    invalid(errors, 'spec.controller', ingressClass.spec?.controller ?? '', immutableMessage);
   }
   validateIngressClass(ingressClass, errors);
 }

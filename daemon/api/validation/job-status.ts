@@ -140,7 +140,8 @@ const rules: readonly StatusRule[] = [
   {
     on: ['ready', 'active'],
     field: 'ready',
-    check: (_job, { ready = 0, active = 0 }) => ready > active && 'cannot set more ready pods than active',
+    check: (_job, { ready, active = 0 }) =>
+      ready !== undefined && ready > active && 'cannot set more ready pods than active',
   },
   {
     field: 'conditions',

@@ -56,12 +56,12 @@ export const dns1123Subdomain: Check = pattern(
   253,
 );
 
-const underscoreForm = '[a-z0-9_]([-_a-z0-9]*[a-z0-9_])?';
+const underscoreForm = '_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?';
 /** Search domains may have underscores, as many zones do. */
 export const subdomainWithUnderscore: Check = pattern(
   `${underscoreForm}(\\.${underscoreForm})*`,
   explained(
-    "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character",
+    "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', and must start and end with an alphanumeric character",
     `${underscoreForm}(\\.${underscoreForm})*`,
     'example.com',
   ),

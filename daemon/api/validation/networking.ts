@@ -15,9 +15,10 @@ import {
   invalidAll,
   notSupported,
   required,
+  validateOptional,
 } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
-import { isCidr, portMessage, portName, validPort } from './names.ts';
+import { dns1123Subdomain, isCidr, pathSegment, portMessage, portName, validPort } from './names.ts';
 import { validateImmutable } from './workloads.ts';
 
 function validatePeer(peer: NetworkPolicyPeer, field: string, known: ReadonlySet<string>, errors: Errors): void {
@@ -61,7 +62,7 @@ function validatePolicyPort({ port, endPort, protocol }: NetworkPolicyPort, fiel
   } else if (port !== undefined) {
     if (!validPort(port)) invalid(errors, `${field}.port`, port, portMessage);
     if (endPort !== undefined && endPort < port) {
-      invalid(errors, `${field}.endPort`, endPort, 'must be greater than or equal to `port`');
+      invalid(errors, `${field}.endPort`, port, 'must be greater than or equal to `port`');
     }
     if (endPort !== undefined && !validPort(endPort)) invalid(errors, `${field}.endPort`, endPort, portMessage);
   } else if (endPort !== undefined)
@@ -109,6 +110,9 @@ export function validateIpAddress({ spec }: IPAddress, errors: Errors): void {
   else {
     if (!parent.resource) required(errors, 'spec.parentRef.resource');
     if (!parent.name) required(errors, 'spec.parentRef.name');
+    validateOptional(parent.group || undefined, dns1123Subdomain, 'spec.parentRef.group', errors);
+    for (const name of ['resource', 'name', 'namespace'] as const)
+      validateOptional(parent[name], pathSegment, `spec.parentRef.${name}`, errors);
   }
 }
 

@@ -5,7 +5,7 @@ import { type Errors, forbidden, invalid, invalidAll, tooLong } from './field-er
 import { asPrefix } from './names.ts';
 
 /** All annotations of an object together, in bytes. */
-const maxAnnotationSize = 256 * 1024;
+export const maxAnnotationSize = 256 * 1024;
 
 export type NameCheck = (name: string) => readonly string[];
 
@@ -108,4 +108,12 @@ function validateFinalizers({ finalizers }: ObjectMeta, errors: Errors): void {
   if (finalizers.includes('orphan') && finalizers.includes('foregroundDeletion')) {
     invalid(errors, field, finalizers, 'finalizer orphan and foregroundDeletion cannot be both set');
   }
+}
+
+/** Of an object that will be made: labels and annotations, and nothing else. */
+export function validateTemplateMetadata(metadata: ObjectMeta | undefined, at: string, errors: Errors): void {
+  const { labels, annotations, ...others } = metadata ?? {};
+  validateAnnotations(annotations, `${at}.annotations`, errors);
+  validateLabels(labels, `${at}.labels`, errors);
+  for (const name in others) forbidden(errors, `${at}.${name}`, 'cannot be set');
 }

@@ -1,7 +1,8 @@
-import { parseQuantity, type Quantity, tryParseQuantity } from '../../apimachinery/quantity.ts';
+import { parseQuantity, type Quantity, tryParseQuantity, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
-import { validateClaimSpec } from './claim-spec.ts';
+import { setOrDelete } from '../resources/status-separation.ts';
+import { validateAmounts, validateClaimSpec } from './claim-spec.ts';
 import { type Errors, forbidden, immutableMessage, invalid, invalidAll, notSupported } from './field-error.ts';
 import { qualifiedName } from './names.ts';
 import { isNative } from './resources.ts';
@@ -39,7 +40,7 @@ function specAfter(claim: PersistentVolumeClaim, old: PersistentVolumeClaim): Cl
   if (old.spec.storageClassName === undefined && (annotated === undefined || annotated === spec.storageClassName)) {
     take('storageClassName');
   }
-  if (isBound) take('volumeAttributesClassName');
+  if (isBound) setOrDelete(after, 'volumeAttributesClassName', spec.volumeAttributesClassName);
   const [size, before] = [sizeOf(claim), sizeOf(old)];
   if (size !== undefined && before !== undefined && (isBound || size.equals(before))) {
     const storage = spec.resources!.requests!['storage']!;
@@ -60,8 +61,8 @@ export function validatePersistentVolumeClaimUpdate(
     const difference = unifiedDiff('core.v1.PersistentVolumeClaimSpec', allowed, claim.spec);
     forbidden(errors, 'spec', `spec is immutable after creation ${rule}\n${difference}`);
   }
-  const [size, before] = [sizeOf(claim), sizeOf(old)];
-  if (size !== undefined && before !== undefined && size.compare(before) < 0) {
+  const [size = zeroQuantity, before] = [sizeOf(claim), sizeOf(old)];
+  if (before !== undefined && size.compare(before) < 0) {
     const floor = parseQuantity(claim.status?.capacity?.['storage'] ?? '0');
     if (size.compare(floor) <= 0) {
       forbidden(errors, 'spec.resources.requests.storage', 'field can not be less than status.capacity');
@@ -70,9 +71,14 @@ export function validatePersistentVolumeClaimUpdate(
   if (claim.spec.volumeMode !== old.spec.volumeMode) {
     invalid(errors, 'volumeMode', claim.spec.volumeMode, immutableMessage);
   }
-  if (old.spec.volumeAttributesClassName === undefined || claim.spec.volumeAttributesClassName) return;
-  const what = claim.spec.volumeAttributesClassName === undefined ? 'nil' : 'an empty string';
-  forbidden(errors, 'spec.volumeAttributesClassName', `update from non-nil value to ${what} is forbidden`);
+  // A class that has not been applied yet can be taken back.
+  if (old.status?.currentVolumeAttributesClassName === undefined || claim.spec.volumeAttributesClassName) return;
+  const what = claim.spec.volumeAttributesClassName === undefined ? 'nil' : 'empty string';
+  forbidden(
+    errors,
+    'spec.volumeAttributesClassName',
+    `update to ${what} is forbidden when status.currentVolumeAttributesClassName is not nil`,
+  );
 }
 
 const resizeStatuses = [
@@ -95,21 +101,14 @@ export function validatePersistentVolumeClaimStatus(
   _old: PersistentVolumeClaim,
   errors: Errors,
 ): void {
-  const notBelowZero = (amounts: Record<string, string> = {}, field: string) => {
-    for (const [name, text] of Object.entries(amounts)) {
-      const amount = tryParseQuantity(text);
-      if (amount === undefined || amount.sign >= 0) continue;
-      invalid(errors, `${field}[${name}]`, Number(amount.milliValue() / 1000n), 'must be a valid resource quantity');
-    }
-  };
-  notBelowZero(status.capacity, 'status.capacity');
+  validateAmounts(status.capacity, 'status.capacity', errors);
   for (const [name, state] of Object.entries(status.allocatedResourceStatuses ?? {})) {
-    validateClaimResource(name, 'status.allocatedResourceStatus', errors);
+    validateClaimResource(name, 'status.allocatedResourceStatuses', errors);
     // The original names the resource, not its status.
     if (!resizeStatuses.includes(state)) {
-      notSupported(errors, 'status.allocatedResourceStatus', name, resizeStatuses);
+      notSupported(errors, 'status.allocatedResourceStatuses', name, resizeStatuses);
     }
   }
   for (const name in status.allocatedResources) validateClaimResource(name, 'status.allocatedResources', errors);
-  notBelowZero(status.allocatedResources, 'status.allocatedResources');
+  validateAmounts(status.allocatedResources, 'status.allocatedResources', errors);
 }

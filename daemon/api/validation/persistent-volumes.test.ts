@@ -68,7 +68,7 @@ t.test('volumes of other makers name what a node needs to find them', (t) => {
 t.test('a volume that changes', (t) => {
   t.same(update('persistentvolumes', volume({}), volume(affinity(zone))), [], 'affinity may be added');
   t.same(update('persistentvolumes', volume(affinity(zone)), volume({})), [
-    'nodeAffinity: Invalid value: null: field is immutable',
+    'nodeAffinity: Invalid value: null: field is immutable, except for updating from beta label to GA',
   ]);
   const csi = { driver: 'd.example.com', volumeHandle: 'v' };
   const [bare, expandable, classed] = [
@@ -96,15 +96,19 @@ t.test('what a claim is filled from', (t) => {
   t.same(create('persistentvolumeclaims', claim({ dataSource: snapshot })), []);
   t.same(create('persistentvolumeclaims', claim({ dataSourceRef: { ...other, namespace: 'b' } })), []);
   t.same(create('persistentvolumeclaims', claim({ dataSourceRef: { kind: 'Pod', name: '' } })), [
+    'spec.dataSource.name: Required value',
+    `spec.dataSource: Invalid value: "Pod": must be 'PersistentVolumeClaim' when referencing the default apiGroup`,
     'spec.dataSourceRef.name: Required value',
     `spec.dataSourceRef: Invalid value: "Pod": must be 'PersistentVolumeClaim' when referencing the default apiGroup`,
   ]);
   t.same(create('persistentvolumeclaims', claim({ dataSource: snapshot, dataSourceRef: other })), [
     'spec: Invalid value: {}: must match dataSourceRef',
   ]);
-  t.same(create('persistentvolumeclaims', claim({ dataSource: other, dataSourceRef: { ...other, namespace: 'b' } })), [
-    'spec: Invalid value: {}: may not be specified when dataSourceRef.namespace is specified',
-  ]);
+  t.notOk(
+    'dataSourceRef' in
+      (created('persistentvolumeclaims', claim({ dataSourceRef: { ...other, namespace: 'b' } }))['spec'] as object),
+    'one in another namespace is dropped',
+  );
   t.match(create('persistentvolumeclaims', claim({ volumeAttributesClassName: 'A' })), [
     /^spec.volumeAttributesClassName: Invalid value: "A": a lowercase RFC 1123 subdomain/,
   ]);
@@ -127,13 +131,13 @@ t.test('a claim that changes', (t) => {
 });
 
 t.test('a bound claim that changes', (t) => {
-  const bound = (object: object) => ({
+  const bound = (object: object, currentVolumeAttributesClassName?: string) => ({
     ...(created('persistentvolumeclaims', object) as unknown as PersistentVolumeClaim),
-    status: { phase: 'Bound', capacity: { storage: '1Gi' } },
+    status: { phase: 'Bound', capacity: { storage: '1Gi' }, currentVolumeAttributesClassName },
   });
-  const change = (from: object, to: object) => {
+  const change = (from: object, to: object, applied?: string) => {
     const errors: Errors = [];
-    validatePersistentVolumeClaimUpdate(bound(to), bound(from), errors);
+    validatePersistentVolumeClaimUpdate(bound(to, applied), bound(from, applied), errors);
     return errors.map(({ field, detail }) => `${field}: ${detail}`);
   };
   t.same(change(claim(), claim({ volumeAttributesClassName: 'a' }, '3Gi')), []);
@@ -141,9 +145,14 @@ t.test('a bound claim that changes', (t) => {
   t.same(change(claim(), claim({}, '1Gi')), [
     'spec.resources.requests.storage: Forbidden: field can not be less than status.capacity',
   ]);
-  t.same(change(claim({ volumeAttributesClassName: 'a' }), claim({ volumeAttributesClassName: '' })), [
-    'spec.volumeAttributesClassName: Forbidden: update from non-nil value to an empty string is forbidden',
+  t.same(change(claim({ volumeAttributesClassName: 'a' }), claim({ volumeAttributesClassName: '' }), 'a'), [
+    'spec.volumeAttributesClassName: Forbidden: update to empty string is forbidden when status.currentVolumeAttributesClassName is not nil',
   ]);
+  t.same(
+    change(claim({ volumeAttributesClassName: 'a' }), claim()),
+    [],
+    'a class that is not applied yet may be taken back',
+  );
   t.end();
 });
 
@@ -156,8 +165,8 @@ t.test('the status of a claim', (t) => {
     errors.map(({ field, detail }) => `${field}: ${detail}`),
     [
       'status.capacity[storage]: Invalid value: -1073741824: must be a valid resource quantity',
-      'status.allocatedResourceStatus: Unsupported value: "cpu": supported values: "storage"',
-      'status.allocatedResourceStatus: Unsupported value: "cpu": supported values: "ControllerResizeInProgress", "ControllerResizeInfeasible", "NodeResizeInProgress", "NodeResizeInfeasible", "NodeResizePending"',
+      'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "storage"',
+      'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "ControllerResizeInProgress", "ControllerResizeInfeasible", "NodeResizeInProgress", "NodeResizeInfeasible", "NodeResizePending"',
     ],
   );
   t.end();

@@ -1,6 +1,6 @@
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
-import { validateAccessModes, validateStorageRequest, volumeModes } from './claim-spec.ts';
+import { validateAccessModes, validateAmounts, validateStorageRequest, volumeModes } from './claim-spec.ts';
 import {
   type Errors,
   forbidden,
@@ -10,36 +10,68 @@ import {
   notSupported,
   required,
 } from './field-error.ts';
-import { dns1123Subdomain } from './names.ts';
+import { dns1123Label, dns1123Subdomain } from './names.ts';
 import { validateNetworkDisk } from './network-disks.ts';
 import { validateNodeSelector } from './scheduling.ts';
 import { unifiedDiff } from './unified-diff.ts';
-import { validateDriverName, validateNoBackstep, validateVolumeSource } from './volumes.ts';
+import { onlySource, validateDriverName, validateNoBackstep, validateVolumeSource } from './volumes.ts';
 
 const reclaimPolicies = ['Delete', 'Recycle', 'Retain'];
 
-/** Fields of a volume's spec that are no source of it. */
-const volumeFields = new Set([
-  'accessModes',
-  'capacity',
-  'claimRef',
-  'mountOptions',
-  'nodeAffinity',
-  'persistentVolumeReclaimPolicy',
-  'storageClassName',
-  'volumeAttributesClassName',
-  'volumeMode',
-]);
+type Spec = PersistentVolume['spec'];
 
-const sourcesOf = (volume: PersistentVolume) => Object.entries(volume.spec).filter(([name]) => !volumeFields.has(name));
+/** Of several sources the first in this order is looked into, and the others are refused. */
+const sourceOrder = (
+  'hostPath gcePersistentDisk awsElasticBlockStore glusterfs flocker nfs rbd quobyte cephfs iscsi cinder fc flexVolume ' +
+  'azureFile vsphereVolume photonPersistentDisk portworxVolume azureDisk scaleIO local storageos csi'
+).split(' ') as (keyof Spec)[];
+
+const sourcesOf = ({ spec }: PersistentVolume) =>
+  Object.entries(spec).filter(([name]) => sourceOrder.includes(name as keyof Spec));
+
+/** The secret for staging is not looked at by the original. */
+const csiSecrets = [
+  'controllerPublishSecretRef',
+  'controllerExpandSecretRef',
+  'nodePublishSecretRef',
+  'nodeExpandSecretRef',
+] as const;
+
+function validateCsi(csi: NonNullable<Spec['csi']>, errors: Errors): void {
+  validateDriverName(csi.driver, 'spec.csi.driver', errors);
+  if (!csi.volumeHandle) required(errors, 'spec.csi.volumeHandle');
+  for (const secret of csiSecrets.filter((name) => csi[name] !== undefined)) {
+    for (const [part, check] of [
+      ['name', dns1123Subdomain],
+      ['namespace', dns1123Label],
+    ] as const) {
+      const value = csi[secret]![part];
+      if (!value) required(errors, `spec.csi.${secret}.${part}`);
+      else invalidAll(errors, `spec.csi.${secret}.${part}`, value, check(value));
+    }
+  }
+}
+
+function validateSource(spec: Spec, errors: Errors): void {
+  const source = onlySource(spec, sourceOrder, 'spec', errors);
+  if (source === 'hostPath' || source === 'nfs')
+    validateVolumeSource({ name: '', [source]: spec[source] }, source, `spec.${source}`, errors);
+  else if (source === 'csi') validateCsi(spec.csi!, errors);
+  else if (source === 'local') {
+    if (!spec.local?.path) required(errors, 'spec.local.path');
+    else validateNoBackstep(spec.local.path, 'spec.local.path', errors);
+    if (spec.nodeAffinity === undefined) required(errors, 'spec.nodeAffinity', 'Local volume requires node affinity');
+  } else if (source !== undefined) validateNetworkDisk(source, spec[source] as object, true, `spec.${source}`, errors);
+}
 
 export function validatePersistentVolume(volume: PersistentVolume, errors: Errors): void {
   const { spec } = volume;
   validateAccessModes(spec.accessModes, 'spec.accessModes', '', errors);
   if (Object.keys(spec.capacity ?? {}).length === 0) required(errors, 'spec.capacity');
-  else if (spec.capacity?.['storage'] === undefined || Object.keys(spec.capacity).length > 1) {
-    notSupported(errors, 'spec.capacity', spec.capacity, ['storage']);
-  } else validateStorageRequest(spec.capacity['storage'], 'spec.capacity[storage]', errors);
+  if (Object.keys(spec.capacity ?? {}).join() !== 'storage')
+    notSupported(errors, 'spec.capacity', spec.capacity ?? null, ['storage']);
+  validateAmounts(spec.capacity, 'spec.capacity', errors);
+  for (const name in spec.capacity) validateStorageRequest(spec.capacity[name], `spec.capacity[${name}]`, errors);
   if (!reclaimPolicies.includes(spec.persistentVolumeReclaimPolicy ?? '')) {
     notSupported(errors, 'spec.persistentVolumeReclaimPolicy', spec.persistentVolumeReclaimPolicy, reclaimPolicies);
   }
@@ -48,24 +80,10 @@ export function validatePersistentVolume(volume: PersistentVolume, errors: Error
   } else if (spec.nodeAffinity !== undefined) {
     required(errors, 'spec.nodeAffinity.required', 'must specify required node constraints');
   }
-  const sources = sourcesOf(volume);
-  if (sources.length === 0) required(errors, 'spec', 'must specify a volume type');
-  for (const [name] of sources.slice(1)) forbidden(errors, `spec.${name}`, 'may not specify more than 1 volume type');
-  for (const [name, source] of sources) validateNetworkDisk(name, source as object, `spec.${name}`, errors);
-  const { hostPath, nfs } = spec;
+  validateSource(spec, errors);
+  const { hostPath } = spec;
   if (hostPath !== undefined && /^\/+$/.test(hostPath.path ?? '') && spec.persistentVolumeReclaimPolicy === 'Recycle') {
     forbidden(errors, 'spec.persistentVolumeReclaimPolicy', "may not be 'recycle' for a hostPath mount of '/'");
-  }
-  if (hostPath !== undefined) validateVolumeSource({ name: '', hostPath }, 'hostPath', 'spec.hostPath', errors);
-  if (nfs !== undefined) validateVolumeSource({ name: '', nfs }, 'nfs', 'spec.nfs', errors);
-  if (spec.local !== undefined) {
-    if (!spec.local.path) required(errors, 'spec.local.path');
-    else validateNoBackstep(spec.local.path, 'spec.local.path', errors);
-    if (spec.nodeAffinity === undefined) required(errors, 'spec.nodeAffinity', 'Local volume requires node affinity');
-  }
-  if (spec.csi !== undefined) {
-    validateDriverName(spec.csi.driver, 'spec.csi.driver', errors);
-    if (!spec.csi.volumeHandle) required(errors, 'spec.csi.volumeHandle');
   }
   if (spec.storageClassName) {
     invalidAll(errors, 'spec.storageClassName', spec.storageClassName, dns1123Subdomain(spec.storageClassName));
@@ -92,6 +110,20 @@ function sourceBeside(volume: PersistentVolume, old: PersistentVolume): object {
   return { ...source, csi };
 }
 
+const stableLabels: ReadonlyMap<string, string> = new Map([
+  ['failure-domain.beta.kubernetes.io/zone', 'topology.kubernetes.io/zone'],
+  ['failure-domain.beta.kubernetes.io/region', 'topology.kubernetes.io/region'],
+  ['beta.kubernetes.io/instance-type', 'node.kubernetes.io/instance-type'],
+  ['beta.kubernetes.io/arch', 'kubernetes.io/arch'],
+  ['beta.kubernetes.io/os', 'kubernetes.io/os'],
+]);
+
+const withStableLabels = (affinity: Spec['nodeAffinity']) =>
+  affinity?.required?.nodeSelectorTerms?.map((term) => ({
+    ...term,
+    matchExpressions: term.matchExpressions?.map((one) => ({ ...one, key: stableLabels.get(one.key) ?? one.key })),
+  }));
+
 export function validatePersistentVolumeUpdate(volume: PersistentVolume, old: PersistentVolume, errors: Errors): void {
   validatePersistentVolume(volume, errors);
   const [now, before] = [sourceBeside(volume, old), Object.fromEntries(sourcesOf(old))];
@@ -103,8 +135,11 @@ export function validatePersistentVolumeUpdate(volume: PersistentVolume, old: Pe
   if (volume.spec.volumeMode !== old.spec.volumeMode)
     invalid(errors, 'volumeMode', volume.spec.volumeMode, immutableMessage);
   const { nodeAffinity, volumeAttributesClassName } = volume.spec;
-  if (old.spec.nodeAffinity !== undefined && !equalJson(nodeAffinity, old.spec.nodeAffinity)) {
-    invalid(errors, 'nodeAffinity', nodeAffinity, immutableMessage);
+  if (
+    old.spec.nodeAffinity !== undefined &&
+    !equalJson(withStableLabels(nodeAffinity), withStableLabels(old.spec.nodeAffinity))
+  ) {
+    invalid(errors, 'nodeAffinity', nodeAffinity, `${immutableMessage}, except for updating from beta label to GA`);
   }
   if (old.spec.volumeAttributesClassName !== undefined && volumeAttributesClassName === undefined) {
     forbidden(errors, 'spec.volumeAttributesClassName', 'update from non-nil value to nil is forbidden');

@@ -123,7 +123,7 @@ t.test('limits and quotas', (t) => {
   ]);
   const quota = (scopeName: string, operator: string, values: string[]) =>
     create('resourcequotas', { spec: { scopeSelector: { matchExpressions: [{ scopeName, operator, values }] } } });
-  t.match(quota('BestEffort', 'In', ['a']), [/^spec.scopeSelector.matchExpressions.operator: .*must be 'Exist' when/]);
+  t.match(quota('BestEffort', 'In', ['a']), [/^spec.scopeSelector.matchExpressions.operator: .*must be 'Exists' when/]);
   t.same(quota('PriorityClass', 'In', ['a']), []);
   t.end();
 });

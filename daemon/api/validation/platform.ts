@@ -1,12 +1,17 @@
-import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
+import type {
+  CustomResourceDefinition,
+  CustomResourceDefinitionNames,
+} from '../../apimachinery/types/apiextensions-v1.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
 import { validateDefinitionUpdate, validateVersions } from '../customresources/definition-validation.ts';
+import { jsonEqual } from '../registry/deep-equal.ts';
 import { validateConditions } from './conditions.ts';
 import {
+  duplicate,
   type Errors,
   forbidden,
   immutableMessage,
@@ -14,9 +19,18 @@ import {
   invalidAll,
   notSupported,
   required,
+  validateChoice,
 } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
-import { dns1035Label, dns1123Label, dns1123Subdomain, notNegative, positive } from './names.ts';
+import {
+  dns1035Label,
+  dns1123Label,
+  dns1123Subdomain,
+  notNegative,
+  portMessage,
+  positive,
+  validPort,
+} from './names.ts';
 import { validateLabels } from './object-meta.ts';
 import { validateResourceRequirements } from './resources.ts';
 import { validateTolerations } from './scheduling.ts';
@@ -70,19 +84,19 @@ export function validatePriorityClass({ metadata, value, preemptionPolicy }: Pri
       forbidden(
         errors,
         'metadata.name',
-        "priority class names with 'system-' prefix are reserved for system use only. error: unknown system priority class",
+        `priority class names with 'system-' prefix are reserved for system use only. error: ${name} is not a known system priority class`,
       );
     }
   } else if ((value ?? 0) > highestUserPriority) {
     forbidden(errors, 'value', `maximum allowed value of a user defined priority is ${highestUserPriority}`);
   }
-  if (preemptionPolicy !== undefined && !['PreemptLowerPriority', 'Never'].includes(preemptionPolicy)) {
+  if (preemptionPolicy === '') required(errors, 'preemptionPolicy');
+  else if (preemptionPolicy !== undefined && !['PreemptLowerPriority', 'Never'].includes(preemptionPolicy)) {
     notSupported(errors, 'preemptionPolicy', preemptionPolicy, ['PreemptLowerPriority', 'Never']);
   }
 }
 
 export function validatePriorityClassUpdate(now: PriorityClass, old: PriorityClass, errors: Errors): void {
-  validatePriorityClass(now, errors);
   if (now.value !== old.value) forbidden(errors, 'value', 'may not be changed in an update.');
   if (now.preemptionPolicy !== old.preemptionPolicy)
     invalid(errors, 'preemptionPolicy', now.preemptionPolicy, immutableMessage);
@@ -94,6 +108,11 @@ export function validateRuntimeClass({ handler, overhead, scheduling }: RuntimeC
   validateLabels(scheduling?.nodeSelector, 'scheduling.nodeSelector', errors);
   // The path is the original's.
   validateTolerations(scheduling?.tolerations, 'scheduling.tolerations.tolerations', errors);
+  const { tolerations = [] } = scheduling ?? {};
+  for (const [index, toleration] of tolerations.entries()) {
+    const isSame = (other: object) => jsonEqual(other, toleration, new Set(['tolerationSeconds']));
+    if (tolerations.findIndex(isSame) < index) duplicate(errors, `scheduling.tolerations[${index}]`, toleration);
+  }
 }
 
 export function validateRuntimeClassUpdate(now: RuntimeClass, old: RuntimeClass, errors: Errors): void {
@@ -109,6 +128,8 @@ export function validateApiService({ metadata, spec }: APIService, errors: Error
     invalid(errors, 'metadata.name', metadata.name, `must be \`spec.version+"."+spec.group\`: "${expected}"`);
   }
   if (group !== '') invalidAll(errors, 'spec.group', group, dns1123Subdomain(group));
+  else if (version !== 'v1')
+    required(errors, 'spec.group', 'only v1 may have an empty group and it better be legacy kube');
   invalidAll(errors, 'spec.version', version, dns1035Label(version));
   if (!((spec?.groupPriorityMinimum ?? 0) > 0) || (spec?.groupPriorityMinimum ?? 0) > 20_000) {
     invalid(
@@ -121,7 +142,19 @@ export function validateApiService({ metadata, spec }: APIService, errors: Error
   if (!((spec?.versionPriority ?? 0) > 0) || (spec?.versionPriority ?? 0) > 1000) {
     invalid(errors, 'spec.versionPriority', spec?.versionPriority ?? 0, 'must be positive and less than 1000');
   }
-  if (spec?.service !== undefined) {
+  if (spec?.service === undefined) {
+    if (spec?.caBundle)
+      invalid(
+        errors,
+        'spec.caBundle',
+        `${Buffer.byteLength(spec.caBundle, 'base64')} bytes`,
+        'local APIServices may not have a caBundle',
+      );
+    if (spec?.insecureSkipTLSVerify)
+      invalid(errors, 'spec.insecureSkipTLSVerify', true, 'local APIServices may not have insecureSkipTLSVerify');
+  } else {
+    const { port = 443 } = spec.service;
+    if (!validPort(port)) invalid(errors, 'spec.service.port', port, `port is not valid: ${portMessage}`);
     if (!spec.service.namespace) required(errors, 'spec.service.namespace');
     if (!spec.service.name) required(errors, 'spec.service.name');
     if (spec.caBundle && spec.insecureSkipTLSVerify === true) {
@@ -157,7 +190,8 @@ export function validateCustomResourceDefinition(
   if (!group) required(errors, 'spec.group');
   else {
     invalidAll(errors, 'spec.group', group, dns1123Subdomain(group));
-    if (group.split('.').length < 2) invalid(errors, 'spec.group', group, 'should be a domain with at least one dot');
+    if (!group.includes('.') && dns1123Subdomain(group).length === 0)
+      invalid(errors, 'spec.group', group, 'should be a domain with at least one dot');
   }
   if (!scope) required(errors, 'spec.scope');
   else if (!['Cluster', 'Namespaced'].includes(scope)) {
@@ -167,7 +201,9 @@ export function validateCustomResourceDefinition(
     invalid(
       errors,
       'spec.versions',
-      versions.length === 0 ? null : versions.map(({ name }) => name),
+      versions.length === 0
+        ? null
+        : versions.map(({ name, served, storage }) => ({ Name: name, Served: served, Storage: storage })),
       'must have exactly one version marked as storage version',
     );
   }
@@ -178,30 +214,39 @@ export function validateCustomResourceDefinition(
     }
   }
   validateVersions({ metadata, spec }, errors, old);
-  for (const name of ['plural', 'singular', 'kind', 'listKind'] as const) {
-    const value = names?.[name];
-    const at = `spec.names.${name}`;
-    if (!value) required(errors, at);
-    else if (name === 'plural' || name === 'singular') invalidAll(errors, at, value, dns1035Label(value));
-    else {
-      const mixed = 'may have mixed case, but should otherwise match: ';
-      invalidAll(
-        errors,
-        at,
-        value,
-        dns1035Label(value.toLowerCase()).map((why) => mixed + why),
-      );
-    }
-  }
-  for (const name of ['shortNames', 'categories'] as const) {
-    for (const [index, value] of (names?.[name] ?? []).entries()) {
-      invalidAll(errors, `spec.names.${name}[${index}]`, value, dns1035Label(value));
-    }
-  }
-  if (names?.kind && names.kind === names.listKind) {
-    invalid(errors, 'spec.names.listKind', names.listKind, 'kind and listKind may not be the same');
-  }
+  for (const name of kindNames) if (!names?.[name]) required(errors, `spec.names.${name}`);
+  validateNames(names, 'spec.names', errors);
   if (old === undefined && !versions.some(({ storage }) => storage)) {
     invalid(errors, 'status.storedVersions', null, 'must have at least one stored version');
   }
+}
+
+const kindNames = ['plural', 'singular', 'kind', 'listKind'] as const;
+
+function validateNames(names: CustomResourceDefinitionNames | undefined, at: string, errors: Errors): void {
+  const validate = (field: string, value: string, isMixed = false) => {
+    const problems = dns1035Label(isMixed ? value.toLowerCase() : value).join(',');
+    if (problems !== '')
+      invalid(errors, field, value, (isMixed ? 'may have mixed case, but should otherwise match: ' : '') + problems);
+  };
+  for (const name of kindNames)
+    if (names?.[name]) validate(`${at}.${name}`, names[name], name === 'kind' || name === 'listKind');
+  for (const name of ['shortNames', 'categories'] as const) {
+    for (const [index, value] of (names?.[name] ?? []).entries()) validate(`${at}.${name}[${index}]`, value);
+  }
+  if (names?.kind && names.kind === names.listKind)
+    invalid(errors, `${at}.listKind`, names.listKind, 'kind and listKind may not be the same');
+}
+
+export function validateDefinitionStatus(
+  { status }: CustomResourceDefinition,
+  _old: CustomResourceDefinition,
+  errors: Errors,
+): void {
+  validateNames(status?.acceptedNames, 'status.acceptedNames', errors);
+}
+
+export function validateApiServiceStatus({ status }: APIService, _old: APIService, errors: Errors): void {
+  for (const [index, condition] of (status?.conditions ?? []).entries())
+    validateChoice(condition.status, ['True', 'False', 'Unknown'], `status.conditions[${index}].status`, errors);
 }

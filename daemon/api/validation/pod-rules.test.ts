@@ -146,7 +146,7 @@ t.test('claims that come and go with a pod', (t) => {
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   t.same(create('pods', volume({ metadata: { labels: { a: 'b' } }, spec })), []);
   t.same(create('pods', volume({ metadata: { name: 'x' }, spec: { ...spec, resources: {} } })), [
-    `${at}.metadata.name: Forbidden: cannot be set for an ephemeral volume`,
+    `${at}.metadata.name: Forbidden: cannot be set`,
     `${at}.spec.resources[storage]: Required value`,
   ]);
   t.end();
@@ -218,7 +218,11 @@ t.test('what an update may not change', (t) => {
     "spec.schedulingGates[0].name: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
   ]);
   const padded = 'spec.containers[0].image: Invalid value: " x": must not have leading or trailing whitespace';
-  t.same(update('pods', pod({}), contained({ image: ' x' })), [padded, padded], 'the original says it twice');
+  t.same(
+    update('pods', pod({}), contained({ image: ' x', imagePullPolicy: 'Always' })),
+    [padded, padded],
+    'the original says it twice',
+  );
   t.end();
 });
 

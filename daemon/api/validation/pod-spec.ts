@@ -114,7 +114,7 @@ function validateClaims(claims: ResourceClaims, field: string, errors: Errors): 
 /** A pod in a user namespace of its own shares none of the host's. */
 function validateHostUsers(spec: PodSpec, field: string, errors: Errors): void {
   if (spec.hostUsers !== false) return;
-  const message = 'when `pod.Spec.HostUsers` is false';
+  const message = 'when `hostUsers` is false';
   if (spec.hostNetwork === true) forbidden(errors, `${field}.hostNetwork`, message);
   if (spec.hostPID === true) forbidden(errors, `${field}.HostPID`, message);
   if (spec.hostIPC === true) forbidden(errors, `${field}.HostIPC`, message);
@@ -122,7 +122,7 @@ function validateHostUsers(spec: PodSpec, field: string, errors: Errors): void {
 
 /** `isPod`: false for the spec of a template. */
 export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, errors: Errors): void {
-  const volumes = validateVolumes(spec.volumes, `${field}.volumes`, errors);
+  const volumes = validateVolumes(spec.volumes, `${field}.volumes`, isPod, errors);
   const claimNames =
     spec.resourceClaims === undefined ? noClaims : new Set(spec.resourceClaims.map(({ name }) => name));
   const frame: PodFrame = {
@@ -170,7 +170,8 @@ export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, er
   validateHostnameOverride(spec, `${field}.hostnameOverride`, errors);
   for (const [name, check] of optionalNames) {
     const value = spec[name];
-    if (value) invalidAll(errors, `${field}.${name}`, value, check(value));
+    if (value || (value === '' && name === 'runtimeClassName'))
+      invalidAll(errors, `${field}.${name}`, value, check(value));
   }
   const deadline = spec.activeDeadlineSeconds;
   if (deadline !== undefined && (deadline < 1 || deadline > 0x7fffffff)) {
@@ -190,7 +191,7 @@ export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, er
     validateResourceRequirements({ limits: spec.overhead }, `${field}.overhead`, errors);
   }
   if (spec.os !== undefined) {
-    if (!spec.os.name) required(errors, `${field}.os.name`, 'cannot be empty');
+    if (!spec.os.name) required(errors, `${field}.os.name`);
     else if (!['linux', 'windows'].includes(spec.os.name)) {
       notSupported(errors, `${field}.os`, spec.os.name, ['linux', 'windows']);
     } else if (spec.os.name === 'windows') validateWindowsPod(spec, field, errors);

@@ -1,59 +1,10 @@
-import { mayRestart, mayRestartAll } from '../../apimachinery/container-restart.ts';
-import type { Container, ContainerStatus, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
+import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { podQosClass } from '../resources/pod-qos.ts';
-import { ipErrors } from './addresses.ts';
-import { type Errors, forbidden, immutableMessage, invalid, invalidAll } from './field-error.ts';
-import { dns1123Subdomain, qualifiedName } from './names.ts';
+import { type Errors, forbidden, invalid } from './field-error.ts';
 import { validateWholePod } from './pod.ts';
-import { mirrorAnnotation, validateAnnotationUpdate } from './pod-annotations.ts';
+import { mirrorAnnotation } from './pod-annotations.ts';
 import { unifiedDiff } from './unified-diff.ts';
-
-const systemConditions = new Set(['PodScheduled', 'Ready', 'Initialized']);
-
-/** `status`: containers that ended for good stay so, and what identifies the pod is well formed. */
-export function validatePodStatusUpdate(pod: Pod, old: Pod, errors: Errors): void {
-  const { status = {} } = pod;
-  const before = old.status ?? {};
-  validateAnnotationUpdate(pod, old, errors);
-  for (const [index, { type }] of (status.conditions ?? []).entries()) {
-    if (!systemConditions.has(type))
-      invalidAll(errors, `metadata.conditions[${index}].Type`, type, qualifiedName(type));
-  }
-  const nominated = status.nominatedNodeName;
-  if (nominated && nominated !== before.nominatedNodeName) {
-    invalidAll(errors, 'status.nominatedNodeName', nominated, dns1123Subdomain(nominated));
-  }
-  if (status.qosClass !== before.qosClass) invalid(errors, 'status.qosClass', status.qosClass, immutableMessage);
-  for (const [list, containers] of [
-    ['containerStatuses', pod.spec.containers],
-    ['initContainerStatuses', pod.spec.initContainers],
-    ['ephemeralContainerStatuses', []],
-  ] as const) {
-    const restarts = (name: string, exitCode: number): boolean => {
-      const container = containers?.find((one) => one.name === name);
-      return container !== undefined && (mayRestartAll(old.spec) || mayRestart(container, old.spec, exitCode));
-    };
-    requireEnded(status[list], before[list], `status.${list}`, restarts, errors);
-  }
-  for (const [index, { ip = '' }] of (status.podIPs ?? []).entries()) {
-    invalidAll(errors, `status.podIPs[${index}]`, ip, ipErrors(ip));
-  }
-}
-
-function requireEnded(
-  now: readonly ContainerStatus[] | undefined,
-  before: readonly ContainerStatus[] | undefined,
-  field: string,
-  restarts: (container: string, exitCode: number) => boolean,
-  errors: Errors,
-): void {
-  for (const [index, { name, state }] of (before ?? []).entries()) {
-    if (state?.terminated === undefined || restarts(name, state.terminated.exitCode)) continue;
-    const revived = now?.some((status) => status.name === name && status.state?.terminated === undefined);
-    if (revived) forbidden(errors, `${field}[${index}].state`, 'may not be transitioned to non-terminated state');
-  }
-}
 
 /** As a refusal names what is about no field. */
 const noField = '[]';

@@ -9,9 +9,10 @@ import type {
 } from '../../apimachinery/types/core-v1.ts';
 import { copyJson, equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, invalid, required } from './field-error.ts';
+import { inclusiveRange } from './names.ts';
 import { paddedImage, validateWholePod } from './pod.ts';
 import { validateAnnotationUpdate } from './pod-annotations.ts';
-import { deadlineMessage, validateTolerations } from './scheduling.ts';
+import { validateTolerations } from './scheduling.ts';
 import { unifiedDiff } from './unified-diff.ts';
 
 /** Fields an update of a pod may change, as the refusal names them. */
@@ -58,7 +59,7 @@ function validateDeadline(now: number | undefined, before: number | undefined, e
     if (before !== undefined) invalid(errors, field, null, 'must not update from a positive integer to nil value');
     return true;
   }
-  if (now < 0 || now > 0x7fffffff) invalid(errors, field, now, deadlineMessage);
+  if (now < 0 || now > 0x7fffffff) invalid(errors, field, now, inclusiveRange(0, 0x7fffffff));
   else if (before !== undefined && now > before) {
     invalid(errors, field, now, 'must be less than or equal to previous value');
   } else return true;

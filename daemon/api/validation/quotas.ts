@@ -36,11 +36,13 @@ export function validateLimitRange({ spec }: LimitRange, errors: Errors): void {
       const message = 'either minimum or maximum storage value is required, but neither was provided';
       required(errors, `${at}.limits`, message);
     }
-    const validateName = item.type === 'PersistentVolumeClaim' ? validateResourceName : validateContainerResourceName;
+    const validateName =
+      item.type === 'Pod' || item.type === 'Container' ? validateContainerResourceName : validateResourceName;
+    const checked = item.type === 'Pod' ? { ...item, default: {}, defaultRequest: {} } : item;
     for (const list of lists) {
-      for (const name of Object.keys(item[list] ?? {})) validateName(name, `${at}.${list}[${name}]`, errors);
+      for (const name of Object.keys(checked[list] ?? {})) validateName(name, `${at}.${list}[${name}]`, errors);
     }
-    validateBounds(item, at, errors);
+    validateBounds(checked, at, errors);
   }
 }
 
@@ -116,7 +118,7 @@ const quotaNames = new Set([
   'services.loadbalancers',
 ]);
 
-/** Scopes, and the quotas each of them can hold for; undefined: for any. */
+/** Scopes, and the quotas each of them can hold for. */
 const podQuotas = new Set(['pods', 'cpu', 'memory', 'requests.cpu', 'requests.memory', 'limits.cpu', 'limits.memory']);
 const onlyPods = new Set(['pods']);
 const scopes: Readonly<Record<string, ReadonlySet<string> | undefined>> = {
@@ -126,7 +128,7 @@ const scopes: Readonly<Record<string, ReadonlySet<string> | undefined>> = {
   NotTerminating: podQuotas,
   PriorityClass: podQuotas,
   Terminating: podQuotas,
-  VolumeAttributesClass: undefined,
+  VolumeAttributesClass: new Set(['persistentvolumeclaims', 'requests.storage']),
 };
 /** Scopes a pod is in or not: they have no values to select. */
 const yesOrNo = new Set(['BestEffort', 'CrossNamespacePodAffinity', 'NotBestEffort', 'NotTerminating', 'Terminating']);
@@ -138,36 +140,41 @@ const opposites = [
 function validateQuotaName(name: string, field: string, errors: Errors): void {
   const messages = labelKeyErrors(name);
   invalidAll(errors, field, name, messages);
-  if (messages.length > 0 || name.includes('/')) return;
+  if (name.includes('/')) return;
   if (quotaNames.has(name) || isHugePages(name) || name.startsWith('requests.hugepages-')) return;
-  invalid(errors, field, name, 'must be a standard resource type or fully qualified');
+  if (messages.length === 0 && name !== 'storage')
+    invalid(errors, field, name, 'must be a standard resource type or fully qualified');
   invalid(errors, field, name, 'must be a standard resource for quota');
 }
 
-function validateScopes(spec: ResourceQuotaSpec, errors: Errors): void {
-  const field = 'spec.scopes';
-  const given = spec.scopes ?? [];
-  for (const scope of given) {
-    if (!(scope in scopes)) invalid(errors, field, given, 'unsupported scope');
-    const allowed = scopes[scope];
-    for (const name of Object.keys(spec.hard ?? {}).sort()) {
-      if (allowed !== undefined && quotaNames.has(name) && !allowed.has(name)) {
-        invalid(errors, field, given, 'unsupported scope applied to resource');
-      }
+/** `shown`: what refusals show of them. */
+function validateScopes(
+  given: readonly string[],
+  { hard = {} }: ResourceQuotaSpec,
+  field: string,
+  shown: unknown,
+  errors: Errors,
+): void {
+  for (const scope of given.filter((one) => Object.hasOwn(scopes, one))) {
+    for (const name of Object.keys(hard)) {
+      if (quotaNames.has(name) && !scopes[scope]?.has(name))
+        invalid(errors, field, shown, 'unsupported scope applied to resource');
     }
   }
   for (const [one, other] of opposites) {
-    if (given.includes(one) && given.includes(other)) invalid(errors, field, given, 'conflicting scopes');
+    if (given.includes(one) && given.includes(other)) invalid(errors, field, shown, 'conflicting scopes');
   }
 }
 
 function validateScopeSelector(spec: ResourceQuotaSpec, errors: Errors): void {
   const at = 'spec.scopeSelector.matchExpressions';
+  const names = spec.scopeSelector?.matchExpressions?.map(({ scopeName }) => scopeName) ?? [];
+  validateScopes(names, spec, at, spec.scopeSelector, errors);
   for (const { scopeName, operator, values = [] } of spec.scopeSelector?.matchExpressions ?? []) {
     if (!(scopeName in scopes)) invalid(errors, `${at}.scopeName`, scopeName, 'unsupported scope');
     if (yesOrNo.has(scopeName) && operator !== 'Exists') {
       const message =
-        "must be 'Exist' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity";
+        "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity";
       invalid(errors, `${at}.operator`, operator, message);
     }
     if (operator === 'In' || operator === 'NotIn') {
@@ -184,18 +191,29 @@ function validateScopeSelector(spec: ResourceQuotaSpec, errors: Errors): void {
   }
 }
 
-export function validateResourceQuota({ spec }: ResourceQuota, errors: Errors): void {
-  for (const [name, text] of Object.entries(spec.hard ?? {})) {
-    const at = `spec.hard[${name}]`;
-    validateQuotaName(name, at, errors);
-    validateQuantityOf(name, text, at, errors);
+function validateQuotas(amounts: ResourceQuotaSpec['hard'], field: string, errors: Errors): void {
+  for (const [name, text] of Object.entries(amounts ?? {})) {
+    validateQuotaName(name, `${field}[${name}]`, errors);
+    validateQuantityOf(name, text, `${field}[${name}]`, errors);
   }
-  validateScopes(spec, errors);
+}
+
+export function validateResourceQuota({ spec }: ResourceQuota, errors: Errors): void {
+  validateQuotas(spec.hard, 'spec.hard', errors);
+  const { scopes: given = [] } = spec;
+  for (const scope of given)
+    if (!Object.hasOwn(scopes, scope)) invalid(errors, 'spec.scopes', given, 'unsupported scope');
+  validateScopes(given, spec, 'spec.scopes', given, errors);
   validateScopeSelector(spec, errors);
+}
+
+export function validateResourceQuotaStatus({ status }: ResourceQuota, _old: ResourceQuota, errors: Errors): void {
+  validateQuotas(status?.hard, 'status.hard', errors);
+  validateQuotas(status?.used, 'status.used', errors);
 }
 
 export function validateResourceQuotaUpdate(quota: ResourceQuota, old: ResourceQuota, errors: Errors): void {
   validateResourceQuota(quota, errors);
-  const text = ({ spec }: ResourceQuota) => [...new Set(spec.scopes)].sort().join();
+  const text = ({ spec }: ResourceQuota) => JSON.stringify([...new Set(spec.scopes)].sort());
   if (text(quota) !== text(old)) invalid(errors, 'spec.scopes', quota.spec.scopes, immutableMessage);
 }

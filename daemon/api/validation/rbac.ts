@@ -44,7 +44,11 @@ export function validateClusterRole({ rules, aggregationRule }: ClusterRole, err
   const at = 'aggregationRule.clusterRoleSelectors';
   if (selectors.length === 0)
     required(errors, at, 'at least one clusterRoleSelector required if aggregationRule is non-nil');
-  for (const [index, selector] of selectors.entries()) validateLabelSelector(selector, `${at}[${index}]`, errors);
+  for (const [index, selector] of selectors.entries()) {
+    const before = errors.length;
+    validateLabelSelector(selector, `${at}[${index}]`, errors);
+    if (errors.length > before) invalid(errors, `${at}[${index}]`, null, 'invalid label selector.');
+  }
 }
 
 function validateBinding(binding: RoleBinding | ClusterRoleBinding, kinds: readonly string[], errors: Errors): void {
@@ -59,15 +63,16 @@ function validateBinding(binding: RoleBinding | ClusterRoleBinding, kinds: reado
     if (kind === 'ServiceAccount') {
       if (name) invalidAll(errors, `${at}.name`, name, dns1123Subdomain(name));
       if (apiGroup !== '') notSupported(errors, `${at}.apiGroup`, apiGroup, ['']);
-      if (!namespace) required(errors, `${at}.namespace`);
+      // In a RoleBinding it is that of the binding, unless it is named.
+      if (!namespace && !kinds.includes('Role')) required(errors, `${at}.namespace`);
     } else if (kind === 'User' || kind === 'Group') {
       if (apiGroup !== rbacGroup) notSupported(errors, `${at}.apiGroup`, apiGroup, [rbacGroup]);
-    } else notSupported(errors, `${at}.kind`, kind ?? '', ['Group', 'ServiceAccount', 'User']);
+    } else notSupported(errors, `${at}.kind`, kind ?? '', ['ServiceAccount', 'User', 'Group']);
   }
 }
 
 export function validateRoleBinding(binding: RoleBinding, errors: Errors): void {
-  validateBinding(binding, ['ClusterRole', 'Role'], errors);
+  validateBinding(binding, ['Role', 'ClusterRole'], errors);
 }
 
 export function validateClusterRoleBinding(binding: ClusterRoleBinding, errors: Errors): void {

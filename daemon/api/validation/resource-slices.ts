@@ -5,7 +5,7 @@ import { validateList, validateQualifiedName } from './devices.ts';
 import { type Errors, invalid, invalidAll, required, tooLong } from './field-error.ts';
 import { aboveZero, dns1123Label, dns1123Subdomain } from './names.ts';
 import { validateNodeSelector } from './scheduling.ts';
-import { validateDriverName } from './storage.ts';
+import { validateDriverName } from './volumes.ts';
 import { validateImmutable } from './workloads.ts';
 
 /** What drivers publish of the devices of nodes. */

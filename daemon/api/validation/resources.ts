@@ -1,7 +1,7 @@
 import { parseQuantity, type Quantity, tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll, required } from './field-error.ts';
-import { notNegative, qualifiedName } from './names.ts';
+import { dns1123Label, notNegative, qualifiedName } from './names.ts';
 
 const containerResources = new Set(['cpu', 'memory', 'ephemeral-storage']);
 
@@ -15,7 +15,7 @@ export function isHugePages(name: string): boolean {
 }
 
 export function isExtended(name: string): boolean {
-  return !isNative(name) && !name.startsWith('requests.');
+  return !isNative(name) && !name.startsWith('requests.') && qualifiedName(`requests.${name}`).length === 0;
 }
 
 export function validateResourceName(name: string, field: string, errors: Errors): void {
@@ -92,7 +92,7 @@ export function validateResourceRequirements(
     validateQuantityOf(name, request, at, errors);
     const limit = limits[name];
     if (limit === undefined) {
-      if (isExtended(name) || isHugePages(name)) {
+      if (!isNative(name) || isHugePages(name)) {
         required(errors, `${field}.limits`, 'Limit must be set for non overcommitable resources');
       }
     } else if (limit !== request) validateBelowLimit(name, request, limit, `${field}.requests`, errors);
@@ -130,6 +130,7 @@ function validateClaimNames(
     const key = request ? `${name}/${request}` : name;
     if (seen.has(key) || seen.has(name)) duplicate(errors, at, seen.has(name) ? name : key);
     seen.add(key);
+    if (request) invalidAll(errors, `${at}.request`, request, dns1123Label(request));
     if (known === undefined || known.has(name)) continue;
     const names = known.size === 0 ? ' which is empty' : `: ${[...known].sort().join(', ')}`;
     const detail = `Not found: ${JSON.stringify(name)}: must be one of the names in pod.spec.resourceClaims${names}`;
@@ -140,7 +141,7 @@ function validateClaimNames(
 function validateBelowLimit(name: string, requestText: string, limitText: string, field: string, errors: Errors): void {
   const request: Quantity = parseQuantity(requestText);
   const limit = parseQuantity(limitText);
-  if ((isExtended(name) || isHugePages(name)) && !request.equals(limit)) {
+  if ((!isNative(name) || isHugePages(name)) && !request.equals(limit)) {
     invalid(errors, field, requestText, `must be equal to ${name} limit of ${limitText}`);
   } else if (request.compare(limit) > 0) {
     invalid(errors, field, requestText, `must be less than or equal to ${name} limit of ${limitText}`);

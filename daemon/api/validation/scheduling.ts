@@ -119,7 +119,7 @@ function validateLabelKeys(
 ): void {
   if (keys === undefined || keys.length === 0) return;
   if (selector === undefined) forbidden(errors, field, 'must not be specified when labelSelector is not set');
-  for (const [index, key] of keys.entries()) invalidAll(errors, `${field}[${index}]`, key, labelKeyErrors(key));
+  else for (const [index, key] of keys.entries()) invalidAll(errors, `${field}[${index}]`, key, labelKeyErrors(key));
 }
 
 function validatePodAffinityTerm(term: PodAffinityTerm, field: string, errors: Errors): void {
@@ -134,7 +134,7 @@ function validatePodAffinityTerm(term: PodAffinityTerm, field: string, errors: E
     invalid(errors, `${field}.matchLabelKeys[${index}]`, key, message);
   }
   if (!term.topologyKey) required(errors, `${field}.topologyKey`, 'can not be empty');
-  else invalidAll(errors, `${field}.topologyKey`, term.topologyKey, labelKeyErrors(term.topologyKey));
+  invalidAll(errors, `${field}.topologyKey`, term.topologyKey, labelKeyErrors(term.topologyKey));
 }
 
 const weightMessage = 'must be in the range 1-100';

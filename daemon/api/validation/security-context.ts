@@ -14,7 +14,7 @@ import { validateWindowsOptions } from './windows.ts';
 
 const userIdMessage = inclusiveRange(0, 2_147_483_647);
 
-function validateId(id: number | undefined, field: string, errors: Errors): void {
+export function validateId(id: number | undefined, field: string, errors: Errors): void {
   if (id !== undefined && (id < 0 || id > 0x7fffffff)) invalid(errors, field, id, userIdMessage);
 }
 

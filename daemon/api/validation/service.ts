@@ -1,8 +1,8 @@
-import type { Endpoints, Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import type { Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { isExternallyReachable } from '../resources/defaults/service.ts';
 import { cidrErrors, ipErrors } from './addresses.ts';
+import { validateEndpointIp } from './endpoints.ts';
 import {
   duplicate,
   type Errors,
@@ -12,24 +12,14 @@ import {
   invalidAll,
   notSupported,
   required,
-  tooMany,
 } from './field-error.ts';
-import {
-  dns1123Label,
-  dns1123Subdomain,
-  inclusiveRange,
-  isIp,
-  portMessage,
-  portName,
-  qualifiedName,
-  validPort,
-} from './names.ts';
+import { dns1123Label, dns1123Subdomain, isIp, portMessage, qualifiedName, validPort } from './names.ts';
 import { validateLabels } from './object-meta.ts';
 import { validatePortNumberOrName } from './probes.ts';
 
 const types = ['ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort'];
 const protocols = ['SCTP', 'TCP', 'UDP'];
-const distributions = ['PreferClose', 'PreferSameNode', 'PreferSameZone'];
+const distributions = ['PreferClose', 'PreferSameZone', 'PreferSameNode'];
 const trafficPolicies = ['Cluster', 'Local'];
 /** A day: the longest a client may stick to an endpoint. */
 const mostAffinitySeconds = 86_400;
@@ -81,7 +71,6 @@ function validatePorts({ spec }: Service, headless: boolean, errors: Errors): vo
   }
 }
 
-const kubeletPort = 10_250;
 const ipFamilies = ['IPv4', 'IPv6'];
 const ipFamilyPolicies = ['PreferDualStack', 'RequireDualStack', 'SingleStack'];
 const bothFamilies = 2;
@@ -220,11 +209,7 @@ export function validateService(service: Service, errors: Errors, old?: Service)
     invalid(errors, 'spec.clusterIPs[0]', 'None', "may not be set to 'None' for NodePort services");
   }
   if (spec.type === 'ExternalName') validateExternalName(service, errors);
-  for (const [index, { port }] of (spec.type === 'LoadBalancer' ? (spec.ports ?? []) : []).entries()) {
-    if (port !== kubeletPort) continue;
-    const detail = `may not expose port ${kubeletPort} externally since it is used by kubelet`;
-    invalid(errors, `spec.ports[${index}]`, port, detail);
-  }
+
   validatePorts(service, headless, errors);
   validateLabels(spec.selector, 'spec.selector', errors);
   if (!spec.sessionAffinity) required(errors, 'spec.sessionAffinity');
@@ -315,91 +300,4 @@ export function validateServiceStatus({ spec, status }: Service, old: Service, e
     invalidAll(errors, `${at}.hostname`, hostname, dns1123Subdomain(hostname));
     if (isIp(hostname)) invalid(errors, `${at}.hostname`, hostname, 'must be a DNS name, not an IP address');
   }
-}
-
-export function validateEndpoints({ subsets = [] }: Endpoints, errors: Errors): void {
-  for (const [index, { addresses = [], notReadyAddresses = [], ports = [] }] of subsets.entries()) {
-    const at = `subsets[${index}]`;
-    if (addresses.length === 0 && notReadyAddresses.length === 0) {
-      required(errors, at, 'must specify `addresses` or `notReadyAddresses`');
-    }
-    for (const [list, name] of [
-      [addresses, 'addresses'],
-      [notReadyAddresses, 'notReadyAddresses'],
-    ] as const) {
-      for (const [place, { ip, hostname }] of list.entries()) {
-        const field = `${at}.${name}[${place}]`;
-        const problems = ipErrors(ip);
-        invalidAll(errors, `${field}.ip`, ip, problems);
-        if (problems.length === 0) validateEndpointIp(ip, `${field}.ip`, errors);
-        if (hostname) invalidAll(errors, `${field}.hostname`, hostname, dns1123Label(hostname));
-      }
-    }
-    for (const [place, port] of ports.entries()) {
-      const field = `${at}.ports[${place}]`;
-      if (!port.name) {
-        if (ports.length > 1) required(errors, `${field}.name`);
-      } else invalidAll(errors, `${field}.name`, port.name, dns1123Label(port.name));
-      if (!validPort(port.port)) invalid(errors, `${field}.port`, port.port, portMessage);
-      if (!protocols.includes(port.protocol ?? '')) notSupported(errors, `${field}.protocol`, port.protocol, protocols);
-    }
-  }
-}
-
-/** Traffic of services must not be led to the node itself. */
-function validateEndpointIp(ip: string, field: string, errors: Errors): void {
-  if (ip === '0.0.0.0' || ip === '::') invalid(errors, field, ip, `may not be unspecified (${ip})`);
-  else if (ip.startsWith('127.') || ip === '::1') {
-    invalid(errors, field, ip, 'may not be in the loopback range (127.0.0.0/8, ::1/128)');
-  } else if (ip.startsWith('169.254.') || /^fe[89ab]/i.test(ip)) {
-    invalid(errors, field, ip, 'may not be in the link-local range (169.254.0.0/16, fe80::/10)');
-  } else if (/^224\.0\.0\./.test(ip) || /^ff02:/i.test(ip)) {
-    invalid(errors, field, ip, 'may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)');
-  }
-}
-
-const addressTypes = ['FQDN', 'IPv4', 'IPv6'];
-const mostEndpoints = 1000;
-const mostAddresses = 100;
-const mostPorts = 20_000;
-
-export function validateEndpointSlice(slice: EndpointSlice, errors: Errors): void {
-  const { addressType, endpoints = [], ports = [] } = slice;
-  if (!addressType) required(errors, 'addressType');
-  else if (!addressTypes.includes(addressType)) notSupported(errors, 'addressType', addressType, addressTypes);
-  if (endpoints.length > mostEndpoints) tooMany(errors, 'endpoints', endpoints.length, mostEndpoints);
-  for (const [index, endpoint] of endpoints.entries()) {
-    const at = `endpoints[${index}]`;
-    const addresses = endpoint.addresses ?? [];
-    if (addresses.length === 0) required(errors, `${at}.addresses`, 'must contain at least 1 address');
-    else if (addresses.length > mostAddresses) tooMany(errors, `${at}.addresses`, addresses.length, mostAddresses);
-    for (const [place, address] of addresses.entries()) {
-      const field = `${at}.addresses[${place}]`;
-      if (addressType === 'FQDN') invalidAll(errors, field, address, dns1123Subdomain(address));
-      else if (ipErrors(address).length > 0) invalidAll(errors, field, address, ipErrors(address));
-      else if (address.includes(':') !== (addressType === 'IPv6')) {
-        invalid(errors, field, address, `must be an ${addressType} address`);
-      } else validateEndpointIp(address, field, errors);
-    }
-    if (endpoint.hostname !== undefined)
-      invalidAll(errors, `${at}.hostname`, endpoint.hostname, dns1123Label(endpoint.hostname));
-  }
-  if (ports.length > mostPorts) tooMany(errors, 'ports', ports.length, mostPorts);
-  const names = new Set<string>();
-  for (const [index, port] of ports.entries()) {
-    const at = `ports[${index}]`;
-    const name = port.name ?? '';
-    if (name !== '') invalidAll(errors, `${at}.name`, name, portName(name).length === 0 ? [] : dns1123Label(name));
-    if (names.has(name)) duplicate(errors, `${at}.name`, name);
-    names.add(name);
-    if (!port.protocol) required(errors, `${at}.protocol`);
-    else if (!protocols.includes(port.protocol)) notSupported(errors, `${at}.protocol`, port.protocol, protocols);
-    if (port.port !== undefined && !validPort(port.port))
-      invalid(errors, `${at}.port`, port.port, inclusiveRange(1, 65_535));
-  }
-}
-
-export function validateEndpointSliceUpdate(slice: EndpointSlice, old: EndpointSlice, errors: Errors): void {
-  validateEndpointSlice(slice, errors);
-  if (slice.addressType !== old.addressType) invalid(errors, 'addressType', slice.addressType, immutableMessage);
 }

@@ -86,11 +86,12 @@ export function validateStatefulSet({ spec }: StatefulSet, errors: Errors): void
 
 /** The template as its pods get it: the claims that are made for each are volumes that containers may mount. */
 function withClaims({ template, volumeClaimTemplates = [] }: StatefulSet['spec']): PodTemplateSpec {
-  if (volumeClaimTemplates.length === 0) return template;
+  // The controller replaces both.
+  const { hostname: _hostname, subdomain: _subdomain, ...spec } = template.spec;
   const names = volumeClaimTemplates.map(({ metadata }) => metadata.name ?? '');
   const own = (template.spec.volumes ?? []).filter(({ name }) => !names.includes(name));
-  const claims = names.map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
-  return { ...template, spec: { ...template.spec, volumes: [...own, ...claims] } };
+  const claims = [...new Set(names)].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  return { ...template, spec: { ...spec, volumes: [...claims, ...own] } };
 }
 
 const statefulSetChanges = [

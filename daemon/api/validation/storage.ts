@@ -9,6 +9,7 @@ import type {
   VolumeAttributesClass,
 } from '../../apimachinery/types/storage-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
+import { jsonEqual } from '../registry/deep-equal.ts';
 import {
   duplicate,
   type Errors,
@@ -21,8 +22,9 @@ import {
   tooLong,
 } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
-import { dns1123Subdomain, notNegative, qualifiedName } from './names.ts';
+import { dns1123Subdomain, inclusiveRange, notNegative, qualifiedName } from './names.ts';
 import { validateNonNegativeQuantity } from './resources.ts';
+import { validateDriverName } from './volumes.ts';
 
 /** Of the parameters for a driver: how many, and all of them in bytes. */
 const mostParameters = 512;
@@ -30,7 +32,7 @@ const mostParametersSize = 256 * 1024;
 
 function validateDriver(name: string | undefined, field: string, errors: Errors): void {
   if (!name) required(errors, field);
-  else invalidAll(errors, field, name, qualifiedName(name.toLowerCase()));
+  else invalidAll(errors, field, name.toLowerCase(), qualifiedName(name.toLowerCase()));
 }
 
 function validateParameters(parameters: Record<string, string> = {}, mayBeEmpty: boolean, errors: Errors): void {
@@ -61,7 +63,8 @@ function validateTopologies(terms: readonly TopologySelectorTerm[] = [], errors:
       if (keys.has(key)) duplicate(errors, `${field}.key`, key);
       keys.add(key);
     }
-    if (terms.slice(0, index).some((other) => equalJson(other, terms[index]))) duplicate(errors, at, '');
+    if (matchLabelExpressions.length === 0 || terms.slice(0, index).some((other) => equalJson(other, terms[index])))
+      duplicate(errors, at, '');
   }
 }
 
@@ -114,6 +117,9 @@ export function validateCsiDriver({ spec }: CSIDriver, errors: Errors): void {
   if (!policies.includes(spec.fsGroupPolicy ?? '')) {
     notSupported(errors, 'spec.fsGroupPolicy', spec.fsGroupPolicy, policies);
   }
+  const period = spec.nodeAllocatableUpdatePeriodSeconds;
+  if (period !== undefined && period < 10)
+    invalid(errors, 'spec.nodeAllocatableUpdatePeriodSeconds', period, 'must be greater than or equal to 10 seconds');
   const audiences = new Set<string>();
   for (const [index, { audience, expirationSeconds: seconds }] of (spec.tokenRequests ?? []).entries()) {
     const at = `spec.tokenRequests[${index}]`;
@@ -143,23 +149,12 @@ export function validateCsiDriverUpdate(now: CSIDriver, old: CSIDriver, errors: 
   }
 }
 
-const mostDriverName = 63;
 const mostNodeId = 256;
 
-export function validateDriverName(name: string | undefined, field: string, errors: Errors): void {
-  if (!name) {
-    required(errors, field);
-    return;
-  }
-  if (name.length > mostDriverName) tooLong(errors, field, mostDriverName);
-  invalidAll(errors, field, name, dns1123Subdomain(name.toLowerCase()));
-}
-
 function validateNodeDriver(driver: CSINodeDriver, at: string, errors: Errors): void {
-  const { name, nodeID, allocatable, topologyKeys = [] } = driver;
-  if (!name) required(errors, `${at}.name`);
-  else if (name.length > mostDriverName) tooLong(errors, `${at}.name`, mostDriverName);
-  invalidAll(errors, `${at}.name`, name, dns1123Subdomain((name ?? '').toLowerCase()));
+  const { name, nodeID, allocatable } = driver;
+  const topologyKeys = driver.topologyKeys ?? [];
+  validateDriverName(name, `${at}.name`, errors);
   if (!nodeID) required(errors, `${at}.nodeID`);
   else if (nodeID.length > mostNodeId) {
     invalid(errors, `${at}.nodeID`, nodeID, `must be ${mostNodeId} characters or less`);
@@ -187,7 +182,9 @@ export function validateCsiNodeUpdate(now: CSINode, old: CSINode, errors: Errors
   validateCsiNode(now, errors);
   for (const driver of now.spec?.drivers ?? []) {
     const before = old.spec?.drivers?.find(({ name }) => name === driver.name);
-    if (before !== undefined && !equalJson(driver, before)) invalid(errors, 'CSINodeDriver', driver, immutableMessage);
+    // How many volumes a node can take may change (KEP-4876).
+    if (before !== undefined && !jsonEqual(driver, before, new Set(['allocatable'])))
+      invalid(errors, 'spec.drivers', driver, immutableMessage);
   }
 }
 
@@ -214,13 +211,26 @@ export function validateVolumeAttachment({ spec }: VolumeAttachment, errors: Err
   else if (inlineVolumeSpec !== undefined && volume !== undefined) forbidden(errors, 'spec.source', exactlyOne);
   else if (volume === '') {
     required(errors, 'spec.source.persistentVolumeName', 'must specify non empty persistentVolumeName');
-  } else if (volume !== undefined) {
+  }
+  if (volume !== undefined) {
     invalidAll(errors, 'spec.source.persistentVolumeName', volume, dns1123Subdomain(volume));
   }
   invalidAll(errors, 'spec.nodeName', nodeName, dns1123Subdomain(nodeName));
 }
 
 export function validateVolumeAttachmentUpdate(now: VolumeAttachment, old: VolumeAttachment, errors: Errors): void {
-  validateVolumeAttachment(now, errors);
   if (!equalJson(now.spec, old.spec)) invalid(errors, 'spec', now.spec, immutableMessage);
+}
+
+export function validateVolumeAttachmentStatus(
+  { status }: VolumeAttachment,
+  _old: VolumeAttachment,
+  errors: Errors,
+): void {
+  for (const name of ['attachError', 'detachError'] as const) {
+    const { message = '', errorCode = 0 } = status?.[name] ?? {};
+    // The original names another limit than it has.
+    if (Buffer.byteLength(message) > 1024) tooLong(errors, `status.${name}.message`, mostParametersSize);
+    if (errorCode < 0) invalid(errors, `status.${name}.errorCode`, errorCode, inclusiveRange(0, 0x7fffffff));
+  }
 }

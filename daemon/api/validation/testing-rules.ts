@@ -1,9 +1,9 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { copyJson } from '../patch/json-value.ts';
+import { decodeObject } from '../codec/decode.ts';
 import type { ResourceRow, WriteContext } from '../resources/resource-row.ts';
 import { resourceRows } from '../resources/table.ts';
 
-/** For tests: objects taken through defaults and strategy to their rules, as the API does it. */
+/** For tests: objects taken through decoder, defaults and strategy to their rules, as the API does it. */
 
 export const context: WriteContext = {
   identity: { name: 'u', groups: [] },
@@ -20,10 +20,10 @@ export const rowOf = (resource: string, group = ''): ResourceRow =>
 
 export function created(resource: string, object: object, group = ''): Anything {
   const row = rowOf(resource, group);
-  const whole = copyJson({
+  const { object: whole } = decodeObject<Anything>(row.handle.definition, {
     ...object,
     metadata: { name: 'x', uid: 'u1', ...(object as Anything).metadata },
-  }) as Anything;
+  });
   row.defaults?.(whole);
   row.prepareForCreate?.(whole, context);
   return whole;
@@ -45,7 +45,9 @@ export function update(resource: string, from: object, to: object, group = ''): 
 
 /** The clauses of the refusal of a new status, for an object that is all right otherwise. */
 export function updateStatus(resource: string, object: object, from: object, to: object, group = ''): string[] {
-  const withStatus = (status: object): Anything => ({ ...created(resource, object, group), status });
+  const withStatus = (status: object): Anything =>
+    decodeObject<Anything>(rowOf(resource, group).handle.definition, { ...created(resource, object, group), status })
+      .object;
   const { statusStrategy } = rowOf(resource, group);
   const errors = statusStrategy!.validateUpdate!(withStatus(to), withStatus(from), context);
   return errors.map(({ field, detail }) => `${field}: ${detail}`);

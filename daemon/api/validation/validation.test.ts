@@ -1,8 +1,9 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { decodeObject } from '../codec/decode.ts';
 import { resourceRows } from '../resources/table.ts';
 import { invalidError } from './invalid-error.ts';
-import { type Anything, context, create, created, rowOf, update } from './testing-rules.ts';
+import { context, create, created, rowOf, update } from './testing-rules.ts';
 
 const container = { name: 'c', image: 'nginx' };
 const podSpec = (more: object = {}) => ({ spec: { containers: [container], ...more } });
@@ -283,9 +284,8 @@ t.test('the refusal as a whole', (t) => {
 
 t.test('no rule stumbles over an object that says nothing', (t) => {
   for (const row of resourceRows) {
-    const object = { metadata: { name: 'x' } } as KubernetesObject;
+    const { object } = decodeObject<KubernetesObject>(row.handle.definition, { metadata: { name: 'x' } });
     row.defaults?.(object);
-    if ((object as Anything)['spec'] === undefined) (object as Anything)['spec'] = {};
     row.prepareForCreate?.(object, context);
     t.ok(Array.isArray(row.validate!(object, context)), row.handle.kind);
   }

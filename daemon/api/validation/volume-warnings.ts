@@ -63,17 +63,12 @@ export function warnOfOverlaps({ name, configMap, secret, downwardAPI, projected
   compare(filesOf(downwardAPI?.items), 'DownwardAPI');
   const files = (projected?.sources ?? []).flatMap((source) => {
     if (Object.keys(source).length === 0) warnings.push(`volume "${name}" (Projected) has no sources provided`);
-    const { serviceAccountToken: token, clusterTrustBundle: bundle, podCertificate } = source;
-    const { certificateChainPath, keyPath, credentialBundlePath } = podCertificate ?? {};
+    const { serviceAccountToken: token } = source;
     return [
       ...filesOf(source.configMap?.items, quoted('ConfigMap', source.configMap?.name)),
       ...filesOf(source.secret?.items, quoted('Secret', source.secret?.name)),
       ...filesOf(source.downwardAPI?.items, 'DownwardAPI'),
       ...filesOf(token && [token], 'ServiceAccountToken'),
-      ...filesOf(bundle && [bundle], quoted('ClusterTrustBundle', bundle?.name ?? bundle?.signerName)),
-      ...filesOf(certificateChainPath ? [{ path: certificateChainPath }] : [], 'PodCertificate chain'),
-      ...filesOf(keyPath ? [{ path: keyPath }] : [], 'PodCertificate key'),
-      ...filesOf(credentialBundlePath ? [{ path: credentialBundlePath }] : [], 'PodCertificate credential bundle'),
     ];
   });
   compare(files, 'Projected');

@@ -164,7 +164,7 @@ const sourceChecks: { [K in keyof Volume]?: (volume: Volume, field: string, erro
   nfs: ({ nfs }, field, errors) => {
     if (!nfs?.server) required(errors, `${field}.server`);
     if (!nfs?.path) required(errors, `${field}.path`);
-    else if (!nfs.path.startsWith('/')) invalid(errors, `${field}.path`, nfs.path, 'must be an absolute path');
+    if (!nfs?.path?.startsWith('/')) invalid(errors, `${field}.path`, nfs?.path ?? '', 'must be an absolute path');
   },
   downwardAPI: ({ downwardAPI }, field, errors) => {
     validateMode(downwardAPI?.defaultMode, `${field}.defaultMode`, errors);
@@ -173,7 +173,17 @@ const sourceChecks: { [K in keyof Volume]?: (volume: Volume, field: string, erro
   projected: ({ projected }, field, errors) => {
     if (projected !== undefined) validateProjected(projected, field, errors);
   },
-  csi: ({ csi }, field, errors) => validateDriverName(csi?.driver, `${field}.driver`, errors),
+  csi: ({ csi }, field, errors) => {
+    validateDriverName(csi?.driver, `${field}.driver`, errors);
+    if (csi?.nodePublishSecretRef === undefined) return;
+    const { name } = csi.nodePublishSecretRef;
+    if (!name) required(errors, `${field}.nodePublishSecretRef.name`);
+    else invalidAll(errors, `${field}.name`, name, dns1123Subdomain(name));
+  },
+  gitRepo: ({ gitRepo }, field, errors) => {
+    if (!gitRepo?.repository) required(errors, `${field}.repository`);
+    validateLocalPath(gitRepo?.directory ?? '', `${field}.directory`, errors);
+  },
   image: ({ image }, field, errors) => {
     const policies = ['Always', 'IfNotPresent', 'Never'];
     if (image?.pullPolicy !== undefined && !policies.includes(image.pullPolicy)) {
@@ -191,32 +201,55 @@ const sourceChecks: { [K in keyof Volume]?: (volume: Volume, field: string, erro
 export function validateVolumeSource(volume: Volume, source: keyof Volume, field: string, errors: Errors): void {
   const check = sourceChecks[source];
   if (check !== undefined) check(volume, field, errors);
-  else validateNetworkDisk(source, volume[source] as object, field, errors);
+  else validateNetworkDisk(source, volume[source] as object, false, field, errors);
 }
+
+/** Of several sources the first in this order is looked into, and the others are refused. */
+const sourceOrder = (
+  'emptyDir hostPath gitRepo gcePersistentDisk awsElasticBlockStore secret nfs iscsi glusterfs flocker persistentVolumeClaim ' +
+  'rbd cinder cephfs quobyte downwardAPI fc flexVolume configMap azureFile vsphereVolume photonPersistentDisk portworxVolume ' +
+  'azureDisk storageos projected scaleIO csi ephemeral image'
+).split(' ') as (keyof Volume)[];
 
 /** Yields the volumes by name, for mounts to find. */
 export function validateVolumes(
   volumes: readonly Volume[] | undefined,
   field: string,
+  isPod: boolean,
   errors: Errors,
 ): ReadonlyMap<string, Volume> {
   const byName = new Map<string, Volume>();
   for (const [index, volume] of (volumes ?? []).entries()) {
     const at = `${field}[${index}]`;
-    let sources = 0;
-    for (const source in volume) {
-      if (source === 'name') continue;
-      sources++;
-      if (sources > 1) forbidden(errors, `${at}.${source}`, 'may not specify more than 1 volume type');
-      else validateVolumeSource(volume, source as keyof Volume, `${at}.${source}`, errors);
-    }
-    if (sources === 0) required(errors, at, 'must specify a volume type');
+    const before = errors.length;
+    const source = onlySource(volume, sourceOrder, at, errors);
+    if (source !== undefined) validateVolumeSource(volume, source, `${at}.${source}`, errors);
+    // A template may leave it to admission.
+    if (source === 'image' && isPod && !volume.image?.reference) required(errors, `${at}.image.reference`);
     if (!volume.name) required(errors, `${at}.name`);
     else {
       invalidAll(errors, `${at}.name`, volume.name, dns1123Label(volume.name));
       if (byName.has(volume.name)) duplicate(errors, `${at}.name`, volume.name);
     }
-    byName.set(volume.name, volume);
+    // Mounts do not find a volume that is refused.
+    if (errors.length === before) byName.set(volume.name, volume);
   }
   return byName;
+}
+
+/** As refusals spell some sources. */
+const spelled: Readonly<Record<string, string>> = { cephfs: 'cephFS', downwardAPI: 'downwarAPI' };
+
+/** The source of a volume, which must have exactly one of those in `order`. */
+export function onlySource<T extends object>(
+  volume: T,
+  order: readonly (keyof T & string)[],
+  at: string,
+  errors: Errors,
+): (keyof T & string) | undefined {
+  const [source, ...others] = order.filter((name) => volume[name] !== undefined);
+  if (source === undefined) required(errors, at, 'must specify a volume type');
+  for (const name of others)
+    forbidden(errors, `${at}.${spelled[name] ?? name}`, 'may not specify more than 1 volume type');
+  return source;
 }

@@ -2,6 +2,7 @@ import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts'
 import type { StatefulSet } from '../../apimachinery/types/apps-v1.ts';
 import type { CronJob, Job, JobSpec } from '../../apimachinery/types/batch-v1.ts';
 import type {
+  Endpoints,
   Node,
   PersistentVolume,
   PersistentVolumeClaim,
@@ -126,7 +127,7 @@ function ofVolume(volume: PersistentVolume): string[] {
         ]
       : []),
     ...terms.flatMap((term, index) => warnOfTerm(term, `spec.nodeAffinity.required.nodeSelectorTerms[${index}]`)),
-    ...warnOfSource(spec, 'spec'),
+    ...warnOfSource(spec, 'spec').filter((warning) => !warning.startsWith('spec.flocker')),
   ];
 }
 
@@ -139,7 +140,6 @@ const ofStorageClass = ({ allowedTopologies = [] }: StorageClass): string[] =>
 
 function ofNode({ spec }: Node): string[] {
   return [
-    ...(spec.configSource === undefined ? [] : ['spec.configSource: the feature is removed']),
     ...(spec.externalID ? ['spec.externalID: this field is deprecated, and is unused by Kubernetes'] : []),
     ...(spec.podCIDRs ?? []).flatMap((range, index) => warnOfRange(range, `spec.podCIDRs[${index}]`)),
   ];
@@ -154,11 +154,11 @@ function ofSecret({ type, data = {} }: Secret): string[] {
 
 const sliceControllers = ['endpointslice-controller.k8s.io', 'endpointslicemirroring-controller.k8s.io'];
 
-function ofEndpointSlice({ metadata, addressType, endpoints = [] }: EndpointSlice, old?: EndpointSlice): string[] {
+function ofEndpointSlice({ metadata, addressType, endpoints }: EndpointSlice, old?: EndpointSlice): string[] {
   const warnings =
     old === undefined && addressType === 'FQDN' ? ['spec.addressType: FQDN endpoints are deprecated'] : [];
   if (sliceControllers.includes(metadata.labels?.['endpointslice.kubernetes.io/managed-by'] ?? '')) return warnings;
-  const addresses = endpoints.flatMap(({ addresses = [] }, index) =>
+  const addresses = (endpoints ?? []).flatMap(({ addresses = [] }, index) =>
     addresses.flatMap((address, place) => warnOfAddress(address, `endpoints[${index}].addresses[${place}]`)),
   );
   return [...warnings, ...addresses];
@@ -171,6 +171,12 @@ const byResource: Readonly<Record<string, Warn>> = {
   ],
   '/persistentvolumes': ofVolume,
   '/nodes': ofNode,
+  '/endpoints': ({ subsets = [] }: Endpoints) =>
+    subsets.flatMap((subset, index) =>
+      (['addresses', 'notReadyAddresses'] as const).flatMap((list) =>
+        (subset[list] ?? []).flatMap(({ ip }, place) => warnOfAddress(ip, `subsets[${index}].${list}[${place}].ip`)),
+      ),
+    ),
   // Whoever changes pods is hardly ever a person.
   '/pods': (pod: Pod, old: Pod | undefined) => (old === undefined ? podWarnings(pod) : []),
   '/podtemplates': ({ template }: { template?: PodTemplateSpec }) => templateWarnings(template, 'template'),

@@ -37,7 +37,7 @@ export function validateWebhookClient(config: WebhookClientConfig, field: string
   if ((url === undefined) === (service === undefined)) {
     required(errors, field, 'exactly one of url or service is required');
   } else if (url !== undefined) validateUrl(url, `${field}.url`, errors);
-  if (service === undefined) return;
+  if (service === undefined || url !== undefined) return;
   const at = `${field}.service`;
   if (!service.name) required(errors, `${at}.name`);
   if (!service.namespace) required(errors, `${at}.namespace`);

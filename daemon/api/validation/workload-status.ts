@@ -96,3 +96,5 @@ export const validateDaemonSetStatus = countRules({
     'collisionCount',
   ],
 });
+
+export const validateAutoscalerStatus = countRules({ counts: ['currentReplicas', 'desiredReplicas'] });

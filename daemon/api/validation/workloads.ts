@@ -3,7 +3,7 @@ import type { ControllerRevision, DaemonSet, Deployment, ReplicaSet } from '../.
 import type { PodTemplate, PodTemplateSpec, ReplicationController } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
+import { equalJson, isObject } from '../patch/json-value.ts';
 import { type Errors, forbidden, immutableMessage, invalid, notSupported, required } from './field-error.ts';
 import { isEmptySelector, validateLabelSelector } from './label-selector.ts';
 import { notNegative } from './names.ts';
@@ -38,6 +38,10 @@ export function validateSelector(selector: LabelSelector | undefined, kind: stri
 export function validateLabelsOf(template: PodTemplateSpec, selector: LabelSelector | undefined, errors: Errors): void {
   const { labels } = template.metadata ?? {};
   if (selector !== undefined && labelSelectorMatcher(selector).matches(labels ?? {})) return;
+  refuseLabels(labels, errors);
+}
+
+function refuseLabels(labels: Record<string, string> | undefined, errors: Errors): void {
   invalid(errors, 'spec.template.metadata.labels', shownLabels(labels), '`selector` does not match template `labels`');
 }
 
@@ -141,7 +145,10 @@ export function validateReplicationController({ spec }: ReplicationController, e
   validateCount(spec.replicas, 'spec.replicas', errors);
   if (spec.template === undefined) required(errors, 'spec.template');
   else {
-    validateLabelsOf(spec.template, { matchLabels: spec.selector ?? {} }, errors);
+    // Its selector is a plain map, which may hold what no selector can.
+    const { labels } = spec.template.metadata ?? {};
+    if (Object.entries(spec.selector ?? {}).some(([key, value]) => labels?.[key] !== value))
+      refuseLabels(labels, errors);
     validateTemplate(spec.template, errors);
     forbidDeadline(spec.template, 'ReplicationController', errors);
   }
@@ -179,7 +186,8 @@ export function validateDaemonSetUpdate(daemonSet: DaemonSet, old: DaemonSet, er
 }
 
 export function validateControllerRevision(revision: ControllerRevision, errors: Errors): void {
-  if (revision.data === undefined) required(errors, 'data', 'data is mandatory');
+  if (!revision.data) required(errors, 'data', 'data is mandatory');
+  else if (!isObject(revision.data)) required(errors, 'data', 'data must be a valid JSON object');
   validateCount(revision.revision, 'revision', errors);
 }
 

@@ -39,7 +39,7 @@ export function setCondition(
   const current = findCondition(conditions, condition.type);
   if (current?.status === condition.status && current.reason === condition.reason) return [...conditions];
   const kept =
-    current?.status === condition.status && current.lastTransitionTime !== undefined
+    current?.status === condition.status && current.lastTransitionTime
       ? { ...condition, lastTransitionTime: current.lastTransitionTime }
       : condition;
   return [...withoutCondition(conditions, condition.type), kept];

@@ -129,7 +129,7 @@ function progressConditions(
   if (hasProgressed(deployment.status, status)) {
     const condition = newCondition(progressing, 'True', reasons.setUpdated, `${subject} is progressing.`, now);
     // Rewritten even when nothing but lastUpdateTime changes: the deadline counts from it.
-    return current?.status === 'True' && current.lastTransitionTime !== undefined
+    return current?.status === 'True' && current.lastTransitionTime
       ? [...withoutCondition(conditions, progressing), { ...condition, lastTransitionTime: current.lastTransitionTime }]
       : [...withoutCondition(conditions, progressing), condition];
   }

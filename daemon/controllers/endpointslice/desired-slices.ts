@@ -28,7 +28,7 @@ function endpointKey(endpoint: Endpoint): string {
 }
 
 /** Slices are grouped by their ports, whatever the order. */
-export function portsKey(ports: readonly EndpointPort[] | undefined): string {
+export function portsKey(ports: readonly EndpointPort[] | null | undefined): string {
   return stableStringify((ports ?? []).map((port) => stableStringify(port)).sort());
 }
 

@@ -39,7 +39,7 @@ export function assessNode(
   elapsedMs: number,
 ): Assessment {
   const ready = findCondition(node.status?.conditions, 'Ready');
-  const heartbeat = ready?.lastHeartbeatTime;
+  const heartbeat = ready?.lastHeartbeatTime ?? undefined;
   const renewal = lease?.spec?.renewTime;
   const alive = before === undefined || before.heartbeat !== heartbeat || before.renewal !== renewal;
   const age = now.getTime() - (parseTime(node.metadata.creationTimestamp) ?? now.getTime());

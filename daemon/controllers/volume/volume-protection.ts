@@ -4,7 +4,12 @@ import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes, pods } from '../../apimachinery/types/resources.ts';
+import {
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+  volumeattributesclasses,
+} from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';
@@ -40,6 +45,38 @@ export function startVolumeProtection(context: ControllerContext, workers: numbe
   const enqueue = (volume: PersistentVolume): void => queue.add(keyOf(volume));
   const volumes = context.watch(persistentvolumes, { onAdd: enqueue, onUpdate: enqueue });
 }
+
+/** Keeps classes of volume attributes, though they have been deleted, until no claim or volume names them. */
+export function startAttributesClassProtection(context: ControllerContext, workers: number): void {
+  const queue = context.reconciler('vacprotection', workers, async (name) => {
+    const attributes = classes.lister.get(name);
+    if (attributes === undefined) return;
+    await protect(context, volumeattributesclasses, attributes, 'kubernetes.io/vac-protection', () =>
+      [...claims.lister.list(), ...volumes.lister.list()].some((user) => attributesClassesOf(user).includes(name)),
+    );
+  });
+  const enqueue = (attributes: KubernetesObject): void => queue.add(keyOf(attributes));
+  const classes = context.watch(volumeattributesclasses, { onAdd: enqueue, onUpdate: enqueue });
+  const release = (user: AttributesUser): void => {
+    for (const name of attributesClassesOf(user)) if (name) queue.add(name);
+  };
+  const claims = context.watch(persistentvolumeclaims, { onUpdate: (_claim, old) => release(old), onDelete: release });
+  const volumes = context.watch<PersistentVolume>(persistentvolumes, {
+    onUpdate: (_volume, old) => release(old),
+    onDelete: release,
+  });
+}
+
+interface AttributesUser extends KubernetesObject {
+  readonly spec: { readonly volumeAttributesClassName?: string };
+  readonly status?: PersistentVolumeClaim['status'];
+}
+
+const attributesClassesOf = ({ spec, status }: AttributesUser) => [
+  spec.volumeAttributesClassName,
+  status?.currentVolumeAttributesClassName,
+  status?.modifyVolumeStatus?.targetVolumeAttributesClassName,
+];
 
 async function protect<T extends KubernetesObject>(
   context: ControllerContext,

@@ -15,6 +15,13 @@ function isZero(value: unknown): boolean {
   return value === undefined || value === null || value === 0 || value === '';
 }
 
+/** At every depth: the API leaves out the empty message of a condition, and fills in null for its times. */
+function withoutZeros(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutZeros);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(omitZero(value)).map(([key, member]) => [key, withoutZeros(member)]));
+}
+
 export function sameStatus(a: object | undefined, b: object | undefined): boolean {
-  return stableStringify(omitZero(a ?? {})) === stableStringify(omitZero(b ?? {}));
+  return stableStringify(withoutZeros(a ?? {})) === stableStringify(withoutZeros(b ?? {}));
 }

@@ -21,7 +21,7 @@ t.test('the API knows of the drivers of a node', async (t) => {
   await node.add('files', { nodeId: 'id-2', maxVolumes: 0n, topology: {} });
   t.same((await client.get(csinodes, { name: 'n' })).spec.drivers, [
     { name: 'disk', nodeID: 'id-1', topologyKeys: ['disk/rack', 'disk/zone'], allocatable: { count: 2 ** 31 - 1 } },
-    { name: 'files', nodeID: 'id-2' },
+    { name: 'files', nodeID: 'id-2', topologyKeys: null },
   ]);
   t.match((await client.get(nodes, { name: 'n' })).metadata, {
     labels: topology,
@@ -32,7 +32,9 @@ t.test('the API knows of the drivers of a node', async (t) => {
   });
 
   await node.remove('disk');
-  t.same((await client.get(csinodes, { name: 'n' })).spec.drivers, [{ name: 'files', nodeID: 'id-2' }]);
+  t.same((await client.get(csinodes, { name: 'n' })).spec.drivers, [
+    { name: 'files', nodeID: 'id-2', topologyKeys: null },
+  ]);
   await client.delete(nodes, { name: 'n' });
   const next = await makeNode();
   await node.write((known) => [...known]);

@@ -42,7 +42,7 @@ export class CsiNodeObject {
       {
         name: driver,
         nodeID: nodeId,
-        ...(topologyKeys.length === 0 ? {} : { topologyKeys }),
+        topologyKeys: topologyKeys.length === 0 ? null : topologyKeys,
         ...(count > 0 ? { allocatable: { count } } : {}),
       },
     ]);

@@ -205,12 +205,12 @@ function holds(stored: PodStatus | undefined, status: PodStatus): boolean {
   return conditions.every((condition) => storedConditions.some((one) => same(one, condition)));
 }
 
-/** Text that is the same for objects that differ only in key order, empty objects and nulls. */
+/** Text that is the same for objects that differ only in key order, and in what the API leaves out or fills in: empty and zero values. */
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? '';
   const entries = Object.entries(value)
-    .filter(([, one]) => one !== null && one !== undefined && canonical(one) !== '{}')
+    .filter(([, one]) => Boolean(one) && !['{}', '[]'].includes(canonical(one)))
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, one]) => `${JSON.stringify(key)}:${canonical(one)}`);
   return `{${entries.join()}}`;

@@ -46,12 +46,12 @@ function tokenMode(request: VolumeRequest, defaultMode: number): number {
 }
 
 async function projectedPayload(request: VolumeRequest): Promise<Payload> {
-  const { sources = [], defaultMode = DEFAULT_MODE } = request.volume.projected ?? {};
+  const { sources, defaultMode = DEFAULT_MODE } = request.volume.projected ?? {};
   const result = new Map<string, PayloadFile>();
   const add = (payload: Payload): void => {
     for (const [path, file] of payload) result.set(path, file);
   };
-  for (const { configMap, secret, downwardAPI, serviceAccountToken } of sources) {
+  for (const { configMap, secret, downwardAPI, serviceAccountToken } of sources ?? []) {
     if (configMap !== undefined) {
       const { name = '', items, optional } = configMap;
       add(await configMapPayload(request, { name, items, optional }, defaultMode));

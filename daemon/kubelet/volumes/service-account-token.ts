@@ -51,7 +51,8 @@ export class TokenManager {
           },
         },
       );
-      const { token = '', expirationTimestamp = '' } = response.status ?? {};
+      const token = response.status?.token ?? '';
+      const expirationTimestamp = response.status?.expirationTimestamp ?? '';
       const expiresAt = Date.parse(expirationTimestamp);
       const life = expiresAt - now;
       const refreshAt = now + Math.min(life * 0.8, MAX_AGE_MS) - Math.random() * MAX_JITTER_MS;

@@ -17,8 +17,8 @@ interface Subject {
 
 interface Check {
   readonly level: Exclude<Level, 'privileged'>;
-  /** A stricter check of the level above takes its place there. */
-  readonly overlaps?: boolean;
+  /** The version from which the restricted level has a stricter check in its place. */
+  readonly replacedSince?: number;
   /** First minor version whose standard has the rule. */
   readonly since: number;
   readonly check: (subject: Subject) => Violation | undefined;
@@ -325,7 +325,7 @@ const checks: readonly Check[] = [
   { level: 'baseline', since: 0, check: appArmor },
   {
     level: 'baseline',
-    overlaps: true,
+    replacedSince: 22,
     since: 0,
     check: ({ containers }) => {
       const detail = addedCapabilities(containers, (name) => defaultCapabilities.has(name));
@@ -333,13 +333,13 @@ const checks: readonly Check[] = [
     },
   },
   { level: 'baseline', since: 0, check: hostNamespaces },
-  { level: 'baseline', since: 0, check: hostPaths },
+  { level: 'baseline', replacedSince: 0, since: 0, check: hostPaths },
   { level: 'baseline', since: 0, check: hostPorts },
   { level: 'baseline', since: 34, check: probeHosts },
   { level: 'baseline', since: 0, check: privileged },
   { level: 'baseline', since: 0, check: procMount },
   { level: 'baseline', since: 0, check: seLinux },
-  { level: 'baseline', overlaps: true, since: 19, check: badSeccomp },
+  { level: 'baseline', replacedSince: 19, since: 19, check: badSeccomp },
   { level: 'baseline', since: 0, check: sysctls },
   { level: 'baseline', since: 0, check: windowsHostProcess },
   { level: 'restricted', since: 8, check: privilegeEscalation },
@@ -363,12 +363,7 @@ export function violations(
     ...((spec.ephemeralContainers ?? []) as Container[]),
   ];
   const subject: Subject = { spec, annotations: metadata?.annotations ?? {}, containers, minor };
-  const applies = ({ level: of, overlaps, since }: Check) =>
-    minor >= since && (level === 'baseline' ? of === 'baseline' : of === 'restricted' || overlaps !== true);
-  const ordered = checks.filter(applies);
-  // Of a baseline, those that the restricted level replaces come last.
-  return [
-    ...ordered.filter(({ overlaps }) => overlaps !== true),
-    ...ordered.filter(({ overlaps }) => overlaps === true),
-  ].flatMap(({ check }) => check(subject) ?? []);
+  const applies = ({ level: of, replacedSince, since }: Check) =>
+    minor >= since && (level === 'baseline' ? of === 'baseline' : replacedSince === undefined || minor < replacedSince);
+  return checks.filter(applies).flatMap(({ check }) => check(subject) ?? []);
 }

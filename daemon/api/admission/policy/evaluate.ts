@@ -9,12 +9,16 @@ import { admissionCompiler, PolicyEvaluationError } from './match-conditions.ts'
 import type { Variables } from './variables.ts';
 
 /** Evaluates one expression; both kinds of failure become a `PolicyEvaluationError`. */
-export function evaluateExpression(expression: string, variables: Variables): unknown {
+export function evaluateExpression(
+  expression: string,
+  variables: Variables,
+  failure = `expression '${expression}' resulted in error`,
+): unknown {
   try {
     return admissionCompiler.compile(expression).evaluate(variables);
   } catch (error) {
     if (error instanceof CelRuntimeError) {
-      throw new PolicyEvaluationError(`expression '${expression}' resulted in error: ${error.message}`);
+      throw new PolicyEvaluationError(`${failure}: ${error.message}`);
     }
     if (error instanceof CelCompileError) throw new PolicyEvaluationError(`compilation error: ${error.message}`);
     throw error;
@@ -30,7 +34,7 @@ export function withPolicyVariables(declared: readonly Variable[], variables: Va
     Object.defineProperty(computed, name, {
       enumerable: true,
       get() {
-        value ??= { value: evaluateExpression(expression, all) };
+        value ??= { value: evaluateExpression(expression, all, `composited variable "${name}" fails to evaluate`) };
         return value.value;
       },
     });

@@ -59,7 +59,7 @@ t.test('expressions compile, and yield what is asked of them', async (t) => {
     [
       'spec.matchConditions[0].expression: Invalid value: "1": must evaluate to bool but got int',
       'spec.matchConditions[1].name: Duplicate value: "a"',
-      'spec.variables[0].name: Invalid value: "a-b": name is not a valid CEL identifier',
+      'spec.variables[0].name: Invalid value: "a-b": must be a valid CEL identifier',
       `spec.variables[0].expression: Invalid value: "variables.later": compilation failed: ERROR: <input>:1:10: undefined field 'later'`,
       'spec.validations[0].expression: Invalid value: "object.": compilation failed: ERROR: <input>:1:8: Syntax error: no viable alternative at input \'.\'',
       'spec.validations[1].expression: Required value: expression is not specified',

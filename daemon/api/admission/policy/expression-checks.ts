@@ -23,13 +23,16 @@ const plainVariables: Variables = new Map([
   ['oldObject', dyn],
   ['request', requestType],
   ['namespaceObject', namespaceType],
-  ['params', dyn],
+
   ['authorizer', typeNamed('kubernetes.authorization.Authorizer')],
 ]);
 
-/** What expressions see when a policy has declared these variables. */
-function withDeclared(types: Readonly<Record<string, CelType>>, object: CelType = dyn): Variables {
-  return new Map([...plainVariables, ['object', object], ['variables', objectType('kubernetes.variables', types)]]);
+/** What expressions see of a policy that has declared variables of these `types`, and maybe a kind of parameters. */
+function seenBy(paramKind: unknown, types?: Readonly<Record<string, CelType>>, object: CelType = dyn): Variables {
+  const seen = new Map(plainVariables).set('object', object);
+  if (paramKind !== undefined) seen.set('params', dyn);
+  if (types !== undefined) seen.set('variables', objectType('kubernetes.variables', types));
+  return seen;
 }
 
 /** Pushes why an expression cannot be had, or yields its type; `types`: what it may yield. */
@@ -43,7 +46,7 @@ function checkExpression(
 ): CelType {
   const written = expression?.trim() ?? '';
   if (written === '') {
-    required(errors, field, 'expression is not specified');
+    required(errors, field, `${field.split('.').at(-1)} is not specified`);
     return dyn;
   }
   const text = hasMessages ? messagesAsMaps(written) : written;
@@ -64,11 +67,17 @@ function checkExpression(
   return type;
 }
 
-export function checkMatchConditions(conditions: readonly MatchCondition[], at: string, errors: Errors): void {
+export function checkMatchConditions(
+  conditions: readonly MatchCondition[],
+  at: string,
+  errors: Errors,
+  paramKind?: object,
+): void {
   const names = new Set<string>();
   for (const [index, { name, expression }] of conditions.entries()) {
     const path = `${at}[${index}]`;
-    checkExpression(expression, `${path}.expression`, plainVariables, ['bool'], errors);
+    if (!expression?.trim()) required(errors, `${path}.expression`);
+    else checkExpression(expression, `${path}.expression`, seenBy(paramKind), ['bool'], errors);
     if (!name) required(errors, `${path}.name`);
     else {
       for (const why of qualifiedName(name)) invalid(errors, `${path}.name`, name, why);
@@ -79,24 +88,24 @@ export function checkMatchConditions(conditions: readonly MatchCondition[], at: 
 }
 
 /** Yields what expressions see that may use the variables. */
-function checkVariables(variables: readonly Variable[], errors: Errors): Variables {
+function checkVariables(variables: readonly Variable[], paramKind: unknown, errors: Errors): Variables {
   const types: Record<string, CelType> = {};
   for (const [index, { name, expression }] of variables.entries()) {
     const at = `spec.variables[${index}]`;
     if (!name) required(errors, `${at}.name`, 'name is not specified');
-    else if (!identifier.test(name)) invalid(errors, `${at}.name`, name, 'name is not a valid CEL identifier');
-    if (Object.hasOwn(types, name)) duplicate(errors, `${at}.name`, name);
+    else if (!identifier.test(name)) invalid(errors, `${at}.name`, name, 'must be a valid CEL identifier');
+
     // A variable sees those before it.
-    types[name] = checkExpression(expression, `${at}.expression`, withDeclared(types), [], errors);
+    types[name] = checkExpression(expression, `${at}.expression`, seenBy(paramKind, types), [], errors);
   }
-  return withDeclared(types);
+  return seenBy(paramKind, variables.length === 0 ? undefined : types);
 }
 
 /** The expressions of a ValidatingAdmissionPolicy. */
 export function checkValidatingPolicy({ spec }: ValidatingAdmissionPolicy, errors: Errors): void {
   const { variables = [], matchConditions = [], validations = [], auditAnnotations = [] } = spec ?? {};
-  checkMatchConditions(matchConditions, 'spec.matchConditions', errors);
-  const seen = checkVariables(variables, errors);
+  checkMatchConditions(matchConditions, 'spec.matchConditions', errors, spec?.paramKind);
+  const seen = checkVariables(variables, spec?.paramKind, errors);
   for (const [index, { expression, messageExpression }] of validations.entries()) {
     const at = `spec.validations[${index}]`;
     checkExpression(expression, `${at}.expression`, seen, ['bool'], errors);
@@ -113,8 +122,8 @@ export function checkValidatingPolicy({ spec }: ValidatingAdmissionPolicy, error
 /** The expressions of a MutatingAdmissionPolicy. */
 export function checkMutatingPolicy({ spec }: MutatingAdmissionPolicy, errors: Errors): void {
   const { variables = [], matchConditions = [], mutations = [] } = spec ?? {};
-  checkMatchConditions(matchConditions, 'spec.matchConditions', errors);
-  const seen = checkVariables(variables, errors);
+  checkMatchConditions(matchConditions, 'spec.matchConditions', errors, spec?.paramKind);
+  const seen = checkVariables(variables, spec?.paramKind, errors);
   for (const [index, { jsonPatch, applyConfiguration }] of mutations.entries()) {
     for (const [name, part] of Object.entries({ jsonPatch, applyConfiguration })) {
       if (part === undefined) continue;
@@ -143,9 +152,9 @@ export function typeWarnings({ spec }: ValidatingAdmissionPolicy): { fieldRef: s
     const object = typeOfDefinition(definitionOfKind(group, version, kind) ?? '');
     const types: Record<string, CelType> = {};
     for (const { name, expression } of spec.variables ?? []) {
-      types[name] = typeOfExpression(expression, withDeclared(types, object)).type ?? dyn;
+      types[name] = typeOfExpression(expression, seenBy(spec.paramKind, types, object)).type ?? dyn;
     }
-    const seen = withDeclared(types, object);
+    const seen = seenBy(spec.paramKind, types, object);
     const about = `${group === '' ? '' : `${group}/`}${version}, Kind=${kind}`;
     for (const [index, { expression, messageExpression }] of (spec.validations ?? []).entries()) {
       for (const [name, text] of Object.entries({ expression, messageExpression })) {

@@ -84,7 +84,8 @@ export class ValidatingPolicies {
   /** Warns, or yields the error to refuse with. */
   #act(policy: ValidatingAdmissionPolicy, binding: Binding, failure: Failure, request: AdmissionRequest) {
     const who = `ValidatingAdmissionPolicy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-    const actions = binding.spec.validationActions;
+    // A binding that cannot be used refuses, whatever it would do about a validation.
+    const actions = failure.message.startsWith('failed to configure') ? ['Deny'] : binding.spec.validationActions;
     if (actions.includes('Warn')) request.warn(`Validation failed for ${who}: ${failure.message}`);
     if (!actions.includes('Deny')) return undefined;
     return deny(request, `${who} denied request: ${failure.message}`, failure.reason);

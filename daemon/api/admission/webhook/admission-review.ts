@@ -60,6 +60,7 @@ export function reviewRequest(request: AdmissionRequest, shown: ResourceRow): Re
     options: isConnection
       ? null
       : {
+          ...Object.fromEntries(Object.entries(request.options ?? {}).filter(([option]) => option !== 'dryRun')),
           kind: optionsKinds[operation] ?? '',
           apiVersion: 'meta.k8s.io/v1',
           ...(dryRun ? { dryRun: ['All'] } : {}),
@@ -68,7 +69,7 @@ export function reviewRequest(request: AdmissionRequest, shown: ResourceRow): Re
 }
 
 /** Checks an answer; throws with the words after `received invalid webhook response: `. */
-export function readResponse(answer: unknown, uid: string, version: string): ReviewResponse {
+export function readResponse(answer: unknown, uid: string, version: string, mayPatch: boolean): ReviewResponse {
   if (!isJsonObject(answer)) throw new Error('webhook response is no object');
   const expected = `admission.k8s.io/${version}`;
   if (answer['apiVersion'] !== expected || answer['kind'] !== 'AdmissionReview') {
@@ -81,6 +82,7 @@ export function readResponse(answer: unknown, uid: string, version: string): Rev
   const { patch, patchType } = response;
   if (response['uid'] !== uid)
     throw new Error(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response['uid'] ?? '')}`);
+  if (patch && !mayPatch) throw new Error('validating webhook may not return response.patch');
   if (patch && patchType === undefined) throw new Error('webhook returned response.patch but not response.patchType');
   if (patch && patchType !== 'JSONPatch') {
     throw new Error(`webhook returned invalid response.patchType of ${JSON.stringify(patchType)}`);

@@ -9,6 +9,7 @@ import type {
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import type { Logger } from '../../../log/logger.ts';
+import { DecodeError } from '../../codec/decode.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
 import { cloneObject } from '../../registry/clone-object.ts';
 import { jsonEqual } from '../../registry/deep-equal.ts';
@@ -153,7 +154,9 @@ export class Webhooks {
       view.take(applyJsonPatch(view.show(request.object), operations));
     } catch (error) {
       throw internalError(
-        `failed to apply JSON patch of webhook ${JSON.stringify(webhook.name)}: ${error instanceof Error ? error.message : String(error)}`,
+        error instanceof DecodeError
+          ? error.message
+          : `failed to apply JSON patch of webhook ${JSON.stringify(webhook.name)}: ${error instanceof Error ? error.message : String(error)}`,
       );
     }
   }
@@ -257,7 +260,8 @@ export class Webhooks {
       throw error;
     }
     try {
-      return readResponse(answer, review.uid, version);
+      // Mutating webhooks, and only they, have a policy for being called again.
+      return readResponse(answer, review.uid, version, 'reinvocationPolicy' in webhook);
     } catch (error) {
       throw failed(`received invalid webhook response: ${error instanceof Error ? error.message : String(error)}`);
     }

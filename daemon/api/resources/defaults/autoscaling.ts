@@ -1,5 +1,6 @@
 import type { HorizontalPodAutoscaler as HorizontalPodAutoscalerV1 } from '../../../apimachinery/types/autoscaling-v1.ts';
 import type { HorizontalPodAutoscaler, HPAScalingRules } from '../../../apimachinery/types/autoscaling-v2.ts';
+import { metricsAnnotation } from '../autoscaler-annotations.ts';
 
 const scaleUpRules = (): HPAScalingRules => ({
   stabilizationWindowSeconds: 0,
@@ -41,5 +42,6 @@ export function defaultAutoscalerV1(autoscaler: HorizontalPodAutoscalerV1): void
   autoscaler.spec ??= { scaleTargetRef: { kind: '', name: '' }, maxReplicas: 0 };
   autoscaler.status ??= { currentReplicas: 0, desiredReplicas: 0 };
   autoscaler.spec.minReplicas ??= 1;
-  autoscaler.spec.targetCPUUtilizationPercentage ??= 80;
+  if (autoscaler.metadata?.annotations?.[metricsAnnotation] === undefined)
+    autoscaler.spec.targetCPUUtilizationPercentage ??= 80;
 }

@@ -18,7 +18,7 @@ export function defaultNamespace(namespace: Namespace): void {
   const { name } = namespace.metadata;
   if (name) {
     namespace.metadata.labels ??= {};
-    namespace.metadata.labels['kubernetes.io/metadata.name'] ??= name;
+    namespace.metadata.labels['kubernetes.io/metadata.name'] = name;
   }
 }
 

@@ -139,6 +139,7 @@ t.test('workloads', (t) => {
     backoffLimit: 6,
     completionMode: 'NonIndexed',
     suspend: false,
+    manualSelector: false,
     podReplacementPolicy: 'TerminatingOrFailed',
   });
   t.match(defaulted('jobs', { spec: { template, parallelism: 2 } }, 'batch')['spec'], { completions: undefined });

@@ -1,10 +1,17 @@
+import { formatTime } from '../../../apimachinery/time.ts';
 import type { CustomResourceDefinition } from '../../../apimachinery/types/apiextensions-v1.ts';
 import type { APIService } from '../../../apimachinery/types/apiregistration-v1.ts';
 import type { CertificateSigningRequest } from '../../../apimachinery/types/certificates-v1.ts';
 import type { Lease } from '../../../apimachinery/types/coordination-v1.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../../apimachinery/types/flowcontrol-v1.ts';
 import type { PodDisruptionBudget } from '../../../apimachinery/types/policy-v1.ts';
-import type { DeviceRequest, ResourceClaim, ResourceClaimTemplate } from '../../../apimachinery/types/resource-v1.ts';
+import type {
+  DeviceRequest,
+  DeviceToleration,
+  ResourceClaim,
+  ResourceClaimTemplate,
+  ResourceSlice,
+} from '../../../apimachinery/types/resource-v1.ts';
 import type { PriorityClass } from '../../../apimachinery/types/scheduling-v1.ts';
 
 export function defaultPriorityClass(priorityClass: PriorityClass): void {
@@ -14,6 +21,9 @@ export function defaultPriorityClass(priorityClass: PriorityClass): void {
 
 export function defaultLease(lease: Lease): void {
   lease.spec ??= {};
+  // Of coordinated leader election, which is off in the original too.
+  if (lease.spec.strategy !== undefined) delete lease.spec.strategy;
+  if (lease.spec.preferredHolder !== undefined) delete lease.spec.preferredHolder;
 }
 
 export function defaultDisruptionBudget(budget: PodDisruptionBudget): void {
@@ -36,7 +46,9 @@ export function defaultCustomResourceDefinition(crd: CustomResourceDefinition): 
   spec.names.singular ||= (spec.names.kind ?? '').toLowerCase();
   spec.names.listKind ||= spec.names.kind ? `${spec.names.kind}List` : undefined;
   spec.conversion ??= { strategy: 'None' };
-  spec.conversion.strategy ||= 'None';
+  const stored = spec.versions?.find(({ storage }) => storage);
+  if (stored !== undefined && !crd.status?.storedVersions?.length)
+    crd.status = { ...crd.status, storedVersions: [stored.name] };
   const { service } = spec.conversion.webhook?.clientConfig ?? {};
   if (service !== undefined) service.port ??= 443;
 }
@@ -68,18 +80,22 @@ export function defaultPriorityLevel(level: PriorityLevelConfiguration): void {
   }
 }
 
-function defaultDeviceRequests(requests: readonly DeviceRequest[] | undefined): void {
-  for (const request of requests ?? []) {
-    const exactly = request.exactly;
-    if (exactly !== undefined) {
-      exactly.allocationMode ||= 'ExactCount';
-      if (exactly.allocationMode === 'ExactCount') exactly.count ||= 1;
-    }
-    for (const alternative of request.firstAvailable ?? []) {
-      alternative.allocationMode ||= 'ExactCount';
-      if (alternative.allocationMode === 'ExactCount') alternative.count ||= 1;
+function defaultTolerations({ tolerations = [] }: { tolerations?: DeviceToleration[] }): void {
+  for (const toleration of tolerations) toleration.operator ||= 'Equal';
+}
+
+function defaultDeviceRequests(requests: readonly DeviceRequest[] | null | undefined): void {
+  for (const { exactly, firstAvailable = [] } of requests ?? []) {
+    for (const wanted of exactly === undefined ? firstAvailable : [exactly, ...firstAvailable]) {
+      wanted.allocationMode ||= 'ExactCount';
+      if (wanted.allocationMode === 'ExactCount') wanted.count ||= 1;
+      defaultTolerations(wanted);
     }
   }
+}
+
+export function defaultResourceSlice({ spec }: ResourceSlice): void {
+  for (const { taints = [] } of spec.devices ?? []) for (const taint of taints) taint.timeAdded ??= formatTime();
 }
 
 export function defaultResourceClaim(claim: ResourceClaim): void {
@@ -87,6 +103,7 @@ export function defaultResourceClaim(claim: ResourceClaim): void {
   claim.spec.devices ??= {};
   claim.status ??= {};
   defaultDeviceRequests(claim.spec.devices.requests);
+  for (const result of claim.status.allocation?.devices?.results ?? []) defaultTolerations(result);
 }
 
 export function defaultResourceClaimTemplate(template: ResourceClaimTemplate): void {

@@ -1,5 +1,5 @@
 import { containerAmounts, isWholePodAmount } from '../../../apimachinery/quota-usage.ts';
-import type { Container, Pod, PodSpec, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
+import type { Container, Pod, PodSpec, PodStatus, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import { defaultContainer, defaultRequestsFromLimits } from './containers.ts';
 import { defaultVolume } from './volumes.ts';
 
@@ -28,7 +28,7 @@ export function defaultPodTemplate(template: PodTemplateSpec): void {
 
 /** The host's port is the container's when the pod is on the host's network. */
 function defaultHostPorts(container: Container): void {
-  for (const port of container.ports ?? []) port.hostPort ||= port.containerPort;
+  for (const port of container.ports ?? []) if (port.containerPort) port.hostPort ||= port.containerPort;
 }
 
 const isHugePages = (name: string): boolean => name.startsWith('hugepages-');
@@ -51,10 +51,19 @@ function defaultPodResources(spec: PodSpec): void {
   if (Object.keys(requests).length > 0) resources.requests = requests;
 }
 
+/** The first address stands in both fields, whichever it was written to; the older field counts where they differ. */
+function alignPodIps(status: PodStatus): void {
+  const ip = status.podIP || status.podIPs?.[0]?.ip;
+  if (!ip) return;
+  status.podIP = ip;
+  if (status.podIPs?.[0]?.ip !== ip) status.podIPs = [{ ip }];
+}
+
 export function defaultPod(pod: Pod): void {
   pod.spec ??= { containers: [] };
   pod.status ??= {};
   const { spec } = pod;
+  alignPodIps(pod.status);
   defaultPodSpec(spec);
   // Not in templates: those keep what they were given.
   if (spec.terminationGracePeriodSeconds! < 0) spec.terminationGracePeriodSeconds = 1;

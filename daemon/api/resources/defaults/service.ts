@@ -43,6 +43,8 @@ export function defaultEndpoints(endpoints: Endpoints): void {
 }
 
 export function defaultEndpointSlice(slice: EndpointSlice): void {
+  // Only an older version of the API could write it.
+  for (const endpoint of slice.endpoints ?? []) if (endpoint.deprecatedTopology) delete endpoint.deprecatedTopology;
   for (const port of slice.ports ?? []) {
     port.name ??= '';
     port.protocol ??= 'TCP';

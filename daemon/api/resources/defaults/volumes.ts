@@ -53,6 +53,9 @@ function defaultProjected(projected: ProjectedVolumeSource): void {
   for (const source of projected.sources ?? []) {
     if (source.serviceAccountToken !== undefined) source.serviceAccountToken.expirationSeconds ??= 3600;
     defaultDownwardItems(source.downwardAPI?.items);
+    // Their features are off in the original too, which drops them so.
+    if (source.clusterTrustBundle !== undefined) delete source.clusterTrustBundle;
+    if (source.podCertificate !== undefined) delete source.podCertificate;
   }
 }
 
@@ -67,16 +70,19 @@ export function defaultVolume(volume: Volume): void {
   for (const field in volume) if (field !== 'name') hasSource = true;
   if (!hasSource) volume.emptyDir = {};
   if (volume.secret !== undefined) volume.secret.defaultMode ??= defaultFileMode;
-  else if (volume.configMap !== undefined) volume.configMap.defaultMode ??= defaultFileMode;
-  else if (volume.projected !== undefined) defaultProjected(volume.projected);
-  else if (volume.downwardAPI !== undefined) {
+  if (volume.configMap !== undefined) volume.configMap.defaultMode ??= defaultFileMode;
+  if (volume.projected !== undefined) defaultProjected(volume.projected);
+  if (volume.downwardAPI !== undefined) {
     volume.downwardAPI.defaultMode ??= defaultFileMode;
     defaultDownwardItems(volume.downwardAPI.items);
-  } else if (volume.ephemeral?.volumeClaimTemplate !== undefined) {
+  }
+  if (volume.ephemeral?.volumeClaimTemplate !== undefined) {
     volume.ephemeral.volumeClaimTemplate.metadata ??= {};
     volume.ephemeral.volumeClaimTemplate.spec ??= {};
     defaultClaimSpec(volume.ephemeral.volumeClaimTemplate.spec);
-  } else if (volume.image !== undefined) {
+  }
+  if (volume.image !== undefined) {
     volume.image.pullPolicy ||= defaultPullPolicy(volume.image.reference ?? '');
-  } else defaultSharedSources(volume);
+  }
+  defaultSharedSources(volume);
 }

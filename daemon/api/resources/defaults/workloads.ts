@@ -5,8 +5,9 @@ import type {
   ReplicaSet,
   StatefulSet,
 } from '../../../apimachinery/types/apps-v1.ts';
-import type { CronJob, Job } from '../../../apimachinery/types/batch-v1.ts';
+import type { CronJob, Job, JobSpec } from '../../../apimachinery/types/batch-v1.ts';
 import type { PodTemplate, ReplicationController } from '../../../apimachinery/types/core-v1.ts';
+import { templateGeneration } from '../daemonset-strategy.ts';
 import { defaultPodTemplate } from './pod-spec.ts';
 import { defaultClaimSpec } from './volumes.ts';
 
@@ -42,6 +43,7 @@ export function defaultDaemonSet(daemonSet: DaemonSet): void {
   daemonSet.spec ??= { selector: {}, template: emptyTemplate() };
   daemonSet.status ??= { currentNumberScheduled: 0, numberMisscheduled: 0, desiredNumberScheduled: 0, numberReady: 0 };
   const { spec } = daemonSet;
+  daemonSet.metadata.annotations = { [templateGeneration]: '0', ...daemonSet.metadata.annotations };
   spec.template ??= emptyTemplate();
   defaultPodTemplate(spec.template);
   spec.updateStrategy ??= {};
@@ -49,8 +51,8 @@ export function defaultDaemonSet(daemonSet: DaemonSet): void {
   if (spec.updateStrategy.type === 'RollingUpdate') {
     spec.updateStrategy.rollingUpdate ??= {};
     spec.updateStrategy.rollingUpdate.maxUnavailable ??= 1;
-    spec.updateStrategy.rollingUpdate.maxSurge ??= 0;
   }
+  spec.updateStrategy.rollingUpdate &&= { maxUnavailable: 0, maxSurge: 0, ...spec.updateStrategy.rollingUpdate };
   spec.revisionHistoryLimit ??= 10;
 }
 
@@ -62,9 +64,9 @@ export function defaultStatefulSet(statefulSet: StatefulSet): void {
   defaultPodTemplate(spec.template);
   spec.podManagementPolicy ||= 'OrderedReady';
   spec.updateStrategy ??= {};
-  spec.updateStrategy.type ||= 'RollingUpdate';
-  if (spec.updateStrategy.type === 'RollingUpdate') {
-    spec.updateStrategy.rollingUpdate ??= {};
+  if (!spec.updateStrategy.type)
+    spec.updateStrategy = { rollingUpdate: {}, ...spec.updateStrategy, type: 'RollingUpdate' };
+  if (spec.updateStrategy.type === 'RollingUpdate' && spec.updateStrategy.rollingUpdate !== undefined) {
     spec.updateStrategy.rollingUpdate.partition ??= 0;
   }
   spec.persistentVolumeClaimRetentionPolicy ??= {};
@@ -73,8 +75,8 @@ export function defaultStatefulSet(statefulSet: StatefulSet): void {
   spec.replicas ??= 1;
   spec.revisionHistoryLimit ??= 10;
   for (const claim of spec.volumeClaimTemplates ?? []) {
-    claim.apiVersion ||= 'v1';
-    claim.kind ||= 'PersistentVolumeClaim';
+    claim.apiVersion = 'v1';
+    claim.kind = 'PersistentVolumeClaim';
     claim.metadata ??= {};
     claim.spec ??= {};
     defaultClaimSpec(claim.spec);
@@ -97,6 +99,12 @@ export function defaultReplicationController(controller: ReplicationController):
   spec.replicas ??= 1;
 }
 
+function defaultFailurePolicy({ podFailurePolicy }: JobSpec): void {
+  for (const rule of podFailurePolicy?.rules ?? []) {
+    for (const pattern of rule.onPodConditions ?? []) pattern.status ||= 'True';
+  }
+}
+
 export function defaultJob(job: Job): void {
   job.spec ??= { template: emptyTemplate() };
   job.status ??= {};
@@ -110,9 +118,8 @@ export function defaultJob(job: Job): void {
   if (labels !== undefined && Object.keys(job.metadata.labels ?? {}).length === 0) job.metadata.labels = { ...labels };
   spec.completionMode ??= 'NonIndexed';
   spec.suspend ??= false;
-  for (const rule of spec.podFailurePolicy?.rules ?? []) {
-    for (const pattern of rule.onPodConditions ?? []) pattern.status ||= 'True';
-  }
+  spec.manualSelector ??= false;
+  defaultFailurePolicy(spec);
   spec.podReplacementPolicy ??= spec.podFailurePolicy === undefined ? 'TerminatingOrFailed' : 'Failed';
 }
 
@@ -125,6 +132,7 @@ export function defaultCronJob(cronJob: CronJob): void {
   spec.jobTemplate.spec ??= { template: emptyTemplate() };
   spec.jobTemplate.spec.template ??= emptyTemplate();
   defaultPodTemplate(spec.jobTemplate.spec.template);
+  defaultFailurePolicy(spec.jobTemplate.spec);
   spec.concurrencyPolicy ||= 'Allow';
   spec.suspend ??= false;
   spec.successfulJobsHistoryLimit ??= 3;
