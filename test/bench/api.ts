@@ -9,6 +9,7 @@ import {
   Rows,
   startBenchServer,
 } from './api/bench-server.ts';
+import { measureOriginal } from './api/original.ts';
 
 /**
  * Requests per second of the API server at 32 clients, over each protocol, with the load generator in another process on
@@ -27,13 +28,14 @@ const configMap = (name: string, more: object = {}) =>
   JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, ...more }, data: kibibyte });
 const labels = '{"metadata":{"labels":{"n":"{n}"}}}';
 /** So many that a run does not come to their end. */
-const deletable = 80_000;
+const deletable = 160_000;
 
 interface Row {
   readonly name: string;
   readonly goal?: string;
   readonly load: Omit<Load, 'protocol'>;
-  readonly prepare?: (protocol: string) => Promise<void>;
+  /** The namespace whose objects it deletes. */
+  readonly empties?: string;
 }
 
 const patch = (type: string, body: string): Row['load'] => ({
@@ -73,33 +75,38 @@ const rows: readonly Row[] = [
   {
     name: 'delete',
     load: { method: 'DELETE', path: '/api/v1/namespaces/deleted-{p}/configmaps/item-{n}', wrap: deletable },
-    prepare: (protocol) => fillConfigMaps(client, `deleted-${protocol}`, deletable),
+    empties: 'deleted-{p}',
   },
   { name: 'list 3,000 x 1 KiB', goal: '150', load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps' } },
 ];
 
+const measurements = rows
+  .flatMap(({ name, goal = '', load, empties }) =>
+    (['http/1.1', 'h2'] as const).map((protocol) => {
+      // `{p}`: names of one protocol are not those of the other.
+      const own = (text: string) => text.replaceAll('{p}', protocol === 'h2' ? 'h2' : 'h1');
+      return {
+        title: `${name}, ${protocol === 'h2' ? 'HTTP/2' : 'HTTP/1.1'}`,
+        goal,
+        load: { ...load, protocol, path: own(load.path), body: load.body && own(load.body) },
+        empties: empties && own(empties),
+      };
+    }),
+  )
+  .filter(({ title }) => title.startsWith(only));
+const originals = await measureOriginal(bench, measurements);
+
 console.log(`${clients} clients, ${bench.seconds} s each`);
 printHead('request');
 const printed = new Rows();
-for (const { name, goal = '', load, prepare } of rows) {
-  for (const protocol of ['http/1.1', 'h2'] as const) {
-    const title = `${name}, ${protocol === 'h2' ? 'HTTP/2' : 'HTTP/1.1'}`;
-    if (!title.startsWith(only)) continue;
-    // `{p}`: names of one protocol are not those of the other.
-    const short = protocol === 'h2' ? 'h2' : 'h1';
-    await prepare?.(short);
-    const task = {
-      ...load,
-      protocol,
-      path: load.path.replaceAll('{p}', short),
-      ...(load.body === undefined ? {} : { body: load.body.replaceAll('{p}', short) }),
-    };
-    const result = await bench.run(task, () => printed.begin());
-    const perSecond = result.count / result.seconds / 2;
-    await printed.print(title, goal, result, {
-      half: () => bench.run({ ...task, perSecond, from: result.next }),
-    });
-  }
+for (const { title, goal, load, empties } of measurements) {
+  if (empties !== undefined) await fillConfigMaps(client, empties, deletable);
+  const result = await bench.run(load, () => printed.begin());
+  const perSecond = result.count / result.seconds / 2;
+  await printed.print(title, goal, result, {
+    half: () => bench.run({ ...load, perSecond, from: result.next }),
+    original: originals.get(title),
+  });
 }
 
 for (const watchers of [100, 5000]) {

@@ -60,7 +60,7 @@ spec:
       env: [{name: A, value: ""}, {name: B, valueFrom: {configMapKeyRef: {name: a, key: b, optional: false}}}, {name: C, valueFrom: {resourceFieldRef: {resource: limits.cpu}}}, {name: D, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
       envFrom: [{prefix: A, secretRef: {name: a, optional: false}}]
       ports: [{containerPort: 80, name: web}]
-      resources: {limits: {cpu: "0", memory: 1Gi}, requests: {cpu: 0}}
+      resources: {limits: {cpu: "0", memory: 1Gi}, requests: {cpu: "0"}}
       securityContext: {privileged: false, readOnlyRootFilesystem: false, allowPrivilegeEscalation: false, runAsUser: 0, capabilities: {drop: [ALL]}, seccompProfile: {type: RuntimeDefault}}
       livenessProbe: {httpGet: {port: web}, initialDelaySeconds: 0}
       readinessProbe: {grpc: {port: 80, service: ""}}

@@ -14,7 +14,7 @@ import type { LoadResult, LoadTask } from './load.ts';
 
 /** What a row of a bench varies; the address and the certificates are the server's. */
 export type Load = Omit<LoadTask, 'host' | 'port' | 'ca' | 'cert' | 'key' | 'clients' | 'seconds'> &
-  Partial<Pick<LoadTask, 'cert' | 'key' | 'clients' | 'seconds'>>;
+  Partial<Pick<LoadTask, 'port' | 'cert' | 'key' | 'clients' | 'seconds'>>;
 
 /** Clients of each row, unless it says otherwise. */
 export const clients = 32;
@@ -100,7 +100,7 @@ export async function fillConfigMaps(client: ApiClient, namespace: string, count
   );
 }
 
-const columns = ['per s', 'goal', 'p50 ms', 'p99 ms', 'half p99', 'cpu us', 'stall ms', 'errors'];
+const columns = ['per s', 'goal', 'p50 ms', 'p99 ms', 'half p99', 'cpu us', 'stall ms', 'errors', 'original', 'ratio'];
 
 export function printHead(first: string): void {
   console.log(first.padEnd(44) + columns.map((column) => column.padStart(10)).join(''));
@@ -125,7 +125,7 @@ export class Rows {
 
   /**
    * `count`: what the rate and the processor time are for, when that is not requests. `half`: measured with the same at half
-   * the rate, for the latency that clients have of a server with something to spare.
+   * the rate, for the latency that clients have of a server with something to spare. `original`: the rate of kube-apiserver.
    */
   async print(
     name: string,
@@ -135,7 +135,13 @@ export class Rows {
       count = result.count,
       seconds = result.seconds,
       half,
-    }: { readonly count?: number; readonly seconds?: number; readonly half?: () => Promise<LoadResult> } = {},
+      original,
+    }: {
+      readonly original?: number | undefined;
+      readonly count?: number;
+      readonly seconds?: number;
+      readonly half?: () => Promise<LoadResult>;
+    } = {},
   ): Promise<void> {
     const { user, system } = process.cpuUsage(this.#cpu);
     const stall = Math.max(0, this.#delay.max / 1e6 - lookEveryMs);
@@ -149,6 +155,9 @@ export class Rows {
       ((user + system) / count).toFixed(1),
       stall.toFixed(0),
       String(result.errors + (atHalf?.errors ?? 0)),
+      ...(original === undefined
+        ? []
+        : [Math.round(original).toLocaleString('en'), (count / seconds / original).toFixed(1)]),
     ];
     console.log(name.padEnd(44) + cells.map((cell) => cell.padStart(10)).join(''));
   }

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ApiServer } from '../../../daemon/api/api-server.ts';
 import { startTestingServer } from '../../../daemon/api/testing-server.ts';
 import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
 import { startControllers } from '../../../daemon/controllers/controllers.ts';
@@ -45,21 +46,7 @@ export async function startHollowCluster(images: readonly string[]): Promise<Hol
   const schedulerClient = client('system:kube-scheduler');
   const schedulerInformers = createSharedInformers(schedulerClient, logger);
   const scheduler = await startScheduler({ client: schedulerClient, informers: schedulerInformers, logger });
-  const kubelets = await Promise.all(
-    ['n1', 'n2'].map((nodeName, index) =>
-      startKubelet({
-        client: client(`system:node:${nodeName}`, 'system:nodes'),
-        nodeName,
-        nodeIp: `192.0.2.${index + 1}`,
-        dataDir: mkdtempSync(join(directory, `${nodeName}-`)),
-        runtimeEndpoint: '',
-        runtime: new HollowRuntime({ images: [...images] }),
-        clusterDns: ['10.96.0.10'],
-        clusterDomain: 'cluster.local',
-        logger,
-      }),
-    ),
-  );
+  const kubelets = await startHollowKubelets(api, directory, images);
   return {
     kubeconfig: server.kubeconfig,
     directory,
@@ -72,4 +59,28 @@ export async function startHollowCluster(images: readonly string[]): Promise<Hol
       rmSync(directory, { recursive: true });
     },
   };
+}
+
+/** The nodes `n1` and `n2`, which have these images and imagine their containers. */
+export function startHollowKubelets(
+  api: ApiServer,
+  directory: string,
+  images: readonly string[],
+): Promise<{ stop(): Promise<void> }[]> {
+  const logger = createLogger('test', 'error');
+  return Promise.all(
+    ['n1', 'n2'].map((nodeName, index) =>
+      startKubelet({
+        client: api.clientFor({ name: `system:node:${nodeName}`, groups: ['system:nodes', 'system:authenticated'] }),
+        nodeName,
+        nodeIp: `192.0.2.${index + 1}`,
+        dataDir: mkdtempSync(join(directory, `${nodeName}-`)),
+        runtimeEndpoint: '',
+        runtime: new HollowRuntime({ images: [...images] }),
+        clusterDns: ['10.96.0.10'],
+        clusterDomain: 'cluster.local',
+        logger,
+      }),
+    ),
+  );
 }

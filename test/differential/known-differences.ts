@@ -1,0 +1,174 @@
+/** Words of 1.34, and those of 1.36 for them. */
+export const rewordings: readonly (readonly [RegExp, string])[] = [
+  [/must be no more than (\d+) characters/g, 'must be no more than $1 bytes'],
+  [/a qualified name must/g, 'a valid label key must'],
+];
+
+/** A difference that does not fail a run: one in a `line` of the report, for a request with such a `title`. */
+export interface KnownDifference {
+  readonly why: string;
+  readonly title?: RegExp;
+  readonly line: RegExp;
+}
+
+const any = /^/;
+/** Both servers refuse the request. */
+const otherWords = /^(extra|missing) cause (?!500 Internal)/;
+const managers = /\.metadata\.managedFields/;
+
+/** Balsa follows sources that are newer than the program it is compared with. */
+const newer: readonly KnownDifference[] = [
+  {
+    why: 'fields, kinds and required fields',
+    title: /^\/openapi|^\/apis\/admissionreg/,
+    line: /^\S+ is \{.*, not undefined$|\.required is|\.enum is \[|list-type is undefined/,
+  },
+  { why: 'stored versions', line: /storageVersionHash/ },
+  { why: 'rules for restarting containers', title: /restartPolicyRules/, line: any },
+  { why: 'resizing whole pods', title: /^update\/resize .*spec\.resources/, line: any },
+  {
+    why: 'resources of suspended jobs',
+    title: /^(update|apply) Job#1/,
+    line: /spec\.template(\.spec)?: .* field is immutable/,
+  },
+  { why: 'deprecation of external IPs', line: /externalIPs is deprecated/ },
+  {
+    why: 'columns of accounts and nodes',
+    title: /(ServiceAccount#|Node#.*nodeInfo).* as a table/,
+    line: /^\.(columnDefinitions|rows)/,
+  },
+  { why: 'the generation that a binding has seen', title: /^pods:/, line: /conditions\[\d\]\.observedGeneration/ },
+  {
+    why: 'words for missing values',
+    line: /^\w+ cause \S*(maxReplicas:|(spec|limitResponse)\.type: (Required|Unsupported value: "": .*"(Exempt|Queue)")|(river|rivers\[\d\]\.name|attacher): Invalid value: "")/,
+  },
+  { why: 'words for what is wrong with devices', title: / (Resource(Claim|Slice)|DeviceClass)/, line: otherWords },
+  { why: 'counters in slices of their own', title: /ResourceSlice.*(Counters|spec(\.devices)?=)/, line: any },
+  {
+    why: 'owners of metadata written through a status',
+    title: /^update\/status CustomResourceDefinition/,
+    line: managers,
+  },
+  { why: 'impersonation without a user is a bad request', line: /without impersonating/ },
+];
+
+/** Balsa is meant to differ. */
+const meant: readonly KnownDifference[] = [
+  {
+    why: 'who writes a status does not come to own what that path leaves alone',
+    title: /^update\/status (ServiceCIDR|ResourceClaim)/,
+    line: managers,
+  },
+  {
+    why: 'what is in the daemon: metrics, DNS, ingress, its controllers, and their roles',
+    line: /metrics\.k8s\.io|^\S+(balsa|coredns|kubeadm|metrics-reader|migrator|v1\.apiregistration)\S* is \{|^extra permission system:|kubernetes\.spec\.ports\[0\]\.targetPort/,
+  },
+  {
+    why: 'the server itself checks the types of policies',
+    title: / ValidatingAdmissionPolicy#/,
+    line: /^\.status\.(observedGeneration|typeChecking)|managedFields\S*\/status/,
+  },
+  {
+    why: 'fields that the original has off by default are kept',
+    title: /stopSignal|seLinuxChangePolicy|StatefulSet.*maxUnavailable/,
+    line: any,
+  },
+  {
+    why: 'bad input gets a 4xx where the original fails',
+    title: /runtimeClassName|Service#.*spec\.ports=|pods: POST .*kind: A|Job#.* spec(\.completions)?=/,
+    line: /^the original gives|^\w+ cause/,
+  },
+  {
+    why: 'dry runs check addresses and ports as real writes do',
+    title: / Service#.*(clusterIP|[nN]odePort)/,
+    line: / cause spec\.\S*(clusterIPs|[nN]odePort)/,
+  },
+  {
+    why: 'a resize adds no other resources, and a volume has one source',
+    title: /^update\/resize|PersistentVolume#.*flexVolume/,
+    line: /only cpu and memory|more than 1 volume|flexVolume/,
+  },
+  { why: 'a list that the schema requires is empty, not null', line: /\.(limits|rules|drivers) is \[\], not null/ },
+  {
+    why: 'more is served: tables of subresources, selectors of ReplicaSets and nodes',
+    title: /^update\/(finalize|status APIService).* table|(replicasets|nodes)\?fieldSelector/,
+    line: /^verdict: missing cause 40[06]/,
+  },
+];
+
+/** Nobody has made these the same yet. */
+const left: readonly KnownDifference[] = [
+  {
+    why: 'an empty list or map counts as none, where Go tells them apart',
+    title:
+      /(overhead|supplementalGroups|[pP]olicies|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
+    line: any,
+  },
+  {
+    why: 'managers of empty lists, of fields that are dropped, and of what is never stored',
+    title: /=\[\]|secrets|clusterTrustBundle|podCertificate|Lease#|reviews|^pods: POST \$t|^webhooks: .*scale/,
+    line: managers,
+  },
+  { why: 'the manager of the status of flow schemas', title: / FlowSchema#/, line: /managedFields\S*\/status/ },
+  {
+    why: 'odd metadata in updates, and a generateName beside a name that is prescribed',
+    title:
+      /^(update|apply).* metadata\.(generateName|selfLink|deletion|name=)|^update\/status CronJob.*finalizers|(APIService|Definition)#\d metadata\.generateName/,
+    line: any,
+  },
+  {
+    why: 'webhooks see more: uid and version of an object that was sent without, each name of a collection that is deleted',
+    title: /^webhooks: (PUT|DELETE \$c\?)/,
+    line: /^\.(object\.metadata\.|name )/,
+  },
+  {
+    why: 'rare rules: the second family of a headless Service, paths of type warnings, zeros in a load balancer IP',
+    title: /Service#3 .*ipFamil|fieldRef=|loadBalancerIP=/,
+    line: /secondary IP family|invalid JSONPath|non-standard IP/,
+  },
+  {
+    why: 'a dry run of autoscaling/v1 does not show current metrics as an annotation',
+    title: /currentCPUUtilization/,
+    line: /^\.metadata/,
+  },
+  {
+    why: 'OpenAPI lacks unions and types that no kind has',
+    title: /^\/openapi/,
+    line: /(unions|DeleteOptions\S+kind|APIResource(List)?|WatchEvent|RawExtension) is undefined/,
+  },
+  {
+    why: 'objects and permissions for features that Balsa lacks',
+    line: /legacy-service-account-token-tracking|^missing permission \S+ \S*(devicetaintrules|\/services|leases kube-scheduler|leasecandidates {2}deletecollection)/,
+  },
+  {
+    why: 'both refuse, with more causes or other words',
+    title: new RegExp(
+      [
+        'Pod#.* spec.(serviceAccount|schedulingGates=|containers=|\\S+metadata.uid)',
+        'Service#.*ipFamilies',
+        'Job#.* (metadata.name|spec=|spec.template)',
+        'allocatedResources=',
+        'requestMappings=',
+        'PersistentVolume#.*nodeAffinity',
+        'update ControllerRevision',
+        '(update|apply) VolumeAttachment',
+        'clientConfig.service',
+        'spec.variables',
+        'APIService#.*metadata.name',
+        'spec.request=',
+        'CustomResourceDefinition#',
+        'update EndpointSlice.*addressType',
+        'GET .*(proxy/|/log|jobs\\?fieldSelector=a=a)$',
+      ].join('|'),
+    ),
+    line: otherWords,
+  },
+];
+
+const knownDifferences: readonly KnownDifference[] = Object.entries({ newer, meant, left }).flatMap(([sort, rows]) =>
+  rows.map((row) => ({ ...row, why: `${sort}: ${row.why}` })),
+);
+
+/** Undefined: the difference is not known. */
+export const reasonFor = (title: string, line: string): KnownDifference | undefined =>
+  knownDifferences.find((known) => known.line.test(line) && (known.title?.test(title) ?? true));
