@@ -2,7 +2,7 @@ import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { DecodeError, decodeObject } from '../codec/decode.ts';
+import { inPresentForm } from '../codec/present-form.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { cloneObject } from './clone-object.ts';
 
@@ -90,6 +90,8 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   #spliced = false;
   /** An object takes several times the memory of its text: it is kept for as long as someone uses it. */
   #object: WeakRef<T> | undefined;
+  /** This process has made the text. */
+  readonly #isOwn: boolean;
   #selectable: Selectable | undefined;
   #views: Map<ResourceRow, StoredObject> | undefined;
 
@@ -99,6 +101,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.key = key;
     this.revision = revision;
     this.#text = text;
+    this.#isOwn = object !== undefined;
     if (object !== undefined) this.#object = new WeakRef(object);
   }
 
@@ -120,7 +123,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   get object(): T {
     let object = this.#object?.deref();
     if (object === undefined) {
-      object = inPresentForm(this.row, this.#decode());
+      object = this.#isOwn ? this.#decode() : inPresentForm(this.row.handle.definition, this.#decode());
       this.#object = new WeakRef(object);
     }
     return object;
@@ -244,21 +247,6 @@ function ownForm(row: ResourceRow, object: KubernetesObject): KubernetesObject {
 
 export function viewOf(stored: StoredObject, row: ResourceRow): StoredObject | Promise<StoredObject> {
   return row.convert === undefined ? stored.viewAs(row) : viewsOf([stored], row).then(([view]) => view!);
-}
-
-/**
- * What an older Balsa or another server has stored may have `hostNetwork: false`, or lack what is always there now. Whoever compares it
- * with what comes in would see a change where there is none.
- */
-function inPresentForm<T extends KubernetesObject>({ handle }: ResourceRow, object: T): T {
-  if (isCustomDefinition(handle.definition)) return object;
-  try {
-    return decodeObject<T>(handle.definition, object).object;
-  } catch (error) {
-    // It can still be read and deleted.
-    if (error instanceof DecodeError) return object;
-    throw error;
-  }
 }
 
 function typeFirst(row: ResourceRow, object: KubernetesObject): KubernetesObject {

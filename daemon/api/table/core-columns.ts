@@ -184,7 +184,14 @@ function eventColumns<T>(view: (event: T) => EventView): Column<T>[] {
     ),
     text('Message', (object) => view(object).message.trim()),
     text('First Seen', (object, now) => firstSeen(view(object), now), true),
-    text('Count', (object) => view(object).event.series?.count ?? (view(object).count || 1), true),
+    text(
+      'Count',
+      (object) => {
+        const { event, count } = view(object);
+        return event.series ? (event.series.count ?? 0) : count || 1;
+      },
+      true,
+    ),
     { ...nameColumn, priority: 1, cell: (object) => view(object).event.metadata.name ?? '' },
   ];
 }

@@ -8,7 +8,7 @@ import type {
   VolumeAttributesClass,
 } from '../../apimachinery/types/storage-v1.ts';
 import type { Column } from '../resources/resource-row.ts';
-import { ageColumn, integer, nameColumn, text } from './column.ts';
+import { ageColumn, createdAtColumn, integer, nameColumn, text } from './column.ts';
 
 const defaultAnnotations = [
   'storageclass.kubernetes.io/is-default-class',
@@ -78,8 +78,4 @@ export const csiNodeColumns: readonly Column<CSINode>[] = [
   ageColumn,
 ];
 
-export const csiStorageCapacityColumns: readonly Column<CSIStorageCapacity>[] = [
-  nameColumn,
-  text('StorageClassName', ({ storageClassName }) => storageClassName),
-  text('Capacity', ({ capacity }) => capacity ?? '<unset>'),
-];
+export const csiStorageCapacityColumns: readonly Column<CSIStorageCapacity>[] = [nameColumn, createdAtColumn];

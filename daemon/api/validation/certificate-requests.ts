@@ -1,11 +1,9 @@
-// Needed by @peculiar/x509's dependency injection before it is loaded.
-import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
-import { Pkcs10CertificateRequest } from '@peculiar/x509';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain } from './names.ts';
+import { pkcs10Problem } from './pkcs10.ts';
 import { unifiedDiff } from './unified-diff.ts';
 
 type Condition = NonNullable<NonNullable<CertificateSigningRequest['status']>['conditions']>[number];
@@ -70,23 +68,9 @@ function validateLabelsOf(name: string, check: typeof dns1123Label, errors: Erro
   invalidAll(errors, 'spec.signerName', name, problems);
 }
 
-/** Its signature is checked by the signer. */
-function isReadable(request: string): boolean {
-  try {
-    new Pkcs10CertificateRequest(Buffer.from(request, 'base64').toString('latin1'));
-    return true;
-  } catch {
-    // Whatever the parser throws, it is about the bytes.
-    return false;
-  }
-}
-
 export function validateCertificateRequest({ spec }: CertificateSigningRequest, errors: Errors): void {
-  if (!spec.request) invalid(errors, 'spec.request', null, 'PEM block type must be CERTIFICATE REQUEST');
-  else if (!/-----BEGIN CERTIFICATE REQUEST-----/.test(Buffer.from(spec.request, 'base64').toString('latin1'))) {
-    invalid(errors, 'spec.request', spec.request, 'PEM block type must be CERTIFICATE REQUEST');
-  } else if (!isReadable(spec.request))
-    invalid(errors, 'spec.request', spec.request, 'asn1: syntax error: truncated tag or length');
+  const problem = pkcs10Problem(Buffer.from(spec.request ?? '', 'base64').toString('latin1'));
+  if (problem !== undefined) invalid(errors, 'spec.request', spec.request || null, problem);
   const { usages = [] } = spec;
   if (usages.length === 0) required(errors, 'spec.usages');
   for (const [index, usage] of usages.entries()) {

@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { DaemonSet, DaemonSetSpec } from '../../apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { daemonsets, nodes, pods } from '../../apimachinery/types/resources.ts';
+import { controllerrevisions, daemonsets, nodes, pods } from '../../apimachinery/types/resources.ts';
 import { podTemplate, TestCluster } from '../testing/test-cluster.ts';
 import { targetNode } from './daemon-pod.ts';
 
@@ -149,5 +149,16 @@ t.test('OnDelete waits; a failed pod is replaced, more and more slowly', async (
   t.ok(
     (await cluster.eventTexts()).some((text) => text.startsWith('FailedDaemonPod Found failed daemon pod default/')),
   );
+  await cluster.stop();
+});
+
+t.test('a revision that spells out a zero is still current, unless the zero means something', async (t) => {
+  const template = podTemplate(labels, 'agent:1');
+  const withSpec = (more: Partial<Pod['spec']>) => ({ template: { ...template, spec: { ...template.spec, ...more } } });
+  const cluster = await started(['a'], withSpec({ hostNetwork: false }));
+  await change(cluster, { template });
+  t.equal((await cluster.all(controllerrevisions)).length, 1);
+  await change(cluster, withSpec({ automountServiceAccountToken: false }));
+  t.equal((await cluster.all(controllerrevisions)).length, 2);
   await cluster.stop();
 });

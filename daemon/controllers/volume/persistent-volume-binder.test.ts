@@ -1,6 +1,12 @@
 import t from 'tap';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes, pods, storageclasses } from '../../apimachinery/types/resources.ts';
+import {
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+  storageclasses,
+  volumeattributesclasses,
+} from '../../apimachinery/types/resources.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 import { selectedNode } from './volume-match.ts';
 
@@ -8,6 +14,7 @@ const controllers = [
   'persistentvolume-binder-controller',
   'persistentvolumeclaim-protection-controller',
   'persistentvolume-protection-controller',
+  'volumeattributesclass-protection-controller',
   'ephemeral-volume-controller',
 ];
 
@@ -166,5 +173,21 @@ t.test('a claim that asks for more is told who sees to it', async (t) => {
   await cluster.client.patch(persistentvolumeclaims, { namespace: 'default', name: 'data' }, larger, { type: 'merge' });
   await cluster.advance(1);
   t.same(await cluster.eventTexts(), ['ExternalExpanding waiting for an external controller to expand this PVC']);
+  await cluster.stop();
+});
+
+t.test('a deleted class of attributes stays until its last claim and volume are gone', async (t) => {
+  const cluster = await started(({ client }) => {
+    client.seed(volumeattributesclasses, { metadata: { name: 'fast' }, driverName: 'disk', parameters: { iops: '9' } });
+    client.seed(persistentvolumes, volume('small', '1Gi', { volumeAttributesClassName: 'fast' }));
+    client.seed(persistentvolumeclaims, claim('data', '2Gi', { volumeAttributesClassName: 'fast' }));
+  });
+  await cluster.client.delete(volumeattributesclasses, { name: 'fast' });
+  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.advance(3);
+  t.same((await cluster.get(volumeattributesclasses, 'fast')).metadata.finalizers, ['kubernetes.io/vac-protection']);
+  await cluster.client.delete(persistentvolumes, { name: 'small' });
+  await cluster.advance(3);
+  await t.rejects(cluster.get(volumeattributesclasses, 'fast'), /not found/);
   await cluster.stop();
 });

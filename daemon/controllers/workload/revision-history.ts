@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { computeHash, stableStringify } from '../../apimachinery/hash.ts';
+import { computeHash } from '../../apimachinery/hash.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { controllerOf, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -8,6 +8,7 @@ import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { controllerrevisions } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { equalTemplates } from '../../client/template-equality.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { claimObjects } from './claim.ts';
@@ -78,9 +79,10 @@ export class RevisionHistory {
     collided: (count: number) => Promise<void>,
   ): Promise<ControllerRevision> {
     const data = templatePatch(owner.spec.template);
-    const text = stableStringify(data);
+    const isCurrent = (revision: ControllerRevision): boolean =>
+      equalTemplates(templateOf(revision), owner.spec.template);
     const next = (revisions.at(-1)?.revision ?? 0) + 1;
-    const equal = revisions.filter((revision) => stableStringify(revision.data) === text).at(-1);
+    const equal = revisions.findLast(isCurrent);
     if (equal !== undefined) {
       if (equal === revisions.at(-1)) return equal;
       return this.#context.client.update(controllerrevisions, { ...equal, revision: next });
@@ -107,7 +109,7 @@ export class RevisionHistory {
       if (!isApiError(error, 'AlreadyExists')) throw error;
       const existing = await this.#context.client.get(controllerrevisions, objectKey(wanted));
       const ours = controllerOf(existing)?.uid === owner.metadata.uid;
-      if (ours && stableStringify(existing.data) === text) return existing;
+      if (ours && isCurrent(existing)) return existing;
       await collided(collisionCount + 1);
       throw error;
     }
