@@ -88,10 +88,15 @@ const meant: readonly KnownDifference[] = [
     title: /^update\/resize|PersistentVolume#.*flexVolume/,
     line: /only cpu and memory|more than 1 volume|flexVolume/,
   },
+  {
+    why: 'a changed template of a ReplicationController is warned of, as those of other workloads are',
+    title: /^(update|apply) ReplicationController/,
+    line: /^extra warning 299 - "spec\.template/,
+  },
   { why: 'a list that the schema requires is empty, not null', line: /\.(limits|rules|drivers) is \[\], not null/ },
   {
     why: 'more is served: tables of subresources, selectors of ReplicaSets and nodes',
-    title: /^update\/(finalize|status APIService).* table|(replicasets|nodes)\?fieldSelector/,
+    title: /^update\/(finalize|approval|status APIService).* table|(replicasets|nodes)\?fieldSelector/,
     line: /^verdict: missing cause 40[06]/,
   },
 ];
@@ -101,7 +106,7 @@ const left: readonly KnownDifference[] = [
   {
     why: 'an empty list or map counts as none, where Go tells them apart',
     title:
-      /(overhead|supplementalGroups|[pP]olicies|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
+      /(overhead|supplementalGroups|[pP]olicies|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|spec\.ingress|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
     line: any,
   },
   {

@@ -162,8 +162,8 @@ function eventColumns<T>(view: (event: T) => EventView): Column<T>[] {
   return [
     text('Last Seen', (object, now) => {
       const seen = view(object);
-      const last = seen.event.series?.lastObservedTime ?? seen.last;
-      return last === undefined ? firstSeen(seen, now) : since(last, now);
+      if (seen.event.series) return since(seen.event.series.lastObservedTime, now);
+      return seen.last === undefined ? firstSeen(seen, now) : since(seen.last, now);
     }),
     text('Type', (object) => view(object).event.type ?? ''),
     text('Reason', (object) => view(object).event.reason ?? ''),
