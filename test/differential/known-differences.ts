@@ -106,13 +106,18 @@ const left: readonly KnownDifference[] = [
   {
     why: 'an empty list or map counts as none, where Go tells them apart',
     title:
-      /(overhead|supplementalGroups|[pP]olicies|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|spec\.ingress|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
+      /(overhead|supplementalGroups|[pP]olicies|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
     line: any,
   },
   {
     why: 'managers of empty lists, of fields that are dropped, and of what is never stored',
     title: /=\[\]|secrets|clusterTrustBundle|podCertificate|Lease#|reviews|^pods: POST \$t|^webhooks: .*scale/,
     line: managers,
+  },
+  {
+    why: 'an empty list or map in the place of none makes no new generation of a NetworkPolicy',
+    title: / NetworkPolicy#.*=(\[\]|\{\})/,
+    line: /^\.metadata\.generation/,
   },
   { why: 'the manager of the status of flow schemas', title: / FlowSchema#/, line: /managedFields\S*\/status/ },
   {
