@@ -1,4 +1,5 @@
 import { protobufWatchType } from '../protobuf/envelope.ts';
+import { inComingTurn } from '../registry/turns.ts';
 import type { WatchFrames } from '../registry/watch-groups.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
@@ -70,8 +71,8 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
     pending.push(bytes);
     if (scheduled) return;
     scheduled = true;
-    // All that one turn of the event loop brings goes out in one write.
-    setImmediate(flush);
+    // All that comes until it is this watcher's turn goes out in one write.
+    inComingTurn(flush);
   };
   stop = await api.registry.watches.watch(
     {

@@ -16,3 +16,26 @@ export async function inTurns<T>(items: readonly T[], visit: (item: T) => void):
     visit(items[i]!);
   }
 }
+
+let waiting: (() => void)[] = [];
+let isWorking = false;
+
+/** As `setImmediate`, for what thousands may ask for at once: tasks run in their order, over as many turns as they need. They must not throw. */
+export function inComingTurn(task: () => void): void {
+  waiting.push(task);
+  if (!isWorking) void workOff();
+}
+
+async function workOff(): Promise<void> {
+  isWorking = true;
+  try {
+    while (waiting.length > 0) {
+      await nextTurn();
+      const tasks = waiting;
+      waiting = [];
+      await inTurns(tasks, (task) => task());
+    }
+  } finally {
+    isWorking = false;
+  }
+}
