@@ -50,7 +50,12 @@ async function bundles() {
   // esbuild is there once the packages are.
   const { bundle } = await import('./bundle.mjs');
   await bundle(
-    { balsad: 'daemon/main.ts', 'raft-worker': 'daemon/store/raft-worker.ts', balsactl: 'ctl/main.ts' },
+    {
+      balsad: 'daemon/main.ts',
+      'raft-worker': 'daemon/store/raft-worker.ts',
+      'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
+      balsactl: 'ctl/main.ts',
+    },
     'dist',
   );
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
@@ -83,7 +88,7 @@ for (const addon of ['store.node', 'netlink.node']) {
 await step(
   'bundle',
   ['daemon', 'ctl', 'proto', 'scripts/build.mjs', 'scripts/bundle.mjs', 'package-lock.json'],
-  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/balsactl.js'],
+  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
   bundles,
 );
 await step(

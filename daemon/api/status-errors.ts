@@ -152,7 +152,8 @@ export function unexplained(message: string): ApiError {
 }
 
 /** 422 with one cause for each broken rule. */
-export function invalid(kind: GroupKind, name: string, errors: readonly FieldError[]): ApiError {
+export function invalid(kind: GroupKind, name: string, all: readonly FieldError[]): ApiError {
+  const errors = firstErrors(all);
   const clauses = [...new Set(errors.map((error) => `${error.field}: ${error.detail}`))];
   const text = clauses.length === 1 ? clauses[0]! : `[${clauses.join(', ')}]`;
   return apiError('Invalid', `${qualifiedKind(kind)} "${name}" is invalid: ${text}`, {
@@ -161,6 +162,18 @@ export function invalid(kind: GroupKind, name: string, errors: readonly FieldErr
     ...(kind.kind === '' ? {} : { kind: kind.kind }),
     causes: errors.map((error) => ({ reason: error.type, message: error.detail, field: error.field })),
   });
+}
+
+/** A small body can break a rule a million times: a refusal ends with the cause that takes it beyond so many characters. */
+export const longestRefusal = 1024 * 1024;
+
+function firstErrors(errors: readonly FieldError[]): readonly FieldError[] {
+  let length = 0;
+  for (const [index, { field, detail }] of errors.entries()) {
+    length += field.length + detail.length;
+    if (length > longestRefusal) return errors.slice(0, index + 1);
+  }
+  return errors;
 }
 
 /** What a delete answers when the object is gone at once. */

@@ -11,7 +11,7 @@ const unitMillis: ReadonlyMap<string, number> = new Map([
 
 /** Milliseconds of a Go duration such as `1h30m`, `1.5s` or `-2ms`; undefined when `text` is none. */
 export function parseDuration(text: string): number | undefined {
-  const match = /^([+-]?)((?:[0-9]*\.?[0-9]+|[0-9]+\.)(?:ns|us|µs|μs|ms|s|m|h))+$/u.exec(text);
+  const match = /^([+-]?)((?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+$/u.exec(text);
   if (match === null) {
     return text === '0' || text === '+0' || text === '-0' ? 0 : undefined;
   }

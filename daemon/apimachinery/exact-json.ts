@@ -17,7 +17,8 @@ export function parseExact(text: string): unknown {
   if (!longDigits.test(text)) return value;
   let found = false;
   const exact = text.replace(token, (part) => {
-    if (part.length < 16 || !/^-?\d+$/.test(part) || Number.isSafeInteger(Number(part))) return part;
+    if (part.length < 16 || part.length > 20 || !/^-?\d+$/.test(part) || Number.isSafeInteger(Number(part)))
+      return part;
     const number = BigInt(part);
     // What does not fit is a floating point number to the original, too.
     if (number < least || number > most) return part;
@@ -32,7 +33,6 @@ function unmark(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   for (const key of Object.keys(value)) {
     const item = (value as Record<string, unknown>)[key];
-    // A key called __proto__ holds what JSON gave it: only what changes is written.
     const plain = unmark(item);
     if (plain !== item) (value as Record<string, unknown>)[key] = plain;
   }

@@ -8,7 +8,8 @@ const formatError = "quantities must match the regular expression '^([+-]?[0-9.]
 const numericError = 'unable to parse numeric part of quantity';
 const suffixError = "unable to parse quantity's suffix";
 
-const shape = /^([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*[-+]?[0-9]*)$/;
+/** A suffix begins with no digit: if it could, a long number would be tried at every place it can be cut. */
+const shape = /^([+-]?)([0-9]*)(?:\.([0-9]*))?(?![0-9])([eEinumkKMGTP]*[-+]?[0-9]*)$/;
 
 const decimalExponents: ReadonlyMap<string, number> = new Map([
   ['n', -9],
@@ -219,10 +220,12 @@ function scale(digits: bigint, places: number, base: 2 | 10, exponent: number): 
 /** The same few texts (`100m`, `128Mi`) come again with every pod; a bounded memo makes parsing them a map lookup. */
 const memo = new Map<string, Quantity>();
 const memoLimit = 4096;
+const longestRemembered = 64;
 
 /** Throws a `QuantityError` with Kubernetes' message when `text` is no quantity. Numbers are read as JSON numbers are. */
 export function parseQuantity(text: string | number): Quantity {
   const key = typeof text === 'string' ? text : String(text);
+  if (key.length > longestRemembered) return parseUncached(key);
   let quantity = memo.get(key);
   if (quantity === undefined) {
     quantity = parseUncached(key);

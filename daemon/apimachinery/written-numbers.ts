@@ -17,7 +17,7 @@ const marked = new RegExp(`"${mark}([^"]*)"`, 'g');
 function isPlain(text: string): boolean {
   if (/[eE]/.test(text)) return false;
   if (text.includes('.')) return !Number.isInteger(Number(text));
-  return text.length < 19 || (BigInt(text) >= least && BigInt(text) <= most);
+  return text.length < 19 || (text.length <= 20 && BigInt(text) >= least && BigInt(text) <= most);
 }
 
 /** As `parseExact`, with such numbers as symbols. `refuse`: makes the error of a number that is too large to be one. */
@@ -44,7 +44,6 @@ export function replaceWithin(value: unknown, replacement: (item: unknown, key: 
   if (typeof value !== 'object' || value === null) return value;
   for (const key of Object.keys(value)) {
     const item = (value as Record<string, unknown>)[key];
-    // A key called __proto__ holds what JSON gave it: only what changes is written.
     const other = replacement(item, key);
     if (other !== item) (value as Record<string, unknown>)[key] = other;
   }

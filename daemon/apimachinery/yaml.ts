@@ -57,10 +57,10 @@ function isReplaced(tag: Exclude<Tags[number], string>): boolean {
 
 /** Text that some reader of YAML 1.1 would take for a number, a boolean, null or a time. */
 const looksTyped =
-  /^(?:~|null|y|n|yes|no|on|off|true|false|[-+]?(?:0b[01_]+|0x[\da-f_]+|(?:\d[\d_]*\.?[\d_]*|\.\d[\d_]*)(?:e[-+]?\d+)?)|[-+]?0o[0-7]+|\.\.\.|[-+]?\.(?:inf|nan)|[-+]?[\d_]+(?::\d\d?)+(?:\.\d*)?|\d{4}-\d\d?-\d\d?(?:[t\s].*)?|)$/i;
+  /^(?:~|null|y|n|yes|no|on|off|true|false|[-+]?(?:0b[01_]+|0x[\da-f_]+|(?:\d[\d_]*(?:\.[\d_]*)?|\.\d[\d_]*)(?:e[-+]?\d+)?)|[-+]?0o[0-7]+|\.\.\.|[-+]?\.(?:inf|nan)|[-+]?[\d_]+(?::\d\d?)+(?:\.\d*)?|\d{4}-\d\d?-\d\d?(?:[t\s].*)?|)$/i;
 
 /** Tabs, and spaces that a line or a text of several lines ends with, would be lost or hard to see. */
-const needsEscapes = /\t| \n|\n[\s\S]* $/;
+const needsEscapes = /\t| \n|^[^\n]*\n[\s\S]* $/;
 
 /** An object as `kubectl get -o yaml` prints it: keys in order, and in quotes what would not be read as text. */
 export function writeYaml(value: unknown): string {

@@ -119,7 +119,7 @@ class RoutingBuilder {
         const [table, key] =
           pathType === 'Exact'
             ? [this.#exact, `${host}${path}`]
-            : [this.#prefix, `${host}${path.replace(/\/+$/, '')}/`];
+            : [this.#prefix, `${host}${path.replace(/(?<!\/)\/+$/, '')}/`];
         const taken = table.get(key);
         if (taken === undefined) table.set(key, target);
         else if (taken !== target)

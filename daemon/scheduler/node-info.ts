@@ -1,3 +1,4 @@
+import { own } from '../apimachinery/own-keys.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import type { HostPort } from './host-ports.ts';
@@ -69,7 +70,7 @@ export class NodeInfo {
   }
 
   label(key: string): string | undefined {
-    return this.#labels[key];
+    return own(this.#labels, key);
   }
 
   addPod(pod: PodInfo): void {

@@ -1,3 +1,4 @@
+import { own } from '../apimachinery/own-keys.ts';
 import type { Node, NodeSelectorRequirement, NodeSelectorTerm, Pod } from '../apimachinery/types/core-v1.ts';
 
 const integer = /^[+-]?[0-9]+$/;
@@ -33,7 +34,7 @@ export function nodeMatchesTerm(node: Node, { matchExpressions = [], matchFields
   }
   const labels = node.metadata.labels ?? {};
   return (
-    matchExpressions.every((requirement) => meets(labels[requirement.key], requirement)) &&
+    matchExpressions.every((requirement) => meets(own(labels, requirement.key), requirement)) &&
     matchFields.every(
       (requirement) => requirement.key === 'metadata.name' && meets(node.metadata.name ?? '', requirement),
     )

@@ -1,9 +1,10 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import type { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
 import { InFlight } from '../in-flight.ts';
 import type { Logger } from '../log/logger.ts';
 import { recentLines } from '../log/recent-lines.ts';
 import type { MemberState } from '../raft/driver.ts';
+import { startWorker } from '../worker-thread.ts';
 import type { AppliedCommand, NativeStore, RequestKind } from './native.ts';
 import { encodeCommand } from './native.ts';
 import {
@@ -24,16 +25,6 @@ interface Pending<T> {
   readonly since: number;
   readonly resolve: (value: T) => void;
   readonly reject: (error: StoreError) => void;
-}
-
-/** The file of the worker: TypeScript beside TypeScript sources, JavaScript beside a bundle. */
-function startWorker(workerData: unknown): Worker {
-  if (!import.meta.url.endsWith('.ts')) return new Worker(new URL('./raft-worker.js', import.meta.url), { workerData });
-  const entry = new URL('./raft-worker.ts', import.meta.url).href;
-  // A loader of the main thread does not reach into workers; this one registers its own.
-  const loader = import.meta.resolve('tsx/esm/api');
-  const code = `import { register } from ${JSON.stringify(loader)}; register(); await import(${JSON.stringify(entry)});`;
-  return new Worker(new URL(`data:text/javascript,${encodeURIComponent(code)}`), { workerData });
 }
 
 export interface RaftThreadEvents {
@@ -75,7 +66,9 @@ export class RaftThread {
     this.#alone = new Int32Array(alone);
     // A restarted member must not answer to what its former life has proposed.
     this.#next = Math.floor(Date.now() * 1000) % 2 ** 50;
-    this.#worker = startWorker({ ...setup, alone } satisfies RaftThreadSetup);
+    this.#worker = startWorker('raft-worker', import.meta.url, {
+      workerData: { ...setup, alone } satisfies RaftThreadSetup,
+    });
     let started!: (address: { host: string; port: number } | undefined) => void;
     let failed!: (error: Error) => void;
     this.started = new Promise((resolve, reject) => {

@@ -66,10 +66,10 @@ async function atRest(pair: Pair, path: string): Promise<Both<Answer>> {
 }
 
 async function compareSample(pair: Pair, variants: Variants, sample: Sample): Promise<void> {
-  const { handle, object, title, enters } = sample;
-  const { group, version, kind, resource, namespaced } = handle;
+  const { handle, collection, object, title, enters } = sample;
+  const { group, version, kind, resource } = handle;
   const definition = definitionOfKind(group, version, kind)!;
-  const collection = `${group === '' ? '/api' : `/apis/${group}`}/${version}${namespaced ? '/namespaces/default' : ''}/${resource}`;
+
   const path = `${collection}/${object.metadata?.name}`;
   const through = (part: string, base: object) =>
     variants.of(definition, base, enters).filter((variant) => writes[part]!.test(titleOf(variant)));

@@ -2,6 +2,7 @@
 export const rewordings: readonly (readonly [RegExp, string])[] = [
   [/must be no more than (\d+) characters/g, 'must be no more than $1 bytes'],
   [/a qualified name must/g, 'a valid label key must'],
+  [/Invalid value: \\"(object|array)\\": failed rule/g, 'Invalid value: failed rule'],
 ];
 
 /** A difference that does not fail a run: one in a `line` of the report, for a request with such a `title`. */

@@ -9,6 +9,8 @@ export interface Sample {
   /** `Pod#0`, `Pod#1`, ... */
   readonly title: string;
   readonly handle: Resource;
+  /** The path that it is posted to. */
+  readonly collection: string;
   readonly object: KubernetesObject;
   /** Whether the fields below a path are tried; `isNew`: the object has nothing there. */
   readonly enters: (path: string, isNew: boolean) => boolean;
@@ -34,6 +36,7 @@ export function samples(): Sample[] {
       return {
         title: `${kind}#${index}`,
         handle,
+        collection: `/${handle.group === '' ? 'api' : 'apis'}/${apiVersion}${handle.namespaced ? '/namespaces/default' : ''}/${handle.resource}`,
         object: { ...object, metadata: { ...object.metadata, name: name === 'x' ? `x${index}` : name } },
         enters: (path, isNew) =>
           !isTriedElsewhere(kind, path) &&

@@ -1,10 +1,10 @@
 // Needed by @peculiar/x509's dependency injection before it is loaded.
+import { equalJson } from '../patch/json-value.ts';
 import { refusal } from './admission.ts';
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 
 const resources = ['certificatesigningrequests.certificates.k8s.io'];
@@ -52,7 +52,7 @@ export const certificateSigning = (authorizer: () => AuthorizerChain): Admission
     const before = request.old as CertificateSigningRequest;
     const { object } = request;
     const decided = (csr: CertificateSigningRequest) => [csr.status?.certificate, csr.status?.conditions ?? []];
-    if (jsonEqual(decided(object as CertificateSigningRequest), decided(before))) return;
+    if (equalJson(decided(object as CertificateSigningRequest), decided(before))) return;
     const { signerName } = before.spec;
     if (maySign(authorizer(), request, 'sign', signerName)) return;
     throw refusal(request, `user not permitted to sign requests with signerName ${JSON.stringify(signerName)}`);

@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { notesOn } from '../audit/annotations.ts';
 import { isTrue, type RequestInfo } from '../http/request-info.ts';
@@ -11,7 +12,7 @@ const optionsOf: Readonly<Record<string, string>> = { exec: 'Exec', attach: 'Att
 function connectionOptions(kind: string, subresource: string, { query, path }: RequestInfo): KubernetesObject {
   const options: Record<string, unknown> = {
     apiVersion: 'v1',
-    kind: `${kind}${optionsOf[subresource] ?? 'Proxy'}Options`,
+    kind: `${kind}${own(optionsOf, subresource) ?? 'Proxy'}Options`,
   };
   if (subresource === 'proxy') options['path'] = /\/proxy(\/.*)?$/.exec(path)?.[1] ?? '';
   else if (subresource === 'portforward') options['ports'] = query.getAll('ports').map(Number);

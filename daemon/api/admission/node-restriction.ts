@@ -2,7 +2,7 @@ import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import { referencesOf } from '../authorization/node-references.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
@@ -79,12 +79,12 @@ function checkNode({ row, name, object, old, operation }: AdmissionRequest, node
   if (operation === 'DELETE') return;
   const next = object as Node;
   const before = old as Node | undefined;
-  if (operation === 'UPDATE' && !jsonEqual(next.spec?.taints ?? [], before?.spec?.taints ?? [])) {
+  if (operation === 'UPDATE' && !equalJson(next.spec?.taints ?? [], before?.spec?.taints ?? [])) {
     throw refuse('is not allowed to modify taints');
   }
   if (
     operation === 'UPDATE' &&
-    !jsonEqual(next.metadata?.ownerReferences ?? [], before?.metadata?.ownerReferences ?? [])
+    !equalJson(next.metadata?.ownerReferences ?? [], before?.metadata?.ownerReferences ?? [])
   ) {
     throw refuse('is not allowed to modify ownerReferences');
   }
@@ -166,7 +166,7 @@ function checkPod(
   if (
     operation === 'UPDATE' &&
     subresource === 'status' &&
-    !jsonEqual(pod?.metadata?.labels ?? {}, existing?.metadata?.labels ?? {})
+    !equalJson(pod?.metadata?.labels ?? {}, existing?.metadata?.labels ?? {})
   ) {
     throw refuse(`node ${JSON.stringify(node)} cannot update labels through pod status`);
   }

@@ -4,7 +4,7 @@ import type { Identity } from '../../client/api-client.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
 import type { RbacAuthorizer } from '../authorization/rbac.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 
@@ -17,8 +17,8 @@ const everything: readonly PolicyRule[] = [
 
 /** The garbage collector changes owners and finalizers of roles and bindings whose permissions it does not have. */
 const isOnlyCollected = (object: KubernetesObject, old: KubernetesObject): boolean =>
-  jsonEqual(object, old, new Set(['metadata'])) &&
-  jsonEqual(object.metadata, old.metadata, new Set(['ownerReferences', 'finalizers', 'managedFields']));
+  equalJson(object, old, new Set(['metadata'])) &&
+  equalJson(object.metadata, old.metadata, new Set(['ownerReferences', 'finalizers', 'managedFields']));
 
 /** No one gives away permissions that are not their own, unless allowed to `escalate` a role or `bind` it. */
 export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => AuthorizerChain): AdmissionPlugin {

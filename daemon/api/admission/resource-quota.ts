@@ -2,7 +2,7 @@ import { parseQuantity, type Quantity, zeroQuantity } from '../../apimachinery/q
 import { hasPodResources, inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
@@ -119,7 +119,7 @@ function charged(request: AdmissionRequest, quota: ResourceQuota): ResourceQuota
     );
   }
   for (const [key, amount] of claim) used[key] = parseQuantity(used[key]!).add(amount).toString();
-  const next = cloneObject(quota);
+  const next = copyJson(quota);
   next.status = { hard, used };
   return next;
 }

@@ -1,7 +1,8 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './admission.ts';
@@ -36,15 +37,15 @@ export function runtimeClass(registry: () => Registry): AdmissionPlugin {
       }
       const { nodeSelector = {}, tolerations = [] } = found.scheduling ?? {};
       for (const [key, value] of Object.entries(nodeSelector)) {
-        const own = spec.nodeSelector?.[key];
-        if (own === undefined || own === value) continue;
+        const wanted = own(spec.nodeSelector, key);
+        if (wanted === undefined || wanted === value) continue;
         throw refusal(
           request,
-          `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own}`,
+          `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${wanted}`,
         );
       }
       if (Object.keys(nodeSelector).length > 0) spec.nodeSelector = { ...spec.nodeSelector, ...nodeSelector };
-      const missing = tolerations.filter((entry) => !(spec.tolerations ?? []).some((own) => jsonEqual(own, entry)));
+      const missing = tolerations.filter((entry) => !(spec.tolerations ?? []).some((own) => equalJson(own, entry)));
       if (missing.length > 0) spec.tolerations = [...(spec.tolerations ?? []), ...missing.map(copied)];
     },
     async validate(request) {

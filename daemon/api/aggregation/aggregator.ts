@@ -12,7 +12,7 @@ import { getText } from '../http/get-text.ts';
 import { sendText } from '../http/response.ts';
 import { passThrough, passUpgrade } from '../kubelet/pass-through.ts';
 import type { ForeignDocuments, OpenApi } from '../openapi/openapi.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
 import { type ExtensionTarget, targetOf, type Unavailable } from './availability.ts';
@@ -272,7 +272,7 @@ export class Aggregator {
       await this.#registry.writes.update(
         { row, namespace: '', name: service.metadata.name!, subresource: 'status' },
         (current) => {
-          const next = cloneObject(current) as APIService;
+          const next = copyJson(current) as APIService;
           next.status = { ...next.status, conditions: withCondition(next.status?.conditions, condition) };
           return next;
         },

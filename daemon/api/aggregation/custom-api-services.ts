@@ -2,7 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import type { Logger } from '../../log/logger.ts';
 import { ensure, selfWrite } from '../bootstrap/bootstrap.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 
 const group = 'apiregistration.k8s.io';
@@ -65,7 +65,7 @@ export class CustomApiServices {
       await this.#registry.writes.update(
         { row, namespace: '', name: `${version}.${name}`, subresource: 'status' },
         (current) => {
-          const next = cloneObject(current) as APIService;
+          const next = copyJson(current) as APIService;
           const message = 'Local APIServices are always available';
           const lastTransitionTime = next.metadata.creationTimestamp!;
           next.status = {

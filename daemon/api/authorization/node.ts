@@ -1,4 +1,5 @@
 import { selectedValue } from '../../apimachinery/field-selector.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { Attributes, Authorizer, Decision } from './authorizer.ts';
 import { nodeRules } from './default-roles.ts';
 import { type CacheOf, NodeReferences } from './node-references.ts';
@@ -118,7 +119,7 @@ export class NodeAuthorizer implements Authorizer {
     const { resource, verb } = attributes;
     if (resource !== undefined) {
       const { group, resource: plural, namespace, name } = resource;
-      const checked = checks[group === '' ? plural : `${plural}.${group}`]?.({ node, verb, resource });
+      const checked = own(checks, group === '' ? plural : `${plural}.${group}`)?.({ node, verb, resource });
       if (checked === 'related') {
         if (name === '') return denied('No Object name found');
         if (this.#references.has(node, plural, namespace, name)) return { allowed: true, reason: '' };

@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
 
@@ -65,7 +65,7 @@ export async function publishApiServices(
 }
 
 function available(current: KubernetesObject): KubernetesObject {
-  const next = cloneObject(current) as APIService;
+  const next = copyJson(current) as APIService;
   next.status = {
     conditions: [
       {

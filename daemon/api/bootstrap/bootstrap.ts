@@ -4,7 +4,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
 import type { Identity } from '../../client/api-client.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import { canonicalCidr } from '../validation/addresses.ts';
@@ -32,7 +32,7 @@ export async function ensure(
   const { namespace = '', name = '' } = object.metadata ?? {};
   if (registry.objects.cached(row, namespace === '' ? name : `${namespace}/${name}`) !== undefined) return;
   try {
-    await registry.writes.createObject(row, namespace, cloneObject(object), selfWrite);
+    await registry.writes.createObject(row, namespace, copyJson(object), selfWrite);
   } catch (error) {
     if (!isApiError(error, 'AlreadyExists')) throw error;
   }
@@ -102,13 +102,13 @@ export async function publishServiceRange(registry: Registry, ranges: readonly s
   const stored = registry.objects.cached(row, name)?.object as ServiceCIDR | undefined;
   const [range, second] = stored?.spec?.cidrs ?? [];
   if (range === cidrs[0] && second === undefined && cidrs.length === 2) {
-    const widen = (current: KubernetesObject) => ({ ...cloneObject(current), spec: { cidrs } }) as KubernetesObject;
+    const widen = (current: KubernetesObject) => ({ ...copyJson(current), spec: { cidrs } }) as KubernetesObject;
     await registry.writes.update({ row, namespace: '', name, subresource: '' }, widen, selfWrite);
   }
   if (isConditionTrue(stored?.status?.conditions, 'Ready')) return;
   const message = 'Kubernetes default Service CIDR is ready';
   const change = (current: KubernetesObject): KubernetesObject => {
-    const next = cloneObject(current) as ServiceCIDR;
+    const next = copyJson(current) as ServiceCIDR;
     const ready = { type: 'Ready', status: 'True', reason: '', message, lastTransitionTime: formatTime() };
     next.status = { conditions: withCondition(next.status?.conditions, ready) };
     return next;
@@ -137,6 +137,6 @@ export async function publishAuthentication(
     'v1',
     'configmaps',
     object,
-    (current) => ({ ...cloneObject(current), data }) as KubernetesObject,
+    (current) => ({ ...copyJson(current), data }) as KubernetesObject,
   );
 }

@@ -16,7 +16,7 @@ import {
   roles,
 } from '../authorization/default-roles.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
 
@@ -81,7 +81,7 @@ function bindingObject(binding: DefaultBinding): ClusterRoleBinding | RoleBindin
 
 /** Adds the rules and labels that are missing; what else is there was put there by someone. */
 function mergeRole(current: KubernetesObject, wanted: ClusterRole | Role): KubernetesObject {
-  const next = cloneObject(current) as ClusterRole;
+  const next = copyJson(current) as ClusterRole;
   if (next.metadata.annotations?.[autoUpdate] === 'false') return next;
   next.metadata.labels = { ...next.metadata.labels, ...wanted.metadata.labels };
   if ((wanted as ClusterRole).aggregationRule !== undefined) return next;
@@ -91,7 +91,7 @@ function mergeRole(current: KubernetesObject, wanted: ClusterRole | Role): Kuber
 }
 
 function mergeBinding(current: KubernetesObject, wanted: ClusterRoleBinding | RoleBinding): KubernetesObject {
-  const next = cloneObject(current) as ClusterRoleBinding;
+  const next = copyJson(current) as ClusterRoleBinding;
   if (next.metadata.annotations?.[autoUpdate] === 'false') return next;
   const key = (subject: Subject) => `${subject.kind}/${subject.namespace ?? ''}/${subject.name}`;
   const known = new Set((next.subjects ?? []).map(key));

@@ -6,7 +6,7 @@ import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/
 import type { Logger } from '../../log/logger.ts';
 import { autoUpdateAnnotation, mandatory, suggested } from '../flowcontrol/default-objects.ts';
 import { changesSpec } from '../flowcontrol/priority-and-fairness.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
 
@@ -75,7 +75,7 @@ async function keep(registry: Registry, resource: string, wanted: Configuration,
     .update(
       { row, namespace: '', name, subresource: '' },
       (stored) => {
-        const next = cloneObject(stored) as Configuration;
+        const next = copyJson(stored) as Configuration;
         next.metadata.annotations = { ...next.metadata.annotations, [autoUpdateAnnotation]: 'true' };
         next.spec = spec;
         return next;
@@ -124,7 +124,7 @@ async function markDangling(registry: Registry): Promise<void> {
       const known = status?.conditions?.find(({ type }) => type === wanted.type);
       if (known?.status === wanted.status && known.message === wanted.message) return;
       const change = (stored: KubernetesObject): KubernetesObject => {
-        const next = cloneObject(stored) as FlowSchema;
+        const next = copyJson(stored) as FlowSchema;
         const others = next.status?.conditions?.filter(({ type }) => type !== wanted.type) ?? [];
         next.status = { conditions: [...others, { ...wanted, lastTransitionTime: formatTime() }] };
         return next;

@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Logger } from '../../log/logger.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, reconcile } from './bootstrap.ts';
 import { ServerLeases } from './server-leases.ts';
@@ -124,12 +124,12 @@ async function setEndpoints(registry: Registry, addresses: readonly string[], po
   };
   try {
     await reconcile(registry, '', 'v1', 'endpoints', endpoints, (current) => {
-      const next = cloneObject(current) as Endpoints;
+      const next = copyJson(current) as Endpoints;
       next.subsets = subsets;
       return next;
     });
     await reconcile(registry, 'discovery.k8s.io', 'v1', 'endpointslices', slice, (current) => {
-      const next = cloneObject(current) as EndpointSlice;
+      const next = copyJson(current) as EndpointSlice;
       next.endpoints = slice.endpoints;
       next.ports = ports;
       return next;

@@ -1,4 +1,5 @@
 import type { Environment } from '@marcbachmann/cel-js';
+import { mapAsRecord } from './map-value.ts';
 
 type Comparable = bigint | number | string | boolean | Date;
 
@@ -13,12 +14,12 @@ export function celEqual(a: unknown, b: unknown): boolean {
   if (Array.isArray(a)) {
     return Array.isArray(b) && a.length === b.length && a.every((item, index) => celEqual(item, b[index]));
   }
-  const left = a as Record<string, unknown>;
-  const right = b as Record<string, unknown>;
+  const left = mapAsRecord(a);
+  const right = mapAsRecord(b);
   const names = Object.keys(left);
   return (
     names.length === Object.keys(right).length &&
-    names.every((name) => name in right && celEqual(left[name], right[name]))
+    names.every((name) => Object.hasOwn(right, name) && celEqual(left[name], right[name]))
   );
 }
 
@@ -74,7 +75,7 @@ function shown(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(shown).join(', ')}]`;
   if (value instanceof Date) return value.toISOString();
   if (typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype) {
-    return `{${Object.entries(value)
+    return `{${Object.entries(mapAsRecord(value))
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([key, item]) => `${key}: ${shown(item)}`)
       .join(', ')}}`;

@@ -1,5 +1,6 @@
 import { type Environment, Optional } from '@marcbachmann/cel-js';
 import { sortedBy } from './list-extension.ts';
+import { celMap } from './map-value.ts';
 
 /** What the evaluator hands to macros, as far as these need it. */
 interface Node {
@@ -98,10 +99,10 @@ function transformed(value: unknown, step: Step, rest: readonly Node[]): [unknow
     .map((entry) => [entry[0], step(entry, transform)]);
 }
 
-const asMap = (entries: Iterable<readonly [unknown, unknown]>): Record<string, unknown> =>
-  Object.fromEntries([...entries].map(([key, value]) => [String(key), value]));
+const asMap = (entries: Iterable<readonly [unknown, unknown]>): object =>
+  celMap(Object.fromEntries([...entries].map(([key, value]) => [String(key), value])));
 
-function mergedEntries(value: unknown, step: Step, rest: readonly Node[]): Record<string, unknown> {
+function mergedEntries(value: unknown, step: Step, rest: readonly Node[]): object {
   const merged = new Map<string, unknown>();
   for (const [, made] of transformed(value, step, rest)) {
     for (const [key, item] of entriesOf(made)) {

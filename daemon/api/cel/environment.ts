@@ -8,6 +8,7 @@ import { registerFormatFunctions } from './format-functions.ts';
 import { registerGoPatterns, withGoPatterns } from './go-pattern.ts';
 import { allowHasOnAnything } from './has-macro.ts';
 import { registerListExtension } from './list-extension.ts';
+import { celMap } from './map-value.ts';
 import { withOptionalElements } from './optional-elements.ts';
 import { registerQuantityFunctions } from './quantity-functions.ts';
 import { registerSemverFunctions } from './semver-functions.ts';
@@ -159,5 +160,5 @@ export function toCel(value: unknown): unknown {
     const item = (value as Record<string, unknown>)[name];
     if (item !== undefined) map[name] = toCel(item);
   }
-  return map;
+  return celMap(map);
 }

@@ -1,5 +1,6 @@
 import { type Environment, Optional } from '@marcbachmann/cel-js';
 import { labelValueErrors } from '../../apimachinery/label-syntax.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import { matchesFormat } from '../customresources/formats.ts';
 import { asPrefix, dns1035Label, dns1123Label, dns1123Subdomain, qualifiedName } from '../validation/names.ts';
@@ -47,7 +48,7 @@ export function registerFormatFunctions(environment: Environment): void {
     .registerType('kubernetes.Formats', { ctor: Formats, fields: {} })
     .registerConstant('format', 'kubernetes.Formats', new Formats())
     .registerFunction(`kubernetes.Formats.named(string): optional<${type}>`, (_: Formats, name: string) =>
-      Object.hasOwn(checks, name) ? Optional.of(new Format(checks[name]!)) : Optional.none(),
+      Object.hasOwn(checks, name) ? Optional.of(new Format(own(checks, name)!)) : Optional.none(),
     )
     .registerFunction(`${type}.validate(string): optional<list<string>>`, ({ check }: Format, text: string) => {
       const errors = check(text);

@@ -1,4 +1,5 @@
 import { parseDuration } from '../../apimachinery/duration.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import { patternProblem } from './go-pattern.ts';
 import { eachNode } from './syntax-tree.ts';
@@ -19,7 +20,7 @@ export function literalProblems(tree: unknown): TypeProblem[] {
     const call = node.args as readonly unknown[];
     const name = call[0] as string;
     const [first] = call.at(-1) as readonly ParsedNode[];
-    const reads = Object.hasOwn(readers, name) ? readers[name] : undefined;
+    const reads = Object.hasOwn(readers, name) ? own(readers, name) : undefined;
     if (reads === undefined || first?.op !== 'value' || typeof first.args !== 'string' || reads(first.args)) return;
     problems.push({ at: first.start, text: `invalid ${name} argument` });
   });

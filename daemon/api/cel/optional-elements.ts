@@ -46,7 +46,7 @@ function rewritten(expression: string): string {
     rest = rest.slice(token.length);
     const bracket = brackets[brackets.length - 1]!;
     const element = bracket.elements[bracket.elements.length - 1]!;
-    if (token in closing) {
+    if (Object.hasOwn(closing, token)) {
       // After an operand an opening bracket is an index, a call or the fields of a message.
       const isLiteral = token !== '(' && !/[\w)\]}'"]$/.test(before);
       brackets.push({ open: token, isLiteral, elements: [newElement()] });

@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { type CelType, parseType } from './types.ts';
 
 export interface Overload {
@@ -217,7 +218,7 @@ const parsed = new Map<string, readonly Overload[]>();
 export function overloadsOf(name: string): readonly Overload[] | undefined {
   let overloads = parsed.get(name);
   if (overloads === undefined && Object.hasOwn(signatures, name)) {
-    overloads = signatures[name]!.map(parseOverload);
+    overloads = own(signatures, name)!.map(parseOverload);
     parsed.set(name, overloads);
   }
   return overloads;

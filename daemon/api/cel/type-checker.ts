@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { overloadsOf } from './signatures.ts';
 import { type CelType, dyn, isAnything, typeNamed, typeText, Unification, unknownType } from './types.ts';
 
@@ -230,7 +231,7 @@ class Check {
       const [variable, bound, result] = args as [ParsedNode, ParsedNode, ParsedNode];
       return this.typeOf(result, new Map([...names, [variable.args as string, this.typeOf(bound, names)]]));
     }
-    const macro = macros[name]?.[args.length];
+    const macro = own(macros, name)?.[args.length];
     if (macro !== undefined) {
       const bound = args.slice(0, macro.names).map(({ args: bound }) => bound as string);
       const range = this.typeOf(target, names);

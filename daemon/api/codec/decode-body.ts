@@ -4,7 +4,7 @@ import type { FieldError } from '../resources/resource-row.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import { isCustomDefinition } from './custom-definitions.ts';
 import { DecodeError, decodeObject } from './decode.ts';
-import { countKeysInText, duplicateKeys, strictProblems } from './duplicate-keys.ts';
+import { countKeysInText, duplicateKeys, mostStrictProblems, strictProblems } from './duplicate-keys.ts';
 import { goValue } from './go-value.ts';
 import { definitionOfKind } from './schema.ts';
 
@@ -178,7 +178,8 @@ export function decodeBody<T extends object>(
   }
   try {
     const decoded = decodeObject<T>(kind.definition, value);
-    if (validation !== 'Ignore') report(body, decoded.unknownFields, decoded.keys, validation, label, warn, refuse);
+    if (validation !== 'Ignore')
+      report(body, decoded.unknownFields.slice(0, mostStrictProblems), decoded.keys, validation, label, warn, refuse);
     return Object.assign(decoded.object, { kind: kind.kind, apiVersion: expected });
   } catch (error) {
     if (error instanceof DecodeError) throw refuse(error.message, label, error.converted);

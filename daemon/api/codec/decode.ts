@@ -3,6 +3,7 @@ import { parseTime } from '../../apimachinery/time.ts';
 import { numberText } from '../../apimachinery/written-numbers.ts';
 import { copyJson, isNumber, jsonKind } from '../patch/json-value.ts';
 import { customDefinition } from './custom-definitions.ts';
+import { countKeys } from './duplicate-keys.ts';
 import { goFields } from './go-fields.ts';
 import { type Definition, definitionOf, type FieldType } from './schema.ts';
 import { emptyObject, zeroValue } from './zero-value.ts';
@@ -138,14 +139,6 @@ function decodeIntOrString(value: unknown, _state: DecodeState, place: Place): s
   throw mismatch(value, place, typeof value === 'number' ? 'int32' : 'string');
 }
 
-function countKeys(value: unknown): number {
-  if (typeof value !== 'object' || value === null) return 0;
-  if (Array.isArray(value)) return value.reduce<number>((sum, element) => sum + countKeys(element), 0);
-  let count = 0;
-  for (const key in value) count += 1 + countKeys((value as Record<string, unknown>)[key]);
-  return count;
-}
-
 /** Numbers that hold their text, as what they are worth. */
 function decodeDouble(value: unknown, _state: DecodeState, place: Place): number {
   const number = typeof value === 'number' ? value : isNumber(value) ? Number(numberText(value)) : Number.NaN;
@@ -162,16 +155,9 @@ function copyAny(value: unknown, state: DecodeState): unknown {
   const copy: Record<string, unknown> = {};
   for (const key of Object.keys(value)) {
     state.keys++;
-    const item = copyAny((value as Record<string, unknown>)[key], state);
-    if (key === '__proto__') define(copy, key, item);
-    else copy[key] = item;
+    copy[key] = copyAny((value as Record<string, unknown>)[key], state);
   }
   return copy;
-}
-
-/** `__proto__` as a key of JSON is a key like any other. */
-function define(target: Record<string, unknown>, key: string, value: unknown): void {
-  Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });
 }
 
 const scalars: Readonly<Record<string, Decoder>> = {
@@ -245,15 +231,10 @@ function compileMap(element: FieldType, goType: string): Decoder {
     for (const key of Object.keys(value as object)) {
       state.keys++;
       const item = (value as Record<string, unknown>)[key];
-      const decoded =
+      map[key] =
         item === null
           ? zeroValue(element)
           : decode(item, state, isStruct ? { ...place, path: `${place.path}.${key}` } : place);
-      if (key === '__proto__') {
-        define(map, key, decoded);
-      } else {
-        map[key] = decoded;
-      }
     }
     return map;
   };

@@ -19,26 +19,31 @@ export function countKeysInText(text: string): number {
 export function countKeys(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 0;
   if (Array.isArray(value)) return value.reduce<number>((sum, item) => sum + countKeys(item), 0);
-  return Object.values(value).reduce<number>((sum, item) => sum + 1 + countKeys(item), 0);
+  let count = 0;
+  for (const key in value) count += 1 + countKeys((value as Record<string, unknown>)[key]);
+  return count;
 }
 
 /** The position after the closing quote of the string that opens at `start`. */
 function endOfString(text: string, start: number): number {
-  let i = start + 1;
-  while (i < text.length) {
-    const code = text.charCodeAt(i);
-    if (code === 92) i += 2;
-    else if (code === 34) return i + 1;
-    else i++;
+  for (let quote = text.indexOf('"', start + 1); quote !== -1; quote = text.indexOf('"', quote + 1)) {
+    let backslashes = 0;
+    while (text.charCodeAt(quote - backslashes - 1) === 92) backslashes++;
+    if (backslashes % 2 === 0) return quote + 1;
   }
   return text.length;
 }
+
+/** As many as Go's decoder keeps. */
+export const mostStrictProblems = 100;
+/** A path is repeated for every key below it: it is cut off at so many characters. */
+const longestPath = 512;
 
 /** Paths of keys that occur again in the same object of a JSON text that parses: `spec.replicas`, `spec.ports[0].port`. */
 export function duplicateKeys(text: string): string[] {
   const duplicates = new Set<string>();
   walkKeys(text, (path, isRepeated) => {
-    if (isRepeated) duplicates.add(path);
+    if (isRepeated && duplicates.size < mostStrictProblems) duplicates.add(path);
   });
   return [...duplicates];
 }
@@ -52,10 +57,11 @@ export function strictProblems(text: string, unknown: readonly string[]): string
   const problems = new Set<string>();
   let skipped: string | undefined;
   walkKeys(text, (path, isRepeated) => {
+    if (problems.size >= mostStrictProblems) return;
     if (skipped !== undefined && (path.startsWith(`${skipped}.`) || path.startsWith(`${skipped}[`))) return;
     if (unknownPaths.has(path)) {
       problems.add(`unknown field "${path}"`);
-      skipped = path;
+      skipped = path.slice(0, longestPath);
     } else if (isRepeated) problems.add(`duplicate field "${path}"`);
   });
   for (const path of unknown) problems.add(`unknown field "${path}"`);
@@ -95,7 +101,7 @@ function walkKeys(text: string, visit: (path: string, isRepeated: boolean) => vo
       seen.add(key);
       skipSpace();
       position++; // the colon
-      readValue(keyPath);
+      readValue(keyPath.slice(0, longestPath));
     }
     position++;
   };

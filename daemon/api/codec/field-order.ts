@@ -36,7 +36,7 @@ function ordered(type: FieldType | undefined, value: unknown): unknown {
   const fields = typeof type === 'string' && type.startsWith('@') ? definitionOf(type.slice(1)).fields : undefined;
   if (fields === undefined) return value;
   const order = [...goFields((type as string).slice(1)).keys()];
-  const place = (name: string) => (name in fields ? order.indexOf(name) : order.length);
+  const place = (name: string) => (Object.hasOwn(fields, name) ? order.indexOf(name) : order.length);
   const names = Object.keys(value).sort((left, right) => place(left) - place(right));
   return Object.fromEntries(names.map((name) => [name, ordered(fields[name]?.t, value[name])]));
 }

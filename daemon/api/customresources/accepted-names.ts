@@ -2,7 +2,7 @@ import type {
   CustomResourceDefinition,
   CustomResourceDefinitionNames,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 
 export interface NameDecision {
   readonly accepted: CustomResourceDefinitionNames;
@@ -53,7 +53,7 @@ export function decideNames(crd: CustomResourceDefinition, others: readonly Cust
   };
   // Each check overwrites what the one before has found.
   const last = conflicts[conflicts.length - 1];
-  if (last === undefined || jsonEqual(accepted, names)) {
+  if (last === undefined || equalJson(accepted, names)) {
     return { accepted, status: 'True', reason: 'NoConflicts', message: 'no conflicts found' };
   }
   return { accepted, status: 'False', ...last };

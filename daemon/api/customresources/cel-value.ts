@@ -1,6 +1,7 @@
 import { Duration } from '@marcbachmann/cel-js/evaluator';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import { toCel } from '../cel/environment.ts';
+import { celMap } from '../cel/map-value.ts';
 import { type Fractions, fractionError } from './fractions.ts';
 import { isJsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 
@@ -85,6 +86,8 @@ export function celValue(
       if (escaped !== undefined) map[escaped] = item;
     } else if (schema['x-kubernetes-preserve-unknown-fields'] === true) map[name] = toCel(value[name]);
   }
+  // A `Map` has no place for what fails when it is read.
+  if (Object.hasOwn(map, 'constructor')) return celMap(map);
   for (const name of unreadable ?? []) {
     const known = propertySchema(schema, name);
     refuse(map, name, known);

@@ -1,4 +1,5 @@
-import { cloneObject } from '../registry/clone-object.ts';
+import { own } from '../../apimachinery/own-keys.ts';
+import { copyJson } from '../patch/json-value.ts';
 import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 
 /** Fields that every resource has, whatever its schema says. */
@@ -79,7 +80,7 @@ export function applyDefaults(value: unknown, schema: JsonSchema | undefined): v
   if (Array.isArray(value)) {
     const { items } = schema;
     for (let i = 0; i < value.length; i++) {
-      if (forbidsNull(value[i], items) && items?.default !== undefined) value[i] = cloneObject(items.default);
+      if (forbidsNull(value[i], items) && items?.default !== undefined) value[i] = copyJson(items.default);
       applyDefaults(value[i], items);
     }
     return;
@@ -87,11 +88,11 @@ export function applyDefaults(value: unknown, schema: JsonSchema | undefined): v
   if (!isJsonObject(value)) return;
   for (const [name, property] of Object.entries(schema.properties ?? {})) {
     if (property.default === undefined) continue;
-    if (value[name] === undefined || forbidsNull(value[name], property)) value[name] = cloneObject(property.default);
+    if (own(value, name) === undefined || forbidsNull(value[name], property)) value[name] = copyJson(property.default);
   }
   for (const name of Object.keys(value)) {
     const known = propertySchema(schema, name);
-    if (known?.default !== undefined && forbidsNull(value[name], known)) value[name] = cloneObject(known.default);
+    if (known?.default !== undefined && forbidsNull(value[name], known)) value[name] = copyJson(known.default);
     applyDefaults(value[name], known);
   }
 }
@@ -107,7 +108,7 @@ export function hasDefaults(schema: JsonSchema): boolean {
 
 /** A copy without what the schema does not know: for values that stand for themselves, such as defaults. */
 export function prunedCopy(value: JsonObject, schema: JsonSchema): JsonObject {
-  const copy = cloneObject(value);
+  const copy = copyJson(value);
   prune(copy, schema, false, '', []);
   return copy;
 }

@@ -8,8 +8,7 @@ import type {
 import type { Logger } from '../../log/logger.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
-import { cloneObject } from '../registry/clone-object.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { copyJson, equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { selectionOf } from '../registry/selection.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
@@ -181,9 +180,9 @@ export class CustomResources {
     }
     const status = this.#statusOf(crd);
     if (isConditionTrue(status.conditions, 'Established')) await this.#install(crd);
-    if (!jsonEqual(status, crd.status)) {
+    if (!equalJson(status, crd.status)) {
       await this.#updateStatus(name, (next) => {
-        next.status = cloneObject(status);
+        next.status = copyJson(status);
         next.metadata.resourceVersion = crd.metadata.resourceVersion!;
       });
     }
@@ -243,7 +242,7 @@ export class CustomResources {
     await this.#registry.writes.update(
       { row: this.#row(), namespace: '', name, subresource: 'status' },
       (current) => {
-        const crd = cloneObject(current) as CustomResourceDefinition;
+        const crd = copyJson(current) as CustomResourceDefinition;
         change(crd);
         return crd;
       },
@@ -255,7 +254,7 @@ export class CustomResources {
     const name = crd.metadata.name!;
     const installed = this.#installed.get(name);
     const isTerminating = isConditionTrue(crd.status?.conditions, 'Terminating');
-    if (installed !== undefined && jsonEqual(installed.spec, crd.spec)) {
+    if (installed !== undefined && equalJson(installed.spec, crd.spec)) {
       if (installed.isTerminating === isTerminating) return;
       this.#installed.set(name, { ...installed, isTerminating });
     } else {

@@ -6,7 +6,7 @@ import type {
 } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import { customPrefix, setCustomDefinition } from '../codec/custom-definitions.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { FieldError, ResourceRow, UpdateStrategy } from '../resources/resource-row.ts';
 import { keepStatus } from '../resources/status-separation.ts';
 import type { Errors } from '../validation/field-error.ts';
@@ -99,7 +99,7 @@ function keepAllButStatus(object: KubernetesObject, old: KubernetesObject): void
   const { status } = next;
   const managedFields = object.metadata?.managedFields;
   for (const name of Object.keys(next)) delete next[name];
-  Object.assign(next, cloneObject(old));
+  Object.assign(next, copyJson(old));
   if (managedFields !== undefined) object.metadata!.managedFields = managedFields;
   if (status === undefined) delete next['status'];
   else next['status'] = status;
@@ -173,7 +173,7 @@ function rowOf(
           return converted;
         };
   const inThisVersion = (object: KubernetesObject, own: string): KubernetesObject => {
-    const copy = cloneObject(object);
+    const copy = copyJson(object);
     copy.apiVersion = own;
     return copy;
   };

@@ -5,7 +5,7 @@ import type {
   CustomResourceSubresourceScale,
   SelectableField,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import {
   duplicate,
   type Errors,
@@ -72,7 +72,7 @@ function placesOf<Part extends keyof Version>(
 ): readonly (readonly [NonNullable<Version[Part]>, string, Version])[] {
   const [first] = versions;
   if (first === undefined) return [];
-  const isAlike = versions.every((version) => jsonEqual(version[part], first[part]));
+  const isAlike = versions.every((version) => equalJson(version[part], first[part]));
   return (isAlike ? [first] : versions).flatMap((version, index) => {
     const value = version[part];
     const path = isAlike ? `spec.${above}` : `spec.versions[${index}].${part}`;
@@ -93,15 +93,10 @@ export function validateVersions(
   }
   validateApproval(spec?.group ?? '', metadata?.annotations?.[approvalAnnotation], errors);
   const names = new Set<string>();
+  const shown = spec?.versions?.map(({ name }) => ({ Name: name }));
   for (const [index, version] of (spec?.versions ?? []).entries()) {
     const at = `spec.versions[${index}]`;
-    if (names.has(version.name))
-      invalid(
-        errors,
-        'spec.versions',
-        spec.versions.map(({ name }) => ({ Name: name })),
-        'must contain unique version names',
-      );
+    if (names.has(version.name)) invalid(errors, 'spec.versions', shown, 'must contain unique version names');
     names.add(version.name);
     if (version.deprecated === true) validateWarning(version.deprecationWarning, `${at}.deprecationWarning`, errors);
     else if (version.deprecationWarning !== undefined) {
@@ -117,7 +112,7 @@ export function validateVersions(
   for (const [{ openAPIV3Schema }, path, version] of placesOf(versions, 'schema', 'validation')) {
     if (openAPIV3Schema === undefined) continue;
     const before = old?.spec.versions.find(({ name }) => name === version.name)?.schema?.openAPIV3Schema;
-    validateSchema(version, `${path}.openAPIV3Schema`, errors, jsonEqual(before, openAPIV3Schema));
+    validateSchema(version, `${path}.openAPIV3Schema`, errors, equalJson(before, openAPIV3Schema));
   }
   for (const [subresources, path] of placesOf(versions, 'subresources', 'subresources')) {
     if (subresources.scale !== undefined) validateScale(subresources.scale, `${path}.scale`, errors);
@@ -299,7 +294,7 @@ function validateDefaults(schema: JsonSchema, path: string, errors: Errors): voi
 }
 
 function checkDefault(value: unknown, schema: JsonSchema, at: string, errors: Errors): void {
-  if (isJsonObject(value) && !jsonEqual(prunedCopy(value, schema), value)) {
+  if (isJsonObject(value) && !equalJson(prunedCopy(value, schema), value)) {
     invalid(errors, at, value, 'must not have unknown fields');
   }
   const own: Errors = [];

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { parseDuration } from '../../apimachinery/duration.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { isCidr } from '../validation/names.ts';
 
 type Check = (value: string) => boolean;
@@ -52,5 +53,5 @@ const checks: Readonly<Record<string, Check>> = {
 
 export function matchesFormat(format: string, value: string, parseTime: (text: string) => number | undefined): boolean {
   if (format === 'date-time' || format === 'datetime') return parseTime(value) !== undefined;
-  return checks[format]?.(value) ?? true;
+  return own(checks, format)?.(value) ?? true;
 }

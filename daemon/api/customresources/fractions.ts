@@ -1,6 +1,6 @@
 import { numberText, replaceWithin } from '../../apimachinery/written-numbers.ts';
 import { CelRuntimeError } from '../cel/errors.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { JsonSchema } from './json-schema.ts';
 
 /**
@@ -24,7 +24,7 @@ export function takeFractions(object: object): void {
 
 /** A copy that shares nothing with `object` but this knowledge. */
 export function cloneWithFractions<T extends object>(object: T): T {
-  const copy = cloneObject(object);
+  const copy = copyJson(object);
   const found = written.get(object);
   if (found !== undefined) written.set(copy, found);
   return copy;

@@ -1,3 +1,5 @@
+import { own } from '../../apimachinery/own-keys.ts';
+
 /**
  * The part of JSONPath that printer columns, scale paths and selectable fields use: `.spec.replicas`, `.a['b.c']`,
  * `.list[0]`, `.list[*].name`, `.conditions[?(@.type=="Ready")].status`.
@@ -102,7 +104,7 @@ function stepInto(value: unknown, step: Step): unknown[] {
   if (typeof value !== 'object' || value === null) return [];
   switch (step.kind) {
     case 'field': {
-      const found = Array.isArray(value) ? undefined : (value as Record<string, unknown>)[step.name];
+      const found = Array.isArray(value) ? undefined : own(value as Record<string, unknown>, step.name);
       return found === undefined ? [] : [found];
     }
     case 'index': {

@@ -1,4 +1,5 @@
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { own } from '../../apimachinery/own-keys.ts';
+import { equalJson } from '../patch/json-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';
 import { isJsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 
@@ -29,17 +30,17 @@ function isUnchanged({ field, type }: FieldError, value: unknown, old: unknown, 
       if (!Array.isArray(now) || !Array.isArray(before)) return false;
       const item: unknown = now[step];
       if (here?.['x-kubernetes-list-type'] !== 'map' || !isJsonObject(item)) return false;
-      before = before.find((one) => isJsonObject(one) && keys.every((key) => jsonEqual(one[key], item[key])));
+      before = before.find((one) => isJsonObject(one) && keys.every((key) => equalJson(one[key], item[key])));
       now = item;
       here = here.items;
     } else {
       if (!isJsonObject(now) || !isJsonObject(before)) return false;
-      now = now[step];
-      before = before[step];
+      now = own(now, step);
+      before = own(before, step);
       here = propertySchema(here, step);
     }
     if (before === undefined) return false;
-    if (jsonEqual(now, before)) return true;
+    if (equalJson(now, before)) return true;
   }
   return false;
 }

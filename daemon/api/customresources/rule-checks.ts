@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import type { ValidationRule } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { CelProgram } from '../cel/environment.ts';
 import { CelCompileError } from '../cel/errors.ts';
@@ -138,7 +139,7 @@ export function schemaAt(schema: JsonSchema, path: string): JsonSchema | undefin
     if (step === null) return undefined;
     const name: string = step[1] ?? step[2]!.replace(/\\(.)/g, '$1');
     const next: JsonSchema | boolean | undefined =
-      here.properties === undefined ? here.additionalProperties : here.properties[name];
+      here.properties === undefined ? here.additionalProperties : own(here.properties, name);
     here = typeof next === 'object' ? next : undefined;
     rest = rest.slice(step[0].length);
   }

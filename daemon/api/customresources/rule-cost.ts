@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { isJsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 import { mostElements } from './schema-sizes.ts';
 
@@ -94,7 +95,7 @@ function method([name, receiver, args]: readonly [string, Node, readonly Node[]]
     return { cost: listCost + bound.cost + result.cost, value: result.value };
   }
   const on = estimate(receiver, scope);
-  const found = loops[name];
+  const found = own(loops, name);
   if (found !== undefined) return loop(name, found, on, args, scope);
   const others = args.map((node) => estimate(node, scope));
   const before = others.reduce((total, one) => total + one.cost, on.cost);
@@ -181,7 +182,7 @@ function selected([left, name]: readonly [Node, string], scope: Scope): Cost {
   const schema = propertySchema(value.schema, name) ?? propertySchema(value.schema, name.replace(/^__(.*)__$/, '$1'));
   if (schema === undefined) return { cost: cost + 1, value: unknown };
   // Of an entry of a map that is named like a field, the schema is not asked how long it is.
-  const isEntry = isMap(value) && value.schema?.properties?.[name] === undefined;
+  const isEntry = isMap(value) && own(value.schema?.properties, name) === undefined;
   return { cost: cost + 1, value: isEntry && mostElements(schema) === 0 ? { schema, length: 1 } : { schema } };
 }
 

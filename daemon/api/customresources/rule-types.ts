@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { type CelType, dyn, typeNamed } from '../cel/types.ts';
 import { escapeCelName } from './cel-value.ts';
 import type { JsonSchema } from './json-schema.ts';
@@ -29,7 +30,8 @@ export function ruleType(schema: JsonSchema, place: string, isResource = false):
     return items && typeNamed('list', items);
   }
   if (schema.type !== 'object') {
-    const name = (schema.type === 'string' ? textFormats[schema.format ?? ''] : undefined) ?? plain[schema.type ?? ''];
+    const name =
+      (schema.type === 'string' ? own(textFormats, schema.format ?? '') : undefined) ?? own(plain, schema.type ?? '');
     return name === undefined ? undefined : typeNamed(name);
   }
   if (typeof schema.additionalProperties === 'object') {

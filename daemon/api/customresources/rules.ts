@@ -1,9 +1,10 @@
 import { Optional } from '@marcbachmann/cel-js';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { ValidationRule } from '../../apimachinery/types/apiextensions-v1.ts';
 import { CostBudget } from '../cel/cost.ts';
 import { CelCompiler, type CelProgram } from '../cel/environment.ts';
 import { CelCostError, CelRuntimeError } from '../cel/errors.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { celValue } from './cel-value.ts';
@@ -99,7 +100,7 @@ function validateNode(
   if (rules.length > 0) {
     const self = celValue(value, schema, isResource, run.fractions);
     const oldSelf = old === undefined ? undefined : celValue(old, schema, isResource);
-    const unchanged = old !== undefined && jsonEqual(value, old);
+    const unchanged = old !== undefined && equalJson(value, old);
     for (const compiled of rules) {
       // What was stored under older rules may stay as it is.
       if (unchanged && !compiled.transition) continue;
@@ -134,7 +135,7 @@ function correlated(old: unknown, item: unknown, schema: JsonSchema): unknown {
   const keys = schema['x-kubernetes-list-map-keys'];
   if (schema['x-kubernetes-list-type'] !== 'map' || keys === undefined) return undefined;
   if (!Array.isArray(old) || !isJsonObject(item)) return undefined;
-  return old.find((before) => isJsonObject(before) && keys.every((key) => jsonEqual(before[key], item[key])));
+  return old.find((before) => isJsonObject(before) && keys.every((key) => equalJson(before[key], item[key])));
 }
 
 const reasons: Readonly<Record<string, FieldError['type']>> = {
@@ -193,7 +194,7 @@ function runRule(
   const message =
     evaluateMessage(messageProgram, { oldSelf, ...variables }, budget) ??
     (rule.message?.trim() ? rule.message.trim() : `failed rule: ${rule.rule.trim()}`);
-  const type = reasons[rule.reason ?? ''] ?? 'FieldValueInvalid';
+  const type = own(reasons, rule.reason ?? '') ?? 'FieldValueInvalid';
   // What failed is shown when it is short.
   const found = typeof value === 'object' ? '' : `: ${JSON.stringify(value)}`;
   const details: Partial<Record<FieldError['type'], string>> = {

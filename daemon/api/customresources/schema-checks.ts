@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { type Errors, forbidden, invalid, notSupported, required } from '../validation/field-error.ts';
 import type { JsonSchema } from './json-schema.ts';
 
@@ -84,7 +85,7 @@ function checkMapKeys(items: JsonSchema, keys: readonly string[], path: string, 
   }
   if (new Set(keys).size < keys.length) invalid(errors, at, keys, 'must not contain duplicate entries');
   for (const key of keys) {
-    const property = items.properties?.[key];
+    const property = own(items.properties, key);
     const keyAt = `${path}.items.properties[${key}]`;
     if (property === undefined) {
       invalid(errors, at, keys, 'entries must all be names of item properties');

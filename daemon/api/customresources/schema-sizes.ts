@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import type { JsonSchema } from './json-schema.ts';
 
 /** How large values of a schema can be, as the original reckons when it estimates what rules about them cost. */
@@ -21,7 +22,7 @@ export function leastBytes(schema: JsonSchema | undefined): number {
       return required.reduce((sum, name) => sum + name.length + 4 + leastBytes(schema.properties?.[name]), 2);
     }
     case 'string':
-      return formats[schema.format ?? '']?.[0] ?? 2;
+      return own(formats, schema.format ?? '')?.[0] ?? 2;
     case 'boolean':
       return 4;
     default:
@@ -39,7 +40,7 @@ export function mostElements(schema: JsonSchema): number {
     return maxProperties ?? Math.floor((requestBytes - 2) / (leastBytes(additionalProperties) + 6));
   }
   if (type !== 'string') return 0;
-  const format = formats[schema.format ?? ''];
+  const format = own(formats, schema.format ?? '');
   if (format !== undefined) return format[1];
   if (schema.enum !== undefined) return Math.max(...schema.enum.map((one) => String(one).length));
   // A character is up to four bytes.

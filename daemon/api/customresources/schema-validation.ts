@@ -1,7 +1,8 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import { compileGoPattern, patternProblem } from '../cel/go-pattern.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import { type Errors, notSupported, tooMany } from '../validation/field-error.ts';
 import { matchesFormat } from './formats.ts';
 import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
@@ -139,7 +140,7 @@ function checkObject(value: JsonObject, schema: JsonSchema, path: string, errors
     tooMany(errors, rooted(path), names.length, maxProperties);
   }
   for (const name of schema.required ?? []) {
-    if (value[name] === undefined) {
+    if (own(value, name) === undefined) {
       errors.push({ type: 'FieldValueRequired', field: fieldPath(path, name), detail: 'Required value' });
     }
   }
@@ -147,7 +148,7 @@ function checkObject(value: JsonObject, schema: JsonSchema, path: string, errors
     const known = propertySchema(schema, name);
     if (known !== undefined) validateValue(value[name], known, fieldPath(path, name), errors);
     else if (schema.additionalProperties === false) {
-      fail(errors, path, value, `${fieldPath(path, name)} in body is a forbidden property`);
+      fail(errors, path, name, `${fieldPath(path, name)} in body is a forbidden property`);
     }
   }
 }
@@ -194,7 +195,7 @@ function fewest(results: readonly Errors[]): Errors {
 }
 
 function checkChoices(value: unknown, { enum: choices = [] }: JsonSchema, path: string, errors: Errors): void {
-  if (choices.length === 0 || choices.some((choice) => jsonEqual(choice, value))) return;
+  if (choices.length === 0 || choices.some((choice) => equalJson(choice, value))) return;
   const texts = choices.map((choice) => (typeof choice === 'string' ? choice : JSON.stringify(choice)));
   notSupported(errors, rooted(path), value, texts);
 }
@@ -248,5 +249,5 @@ export function validateListTypes(value: unknown, schema: JsonSchema | undefined
 }
 
 function keysOf(item: JsonObject, keys: readonly string[], items: JsonSchema | undefined): JsonObject {
-  return Object.fromEntries(keys.map((key) => [key, item[key] ?? items?.properties?.[key]?.default]));
+  return Object.fromEntries(keys.map((key) => [key, own(item, key) ?? items?.properties?.[key]?.default]));
 }

@@ -1,5 +1,6 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { patternProblem } from '../cel/go-pattern.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';
 import { type Errors, forbidden, invalid, required } from '../validation/field-error.ts';
 import type { JsonSchema } from './json-schema.ts';
@@ -67,7 +68,7 @@ function checkNode(schema: JsonSchema, path: string, level: Level, errors: Error
   for (const [name, property] of Object.entries(properties ?? {})) {
     checkNode(property, `${path}.properties[${name}]`, 'field', errors);
   }
-  checkCombinations(schema, path, errors, jsonEqual(schema.anyOf, intOrString));
+  checkCombinations(schema, path, errors, equalJson(schema.anyOf, intOrString));
 }
 
 function checkPattern({ pattern }: JsonSchema, path: string, errors: Errors): void {
@@ -121,7 +122,7 @@ function checkCombinations(schema: JsonSchema, path: string, errors: Errors, isI
   for (const name of ['allOf', 'anyOf', 'oneOf'] as const) {
     if (name === 'anyOf' && isIntOrString) continue;
     for (const [index, one] of (schema[name] ?? []).entries()) {
-      const mayType = name === 'allOf' && index === 0 && jsonEqual(one.anyOf, intOrString);
+      const mayType = name === 'allOf' && index === 0 && equalJson(one.anyOf, intOrString);
       checkValueValidation(one, `${path}.${name}[${index}]`, errors, mayType);
     }
   }
@@ -183,7 +184,7 @@ function checkComplete(
     if (one.items !== undefined) checkComplete(one.items, schema.items, `${at}.items`, `${oneAt}.items`, errors);
     for (const [name, property] of Object.entries(one.properties ?? {})) {
       const place = `.properties[${name}]`;
-      checkComplete(property, schema.properties?.[name], at + place, oneAt + place, errors);
+      checkComplete(property, own(schema.properties, name), at + place, oneAt + place, errors);
     }
   }
 }

@@ -1,12 +1,11 @@
-import { isMap, isNode, isScalar, isSeq, parseDocument } from 'yaml';
 import { parseExact } from '../../apimachinery/exact-json.ts';
 import { parseWritten } from '../../apimachinery/written-numbers.ts';
-import { kubernetesYaml } from '../../apimachinery/yaml.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { labelOf, type RequestBody, refuseBody, unreadableBody } from '../codec/decode-body.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from '../codec/protobuf.ts';
-import { yamlSyntaxError } from '../codec/yaml-syntax.ts';
+import { convertYaml } from '../codec/yaml-thread.ts';
+import { maxDepth } from '../patch/json-value.ts';
 import { unsupportedMediaType } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
 
@@ -61,11 +60,12 @@ function parseBody(
   bytes: Buffer,
   body: BodyType,
   fail: (why: string, sent: string | Uint8Array) => Error,
-): RequestBody {
+): RequestBody | Promise<RequestBody> {
   const type = mediaTypeOf(exchange);
   if (type === protobufType) return parseProtobuf(bytes, body, (why) => fail(why, bytes));
   const text = bytes.toString();
-  if (type === 'application/yaml') return { ...parseYaml(text, (why) => fail(why, bytes)), bytes };
+  if (type === 'application/yaml')
+    return parseYaml(text, (why) => fail(why, bytes)).then((parsed) => ({ bytes, ...parsed }));
   return {
     value: parseJson(
       text,
@@ -96,24 +96,19 @@ function parseProtobuf(bytes: Buffer, { kind, definition }: BodyType, fail: (why
  * to be one, where those are refused wherever they stand.
  */
 export function parseJson(text: string, fail: (why: string) => Error, failNumber?: (number: string) => Error): unknown {
-  let value: unknown;
+  if (depthBeyond(text, maxDepth)) throw fail('exceeded max depth');
   try {
-    value = parseWritten(text, failNumber);
+    return parseWritten(text, failNumber);
   } catch (error) {
     if (error instanceof SyntaxError) throw fail(jsonSyntaxError(text));
     throw error;
   }
-  // 10,000 levels are Go's limit; ours is what recursion bears.
-  if (depthBeyond(text, maxDepth)) throw fail('exceeded max depth');
-  return value;
 }
 
 /** Go's refusal of a number that no floating point number comes near. */
 export function tooLarge(number: string, place = 'value'): string {
   return `json: cannot unmarshal number ${number} into Go ${place} of type float64`;
 }
-
-const maxDepth = 1000;
 
 function depthBeyond(text: string, limit: number): boolean {
   if (text.length < limit * 2) return false;
@@ -136,42 +131,18 @@ function depthBeyond(text: string, limit: number): boolean {
 const maybeTooLarge = /\d[eE]\+?\d{3}|\d{309}/;
 
 /** Parses YAML; `fail` makes the error of a message in the words of Go's decoder. */
-export function parseYaml(text: string, fail: (why: string) => Error): RequestBody {
-  const trimmed = text.trimStart();
-  if (trimmed.startsWith('{') && !maybeTooLarge.test(text)) {
+export async function parseYaml(text: string, fail: (why: string) => Error): Promise<RequestBody> {
+  if (text.trimStart().startsWith('{') && !maybeTooLarge.test(text) && !depthBeyond(text, maxDepth)) {
     try {
       return { value: parseExact(text), text };
     } catch {
       // Flow-style YAML that is no JSON: read as YAML below.
     }
   }
-  const document = parseDocument(text, kubernetesYaml);
-  const problem = document.errors[0];
-  if (problem !== undefined) throw fail(yamlSyntaxError(problem, text));
-  let value: unknown;
-  try {
-    // Through text and back: aliases become copies, and one that holds itself is refused.
-    value = JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: 100 })) ?? 'null');
-  } catch (error) {
-    throw fail(`yaml: ${error instanceof Error ? error.message : String(error)}`);
-  }
-  const repeated: string[] = [];
-  findRepeated(document.contents, (position) => text.slice(0, position).split('\n').length, repeated);
-  return { value, strictErrors: repeated.length === 0 ? [] : [`yaml: unmarshal errors:\n  ${repeated.join('\n  ')}`] };
-}
-
-/** Keys that are there twice in one map, by line: what comes first loses. */
-function findRepeated(node: unknown, lineOf: (position: number) => number, found: string[]): void {
-  if (isMap(node)) {
-    const seen = new Set<string>();
-    for (const { key, value } of node.items) {
-      const name = String(isScalar(key) ? key.value : key);
-      const at = isNode(key) ? (key.range?.[0] ?? 0) : 0;
-      if (seen.has(name)) found.push(`line ${lineOf(at)}: key ${JSON.stringify(name)} already set in map`);
-      seen.add(name);
-      findRepeated(value, lineOf, found);
-    }
-  } else if (isSeq(node)) {
-    for (const item of node.items) findRepeated(item, lineOf, found);
-  }
+  const converted = await convertYaml(text);
+  if ('refusal' in converted) throw fail(converted.refusal);
+  const { json, repeated } = converted;
+  if (depthBeyond(json, maxDepth)) throw fail('exceeded max depth');
+  const strictErrors = repeated.length === 0 ? [] : [`yaml: unmarshal errors:\n  ${repeated.join('\n  ')}`];
+  return { value: JSON.parse(json), strictErrors };
 }

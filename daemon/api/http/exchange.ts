@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { entityTooLarge } from '../status-errors.ts';
 
@@ -37,7 +38,7 @@ export interface Exchange {
   stream(status: number, headers: ResponseHeaders): ResponseStream;
   /** The connection speaks another protocol from now on. */
   switched(): void;
-  /** Nothing can be sent any more: the client went away or the response is complete. */
+  /** Nothing can be sent any more: the client went away or the response is complete. Told also when that was earlier. */
   onClose(listener: () => void): void;
   readonly headersSent: boolean;
   /** Whether `onClose` has told already. */
@@ -62,8 +63,13 @@ export interface Exchange {
 export const clientWentAway = 'the client went away';
 
 /** Gathers chunks up to a limit; an announced length beyond it fails before anything is read. */
-function collect(source: NodeJS.ReadableStream, announced: string | undefined, limit: number): Promise<Buffer> {
+function collect(source: Readable, announced: string | undefined, limit: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
+    // The request may have waited for its turn.
+    if (source.destroyed) {
+      reject(new Error(clientWentAway));
+      return;
+    }
     if (announced !== undefined && Number(announced) > limit) {
       source.resume();
       reject(entityTooLarge(limit));
@@ -168,7 +174,8 @@ export class Http1Exchange implements Exchange {
   onClose(listener: () => void): void {
     // Of a connection that switched protocols the response sees no end.
     const { response, head } = this.http1;
-    (head === undefined ? response : this.socket).on('close', listener);
+    if (this.isClosed) queueMicrotask(listener);
+    else (head === undefined ? response : this.socket).on('close', listener);
   }
 
   abort(): void {
@@ -258,7 +265,8 @@ export class Http2Exchange implements Exchange {
   }
 
   onClose(listener: () => void): void {
-    this.#stream.on('close', listener);
+    if (this.isClosed) queueMicrotask(listener);
+    else this.#stream.on('close', listener);
   }
 
   abort(): void {

@@ -1,3 +1,5 @@
+import { own } from '../../apimachinery/own-keys.ts';
+
 /** What a request is about, read from its method, path and query (`request.RequestInfo`). */
 export interface RequestInfo {
   readonly path: string;
@@ -42,7 +44,7 @@ export function parseRequest(method: string, url: string): RequestInfo | undefin
   const resource = parseResource(path);
   if (resource === null) return undefined;
   if (resource === undefined) return { path, query, verb: method.toLowerCase() };
-  let verb = verbs[method] ?? '';
+  let verb = own(verbs, method) ?? '';
   if (resource.legacyWatch) verb = 'watch';
   else if (resource.name === '' && verb === 'get') verb = isTrue(query.get('watch')) ? 'watch' : 'list';
   else if (resource.name === '' && verb === 'delete') verb = 'deletecollection';

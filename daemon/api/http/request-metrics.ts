@@ -1,4 +1,5 @@
 import { Counter, Gauge } from 'prom-client';
+import { own } from '../../apimachinery/own-keys.ts';
 import { metrics } from '../../metrics/metrics.ts';
 import { Buckets, publishHistogram } from '../../metrics/read-histogram.ts';
 import type { Exchange } from './exchange.ts';
@@ -55,7 +56,7 @@ export function observeTermination({ verb, resource }: RequestInfo, code: number
   const { group = '', version = '', resource: plural = '', subresource = '', namespace = '' } = resource ?? {};
   const scope = resource === undefined ? '' : namespace === '' ? 'cluster' : 'namespace';
   const about = { group, version, resource: plural, subresource, scope };
-  terminations.inc({ verb: verbs[verb] ?? 'OTHER', ...about, component: 'apiserver', code: String(code) });
+  terminations.inc({ verb: own(verbs, verb) ?? 'OTHER', ...about, component: 'apiserver', code: String(code) });
 }
 
 class Level {
@@ -126,7 +127,7 @@ const maxSeries = 2000;
 function startSeries({ verb, resource }: RequestInfo, named: boolean, scope: string): Series {
   const { group = '', version = '', resource: plural = '', subresource = '' } = (named && resource) || {};
   const about = { group, version, resource: plural, subresource, scope, component: 'apiserver' };
-  const labels = { verb: verbs[verb] ?? 'OTHER', ...about };
+  const labels = { verb: own(verbs, verb) ?? 'OTHER', ...about };
   return {
     labels,
     codes: new Map(),

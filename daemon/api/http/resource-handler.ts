@@ -211,7 +211,7 @@ export class ResourceHandler {
     }
     const text = (await exchange.readBody(maxBodyBytes)).toString();
     const fail = (why: string) => badRequest(`${undecodable[type]}${why}`);
-    if (type === 'apply') return { type, body: parseYaml(text, fail) };
+    if (type === 'apply') return { type, body: await parseYaml(text, fail) };
     const place = type === 'json' ? 'struct field jsonPatchOp.value' : 'value';
     const parsed = parseJson(text, fail, (number) => fail(tooLarge(number, place)));
     // Strategic patches turn numbers into those that the fields want.

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { type Duplex, pipeline, type Readable } from 'node:stream';
 import { createDeflateRaw, createGunzip, createGzip, createInflateRaw } from 'node:zlib';
 import { RewritingStream } from 'parse5-html-rewriting-stream';
+import { own } from '../../apimachinery/own-keys.ts';
 
 /** Where a browser finds what is proxied: pages that know nothing of it link to paths of their own server. */
 export interface ProxiedPlace {
@@ -61,7 +62,7 @@ function linkRewriter(place: ProxiedPlace): Duplex {
   const rewriter = new RewritingStream();
   rewriter.on('startTag', (tag, raw) => {
     const changed = tag.attrs.filter(({ name, value }) => {
-      const url = urlAttributes[tag.tagName]?.includes(name) === true ? proxiedUrl(value, place) : value;
+      const url = own(urlAttributes, tag.tagName)?.includes(name) === true ? proxiedUrl(value, place) : value;
       return url !== value;
     });
     for (const attribute of changed) attribute.value = proxiedUrl(attribute.value, place);
@@ -75,8 +76,8 @@ function linkRewriter(place: ProxiedPlace): Duplex {
 export function withProxiedLinks(response: IncomingMessage, place: ProxiedPlace): Readable | undefined {
   const type = (response.headers['content-type'] ?? '').split(';', 1)[0]!.trim();
   const coding = response.headers['content-encoding'] ?? '';
-  if (type !== 'text/html' || (coding !== '' && codings[coding] === undefined)) return undefined;
-  const [decode, encode] = codings[coding] ?? [];
+  if (type !== 'text/html' || (coding !== '' && own(codings, coding) === undefined)) return undefined;
+  const [decode, encode] = own(codings, coding) ?? [];
   const steps = [decode?.(), linkRewriter(place), encode?.()].filter((step) => step !== undefined);
   if (decode === undefined) response.setEncoding('utf8');
   else steps[0]!.setEncoding('utf8');

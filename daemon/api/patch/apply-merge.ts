@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { emptySet, type FieldSet, isMember } from './field-set.ts';
 import { copyJson, isObject, type JsonObject } from './json-value.ts';
 import { elementOf, elementsOf } from './owned-fields.ts';
@@ -13,7 +14,7 @@ function merge(live: unknown, config: unknown, shape: Shape): unknown {
   // Null takes a single value away; among the parts of a larger one it names none.
   if (config === null && live !== undefined && shape.kind !== 'leaf' && shape.kind !== 'deduced') return live;
   if (isObject(config) && isObject(live) && shape.kind !== 'leaf') {
-    for (const name in config) live[name] = merge(live[name], config[name], fieldOf(shape, name).shape);
+    for (const name in config) live[name] = merge(own(live, name), config[name], fieldOf(shape, name).shape);
     return live;
   }
   if (Array.isArray(config) && Array.isArray(live) && (shape.kind === 'keyed' || shape.kind === 'set')) {
@@ -54,7 +55,7 @@ export function pruneUnowned(value: JsonObject, last: FieldSet, owned: FieldSet,
   for (const [element, lastNode] of Object.entries(last)) {
     if (!element.startsWith('f:')) continue;
     const name = element.slice(2);
-    const current = value[name];
+    const current = own(value, name);
     if (current === undefined) continue;
     const ownedNode = owned[element];
     const { shape: child } = fieldOf(shape, name);

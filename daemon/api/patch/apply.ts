@@ -2,7 +2,16 @@ import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { decodeObject } from '../codec/decode.ts';
 import { mergeApplied, pruneUnowned } from './apply-merge.ts';
-import { difference, emptySet, type FieldSet, intersection, isEmptySet, pathsOf, union } from './field-set.ts';
+import {
+  difference,
+  emptySet,
+  type FieldSet,
+  intersection,
+  isEmptySet,
+  pathsOf,
+  union,
+  unionOfAll,
+} from './field-set.ts';
 import { isObject, type JsonObject } from './json-value.ts';
 import { fieldsAppliedByClient, kubectlManager, updateLastApplied } from './last-applied.ts';
 import { unmanagedFields } from './managed-fields.ts';
@@ -57,9 +66,10 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
   const before = withoutManagedFields((live ?? {}) as JsonObject);
   const merged = mergeApplied(before, config, shape) as JsonObject;
   // With the name, which nobody owns but every configuration has: the metadata stays when its last label goes.
-  const owned = [...managers.values()]
-    .filter((manager) => identify(manager) !== id)
-    .reduce((all, manager) => union(all, manager.fields), fields);
+  const owned = unionOfAll([
+    fields,
+    ...[...managers].filter(([other]) => other !== id).map(([, manager]) => manager.fields),
+  ]);
   pruneUnowned(merged, last, owned, shape);
 
   const comparison = compareObjects(before, merged, shape);

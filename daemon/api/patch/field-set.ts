@@ -73,6 +73,13 @@ export const union = (left: FieldSet, right: FieldSet): FieldSet => atRoot(union
 export const difference = (left: FieldSet, right: FieldSet): FieldSet => atRoot(differenceNode, left, right);
 export const intersection = (left: FieldSet, right: FieldSet): FieldSet => atRoot(intersectionNode, left, right);
 
+/** By halves: one after the other, each would copy all that came before it. */
+export function unionOfAll(sets: readonly FieldSet[]): FieldSet {
+  if (sets.length <= 1) return sets[0] ?? emptySet;
+  const half = sets.length >> 1;
+  return union(unionOfAll(sets.slice(0, half)), unionOfAll(sets.slice(half)));
+}
+
 export function equalSets(left: FieldSet, right: FieldSet): boolean {
   return isEmptySet(difference(left, right)) && isEmptySet(difference(right, left));
 }

@@ -1,9 +1,13 @@
-import jsonpatch, { type Operation } from 'fast-json-patch';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { copyJson, isObject, type JsonObject, jsonKind } from './json-value.ts';
+import { own } from '../../apimachinery/own-keys.ts';
+import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
+import { copyJson, equalJson, isObject, isTooDeep, type JsonObject, jsonKind } from './json-value.ts';
 
 /** The most operations one JSON patch may hold (`maxJSONPatchOperations`). */
 const maxOperations = 10_000;
+
+/** Bytes that the `copy` operations of one patch may add: each can double the object. */
+const maxCopyBytes = 3 * 1024 * 1024;
 
 /** What Kubernetes answers to a patch that is well formed and does not fit the object; it does not say why. */
 export function unprocessablePatch(): Error {
@@ -22,15 +26,60 @@ function checkOperation(operation: unknown): void {
   }
 }
 
-/** Whether a path leads to a field that is not there, of an object that is. */
-function isAbsent(document: unknown, path: string): boolean {
-  const steps = path.split('/').slice(1).map(jsonpatch.unescapePathComponent);
-  const last = steps.pop() ?? '';
-  const parent = steps.reduce<unknown>((value, step) => (value as JsonObject | undefined)?.[step], document);
-  return isObject(parent) && !Object.hasOwn(parent, last);
+interface Operation {
+  readonly op?: string | null;
+  readonly path?: string | null;
+  readonly from?: string | null;
+  readonly value?: unknown;
 }
 
-/** RFC 6902. The result shares nothing with `object` or `patch`. */
+/** What a pointer leads to, which need not be there. */
+type Place = readonly [parent: JsonObject | unknown[], key: string];
+
+function placeOf(document: unknown, pointer: string | null | undefined): Place {
+  let place: Place | undefined;
+  for (const step of (pointer ?? '').split('/').slice(1)) {
+    const parent = place === undefined ? document : read(place);
+    if (!isObject(parent) && !Array.isArray(parent)) throw unprocessablePatch();
+    place = [parent, step.includes('~') ? step.replaceAll('~1', '/').replaceAll('~0', '~') : step];
+  }
+  if (place === undefined) throw unprocessablePatch();
+  return place;
+}
+
+/** One of `count` positions; negative ones count from the end. */
+function indexOf(key: string, count: number): number {
+  const index = Number(key);
+  if (!/^[-+]?\d+$/.test(key) || index >= count || index < -count) throw unprocessablePatch();
+  return index < 0 ? index + count : index;
+}
+
+function read([parent, key]: Place): unknown {
+  return Array.isArray(parent) ? parent[indexOf(key, parent.length)] : (own(parent, key) ?? null);
+}
+
+function add([parent, key]: Place, value: unknown): void {
+  if (Array.isArray(parent)) parent.splice(key === '-' ? parent.length : indexOf(key, parent.length + 1), 0, value);
+  else parent[key] = value;
+}
+
+function replace([parent, key]: Place, value: unknown): void {
+  if (Array.isArray(parent)) parent[indexOf(key, parent.length)] = value;
+  else parent[key] = value;
+}
+
+function remove([parent, key]: Place): unknown {
+  if (Array.isArray(parent)) return parent.splice(indexOf(key, parent.length), 1)[0];
+  const value = own(parent, key);
+  if (value === undefined) throw unprocessablePatch();
+  delete parent[key];
+  return value;
+}
+
+/**
+ * RFC 6902 as the original bends it: a field that is not there reads as null and can be replaced, and indexes may be negative.
+ * The result shares nothing with `object` or `patch`.
+ */
 export function applyJsonPatch(object: unknown, patch: unknown): unknown {
   if (patch === null) return copyJson(object);
   if (!Array.isArray(patch)) throw undecodable(patch, 'value of type []handlers.jsonPatchOp');
@@ -42,27 +91,45 @@ export function applyJsonPatch(object: unknown, patch: unknown): unknown {
     );
   }
   let document = copyJson(object);
-  try {
-    for (const operation of copyJson(patch) as (Operation & { value?: unknown })[]) {
-      // The library has one more operation than the RFC.
-      if (operation.op === '_get') throw unprocessablePatch();
-      // What is not there is as good as null.
-      const isTestOfNothing = operation.op === 'test' && (operation.value ?? null) === null;
-      if (isTestOfNothing && isAbsent(document, operation.path)) continue;
-      // Against the RFC the original replaces a field that is not there, and `kubectl patch` is used so.
-      const isAddition = operation.op === 'replace' && operation.path !== '' && isAbsent(document, operation.path);
-      document = jsonpatch.applyOperation(
-        document,
-        { value: null, ...operation, ...(isAddition && { op: 'add' }) } as Operation,
-        true,
-        true,
-        true,
-      ).newDocument;
+  let copiedBytes = 0;
+  for (const operation of patch as (Operation | null)[]) {
+    const { op, path, from, value = null } = operation ?? {};
+    switch (op) {
+      case 'add':
+        add(placeOf(document, path), copyJson(value));
+        break;
+      case 'remove':
+        remove(placeOf(document, path));
+        break;
+      case 'replace':
+        if (path === '') document = copyJson(value);
+        else replace(placeOf(document, path), copyJson(value));
+        break;
+      case 'move': {
+        const moved = remove(placeOf(document, from));
+        add(placeOf(document, path), moved);
+        break;
+      }
+      case 'copy': {
+        const copied = read(placeOf(document, from));
+        requireShallow(copied);
+        copiedBytes += Buffer.byteLength(stringifyWritten(copied));
+        if (copiedBytes > maxCopyBytes) throw unprocessablePatch();
+        add(placeOf(document, path), copyJson(copied));
+        break;
+      }
+      case 'test':
+        if (!equalJson(path === '' ? document : read(placeOf(document, path)), value)) throw unprocessablePatch();
+        break;
+      default:
+        throw unprocessablePatch();
     }
-    return document;
-  } catch (error) {
-    // The library throws its own class for every operation that does not apply, and plain errors for paths it forbids.
-    if (error instanceof Error) throw unprocessablePatch();
-    throw error;
   }
+  requireShallow(document);
+  return document;
+}
+
+/** Operations can stack values deeper than any body may have them. */
+function requireShallow(value: unknown): void {
+  if (isTooDeep(value)) throw unprocessablePatch();
 }

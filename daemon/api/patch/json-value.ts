@@ -1,3 +1,5 @@
+import { own } from '../../apimachinery/own-keys.ts';
+
 /** A JSON object, as patches see every value: by its names only. */
 export type JsonObject = { [name: string]: unknown };
 
@@ -22,25 +24,40 @@ export function copyJson<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(copyJson) as T;
   const copy: JsonObject = {};
-  for (const name in value) {
-    // `__proto__` as an own name of parsed JSON must stay a name.
-    if (name === '__proto__') Object.defineProperty(copy, name, { value: copyJson(value[name]), enumerable: true });
-    else copy[name] = copyJson(value[name]);
-  }
+  for (const name in value) copy[name] = copyJson(value[name]);
   return copy as T;
 }
 
-/** Equality of JSON values; the order of names does not matter. */
-export function equalJson(left: unknown, right: unknown): boolean {
-  if (left === right) return true;
-  if (typeof left !== 'object' || typeof right !== 'object' || left === null || right === null) return false;
-  if (Array.isArray(left) !== Array.isArray(right)) return false;
-  if (Array.isArray(left) && Array.isArray(right)) {
-    return left.length === right.length && left.every((item, index) => equalJson(item, right[index]));
+/** 10,000 levels are Go's limit; ours is what recursion bears. */
+export const maxDepth = 1000;
+
+/** Whether objects and lists lie within each other more deeply than they may. */
+export function isTooDeep(value: unknown, levels: number = maxDepth): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (levels === 0) return true;
+  if (Array.isArray(value)) return value.some((item) => isTooDeep(item, levels - 1));
+  for (const name in value) if (isTooDeep((value as JsonObject)[name], levels - 1)) return true;
+  return false;
+}
+
+/** Equality of JSON values; the order of names does not matter, and undefined counts as absent. `ignore`: names of the top object left out. */
+export function equalJson(a: unknown, b: unknown, ignore?: ReadonlySet<string>): boolean {
+  if (a === b) return true;
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
+  if (Array.isArray(a)) {
+    if (!Array.isArray(b) || a.length !== b.length) return false;
+    for (let i = 0; i < a.length; i++) if (!equalJson(a[i], b[i])) return false;
+    return true;
   }
-  const names = Object.keys(left);
-  if (names.length !== Object.keys(right).length) return false;
-  return names.every(
-    (name) => Object.hasOwn(right, name) && equalJson((left as JsonObject)[name], (right as JsonObject)[name]),
-  );
+  if (Array.isArray(b)) return false;
+  const left = a as JsonObject;
+  const right = b as JsonObject;
+  let unmatched = 0;
+  for (const name in left) {
+    if (left[name] === undefined || ignore?.has(name)) continue;
+    if (!equalJson(left[name], own(right, name))) return false;
+    unmatched++;
+  }
+  for (const name in right) if (right[name] !== undefined && !ignore?.has(name)) unmatched--;
+  return unmatched === 0;
 }

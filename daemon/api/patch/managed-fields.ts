@@ -1,10 +1,9 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf } from '../../apimachinery/resource.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { difference, emptySet, type FieldSet, intersection, isEmptySet, union } from './field-set.ts';
-import { isObject, type JsonObject } from './json-value.ts';
+import { equalJson, isObject, type JsonObject } from './json-value.ts';
 import {
   capUpdaters,
   decodeManagers,
@@ -160,8 +159,8 @@ function trackCreate(
 export function keepTimesIfUnchanged(object: KubernetesObject, old: KubernetesObject): void {
   const [entries, before] = [object.metadata?.managedFields, old.metadata?.managedFields];
   if (entries === undefined || entries.length !== before?.length) return;
-  if (!jsonEqual(object.metadata, old.metadata, managedFieldsKey) || !jsonEqual(object, old, metadataKey)) return;
-  if (entries.every((entry) => before.some((other) => jsonEqual(entry, other, timeKey))))
+  if (!equalJson(object.metadata, old.metadata, managedFieldsKey) || !equalJson(object, old, metadataKey)) return;
+  if (entries.every((entry) => before.some((other) => equalJson(entry, other, timeKey))))
     object.metadata!.managedFields = before;
 }
 

@@ -1,6 +1,6 @@
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
-import { difference, emptySet, type FieldSet, isEmptySet, sortedSet, union } from './field-set.ts';
+import { difference, emptySet, type FieldSet, isEmptySet, sortedSet, unionOfAll } from './field-set.ts';
 
 /** One who owns fields of an object. */
 export interface Manager {
@@ -94,7 +94,7 @@ export function capUpdaters(managers: Map<string, Manager>): void {
     apiVersion,
     subresource: '',
     time,
-    fields: folded.reduce((fields, [, manager]) => union(fields, manager.fields), emptySet),
+    fields: unionOfAll(folded.map(([, manager]) => manager.fields)),
   };
   for (const [id] of folded) managers.delete(id);
   managers.set(identify(ancient), ancient);

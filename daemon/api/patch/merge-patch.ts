@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { copyJson, isObject, type JsonObject, jsonKind } from './json-value.ts';
 
 /** Throws the BadRequest that Go's decoder words for a patch body that is no JSON object. */
@@ -23,7 +24,7 @@ function merge(target: unknown, patch: unknown): unknown {
   const result: JsonObject = isObject(target) ? target : {};
   for (const [name, value] of Object.entries(patch)) {
     if (value === null) delete result[name];
-    else result[name] = merge(result[name], value);
+    else result[name] = merge(own(result, name), value);
   }
   return result;
 }

@@ -1,4 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { elementText, emptySet, type FieldSet, makeNode } from './field-set.ts';
 import { equalJson, isObject, type JsonObject } from './json-value.ts';
 import { TypedPatchError } from './typed-patch.ts';
@@ -155,7 +156,7 @@ class Parts {
 function compareFields(old: JsonObject, now: JsonObject, shape: Shape, added = false, removed = false): Changes {
   const parts = new Parts();
   for (const name in now) {
-    const before = old[name];
+    const before = own(old, name);
     const after = now[name];
     if (before === after) continue;
     const { element, shape: child, always } = fieldOf(shape, name);
@@ -163,7 +164,7 @@ function compareFields(old: JsonObject, now: JsonObject, shape: Shape, added = f
     if (changes !== undefined) parts.add(element, changes);
   }
   for (const name in old) {
-    if (now[name] !== undefined || old[name] === undefined) continue;
+    if (own(now, name) !== undefined || old[name] === undefined) continue;
     const { element, shape: child, always } = fieldOf(shape, name);
     const changes = compareValue(old[name], removed ? undefined : always, child);
     if (changes !== undefined) parts.add(element, changes);

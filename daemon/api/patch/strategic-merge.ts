@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { goValue } from '../codec/go-value.ts';
 import { unexplained } from '../status-errors.ts';
 import { copyJson, isObject, type JsonObject } from './json-value.ts';
@@ -52,7 +53,7 @@ function mergeMap(original: JsonObject, patch: JsonObject, type: PatchType): Jso
       delete original[name];
       continue;
     }
-    const current = original[name];
+    const current = own(original, name);
     if (Array.isArray(current) && Array.isArray(value)) {
       original[name] = mergeList(current, value, patchField(type, name), isDeletion);
     } else if (isDeletion) {
@@ -70,15 +71,16 @@ function mergeMap(original: JsonObject, patch: JsonObject, type: PatchType): Jso
 /** `$retainKeys`: whatever it does not name goes. */
 function dropUnretained(original: JsonObject, patch: JsonObject): void {
   if (!(retainKeys in patch)) return;
-  const kept = patch[retainKeys];
+  const named = patch[retainKeys];
   delete patch[retainKeys];
-  if (!Array.isArray(kept)) throw bad('invalid patch format of retainKeys');
+  if (!Array.isArray(named)) throw bad('invalid patch format of retainKeys');
+  const kept = new Set(named);
   for (const [name, value] of Object.entries(patch)) {
-    if (value !== null && !name.startsWith('$') && !kept.includes(name)) {
+    if (value !== null && !name.startsWith('$') && !kept.has(name)) {
       throw bad('invalid patch format of retainKeys');
     }
   }
-  for (const name of Object.keys(original)) if (!kept.includes(name)) delete original[name];
+  for (const name of Object.keys(original)) if (!kept.has(name)) delete original[name];
 }
 
 /** `$setElementOrder/<list>`: merges the list, then orders it as the directive says, leaving elements it does not know. */
@@ -89,8 +91,8 @@ function mergeOrderedLists(original: JsonObject, patch: JsonObject, type: PatchT
     delete patch[key];
     const name = key.slice(elementOrder.length);
     if (!Array.isArray(order)) throw bad('invalid patch format of setElementOrder list');
-    const current = original[name];
-    const change = patch[name];
+    const current = own(original, name);
+    const change = own(patch, name);
     if (change !== undefined && change !== null && !Array.isArray(change)) {
       throw bad('invalid patch format of setElementOrder list');
     }
@@ -132,15 +134,19 @@ function mergeList(original: unknown[], patch: unknown[], field: PatchField, isD
   if (original.length === 0 && patch.length === 0) return original;
   if (!isObject(patch[0] ?? original[0])) {
     if ([...original, ...patch].some(Array.isArray)) throw bad('lists of lists are not supported');
-    if (isDeletion) return original.filter((item) => !patch.includes(item));
+    const named = new Set(patch);
+    if (isDeletion) return original.filter((item) => !named.has(item));
     return enforceOrder([...new Set([...original, ...patch])], patch, original, '');
   }
   const { mergeKey } = field;
   if (mergeKey === '') throw bad('cannot merge lists without merge key');
   const { kept, changes } = applyListDirectives(original, patch, mergeKey);
+  const places = new Map<unknown, number>();
+  for (const [at, item] of kept.entries())
+    if (isObject(item) && !places.has(item[mergeKey])) places.set(item[mergeKey], at);
   for (const change of changes) {
-    const at = kept.findIndex((item) => isObject(item) && item[mergeKey] === change[mergeKey]);
-    if (at < 0) kept.push(withoutDirectives(change));
+    const at = places.get(change[mergeKey]);
+    if (at === undefined) places.set(change[mergeKey], kept.push(withoutDirectives(change)) - 1);
     else kept[at] = mergeMap(kept[at] as JsonObject, change, field.element);
   }
   return enforceOrder(kept, changes, original, mergeKey);
@@ -152,7 +158,7 @@ function applyListDirectives(
   patch: unknown[],
   mergeKey: string,
 ): { kept: unknown[]; changes: JsonObject[] } {
-  let kept = original;
+  const deleted = new Set<unknown>();
   let replace = false;
   const changes: JsonObject[] = [];
   for (const item of patch) {
@@ -165,14 +171,15 @@ function applyListDirectives(
       replace = true;
     } else if (value === 'delete') {
       requireMergeKey(item, mergeKey);
-      kept = kept.filter((other) => !isObject(other) || other[mergeKey] !== item[mergeKey]);
+      deleted.add(item[mergeKey]);
     } else if (value === 'merge') {
       throw bad('merging lists cannot yet be specified in the patch');
     } else {
       throw unknownDirective(value, item);
     }
   }
-  return replace ? { kept: changes.map(withoutDirectives), changes: [] } : { kept: [...kept], changes };
+  if (replace) return { kept: changes.map(withoutDirectives), changes: [] };
+  return { kept: original.filter((item) => !isObject(item) || !deleted.has(item[mergeKey])), changes };
 }
 
 function requireMergeKey(item: JsonObject, mergeKey: string): void {

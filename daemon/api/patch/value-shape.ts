@@ -1,4 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { isAtomicStruct } from '../codec/atomic-structs.ts';
 import { customDefinition } from '../codec/custom-definitions.ts';
 import { goFields } from '../codec/go-fields.ts';
@@ -123,12 +124,12 @@ export function keyElement(shape: Extract<Shape, { kind: 'keyed' }>, item: unkno
   const { keys } = shape;
   if (keys.length === 1) {
     const key = keys[0]!;
-    const value = source[key] ?? shape.defaults[key];
+    const value = own(source, key) ?? own(shape.defaults, key);
     return value === undefined ? undefined : `k:{${JSON.stringify(key)}:${stringifyExact(value)}}`;
   }
   const values: Record<string, unknown> = {};
   for (const key of keys) {
-    const value = source[key] ?? shape.defaults[key];
+    const value = own(source, key) ?? own(shape.defaults, key);
     if (value !== undefined) values[key] = value;
   }
   return isEmptyRecord(values) ? undefined : `k:${stringifyExact(values)}`;

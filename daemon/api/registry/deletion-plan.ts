@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime, parseTime } from '../../apimachinery/time.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { cloneObject } from './clone-object.ts';
 import type { DeleteRequest } from './deletion.ts';
 
 const orphanFinalizer = 'orphan';
@@ -20,7 +20,7 @@ export function planDeletion(
   const now = new Date();
   const isMarked = metadata.deletionTimestamp !== undefined;
   if (row.markDeleted !== undefined && !isMarked) {
-    const next = cloneObject(object);
+    const next = copyJson(object);
     next.metadata!.deletionTimestamp = formatTime(now);
     row.markDeleted(next, finalizersFor(row, metadata.finalizers ?? [], options));
     return next;
@@ -43,7 +43,7 @@ export function planDeletion(
     // Whoever ends the object has still to hear of it.
     if (grace > 0) grace = 1;
   }
-  const next = cloneObject(object);
+  const next = copyJson(object);
   setFinalizers(next, finalizers);
   next.metadata!.deletionTimestamp = formatTime(new Date(end));
   next.metadata!.deletionGracePeriodSeconds = grace;

@@ -1,8 +1,8 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import type { OwnerReference } from '../../apimachinery/types/meta-v1.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { badRequest } from '../status-errors.ts';
 import { type Errors, immutableMessage, invalid } from '../validation/field-error.ts';
-import { jsonEqual } from './deep-equal.ts';
 
 /** The rules of `metadata` that hold for every kind. */
 
@@ -10,14 +10,19 @@ import { jsonEqual } from './deep-equal.ts';
 export function dropRepeatedOwners(object: KubernetesObject, warn: (text: string) => void, isAdmitted: boolean): void {
   const owners = object.metadata?.ownerReferences ?? [];
   if (owners.length < 2) return;
-  const kept = owners.filter((owner, index) => owners.findIndex((other) => jsonEqual(other, owner)) === index);
-  if (kept.length === owners.length) return;
-  const repeated = owners.filter((owner) => !kept.includes(owner)).map(({ uid }) => uid);
+  const kept = new Map<string, OwnerReference>();
+  const repeated: string[] = [];
+  for (const owner of owners) {
+    const key = JSON.stringify(owner, Object.keys(owner).sort());
+    if (kept.has(key)) repeated.push(owner.uid);
+    else kept.set(key, owner);
+  }
+  if (repeated.length === 0) return;
   const when = isAdmitted ? ' after mutating admission happens' : '';
   warn(
     `.metadata.ownerReferences contains duplicate entries${when}; API server dedups owner references in 1.20+, and may reject such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: ${repeated.join(', ')}`,
   );
-  object.metadata!.ownerReferences = kept;
+  object.metadata!.ownerReferences = [...kept.values()];
 }
 
 /** The namespace of the request holds; an object that names another is refused. */
@@ -79,8 +84,8 @@ const systemMetadata = [
 /** Finalizers may not be added to an object that is being deleted. */
 export function metadataChanges(next: KubernetesObject, old: KubernetesObject): FieldError[] {
   if (next.metadata?.deletionTimestamp === undefined) return [];
-  const before = old.metadata?.finalizers ?? [];
-  const added = (next.metadata.finalizers ?? []).filter((finalizer) => !before.includes(finalizer));
+  const before = new Set(old.metadata?.finalizers);
+  const added = (next.metadata.finalizers ?? []).filter((finalizer) => !before.has(finalizer));
   if (added.length === 0) return [];
   const list = added.map((finalizer) => JSON.stringify(finalizer)).join(', ');
   return [

@@ -3,8 +3,8 @@ import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource
 import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { inPresentForm } from '../codec/present-form.ts';
+import { copyJson } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { cloneObject } from './clone-object.ts';
 
 /**
  * The bytes an object is stored as are the bytes a client gets, but for the resource version, which only the store
@@ -240,7 +240,7 @@ export async function viewsOf(objects: readonly StoredObject[], row: ResourceRow
 
 /** What was stored in the version of `row` before another came to be stored needs no conversion, but has new defaults. */
 function ownForm(row: ResourceRow, object: KubernetesObject): KubernetesObject {
-  const own = cloneObject(object);
+  const own = copyJson(object);
   row.defaults?.(own);
   return own;
 }

@@ -1,9 +1,9 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { AdmissionRequest } from '../admission/admission.ts';
+import { equalJson } from '../patch/json-value.ts';
 import { keepTimesIfUnchanged } from '../patch/managed-fields.ts';
 import type { FieldError, WriteContext } from '../resources/resource-row.ts';
 import { invalid, modified, notFound, unexplained } from '../status-errors.ts';
-import { jsonEqual } from './deep-equal.ts';
 import {
   changedSystemMetadata,
   dropRepeatedOwners,
@@ -180,8 +180,8 @@ export class Update {
       const noted =
         row.generationCounts !== undefined &&
         subresource === '' &&
-        !jsonEqual(metadata[row.generationCounts] ?? {}, oldMetadata[row.generationCounts] ?? {});
-      const changed = !isBinding && (noted || !jsonEqual(next, old, row.generationIgnores ?? notSpec));
+        !equalJson(metadata[row.generationCounts] ?? {}, oldMetadata[row.generationCounts] ?? {});
+      const changed = !isBinding && (noted || !equalJson(next, old, row.generationIgnores ?? notSpec));
       const generation = (oldMetadata.generation ?? 0) + (changed ? 1 : 0);
       if (generation > 0) metadata.generation = generation;
     }
@@ -197,7 +197,7 @@ export class Update {
     for (const warning of strategy.warnings?.(next, old) ?? []) write.warn(warning);
     if (write.isAdmitted !== true) await this.#parts.admission.validate(admission);
     keepTimesIfUnchanged(next, old);
-    return !jsonEqual(next, old);
+    return !equalJson(next, old);
   }
 }
 

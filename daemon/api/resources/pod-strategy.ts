@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Container, Pod, PodCondition, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
@@ -91,7 +92,7 @@ function mergeMatchLabelKeys(pod: Pod): void {
   const require = (selector: LabelSelector | undefined, keys: readonly string[] | undefined, operator: string) => {
     if (selector === undefined) return;
     for (const key of keys ?? []) {
-      const value = labels[key];
+      const value = own(labels, key);
       if (value === undefined) continue;
       selector.matchExpressions ??= [];
       selector.matchExpressions.push({ key, operator, values: [value] });

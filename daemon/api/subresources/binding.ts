@@ -1,6 +1,6 @@
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate, VirtualResource } from '../resource-api.ts';
@@ -29,7 +29,7 @@ async function bind({ api, row, namespace, name, body, write }: SubresourceCreat
   await api.registry.writes.update(
     { row, namespace, name, subresource: 'binding' },
     (current) => {
-      const pod = cloneObject(current) as Pod;
+      const pod = copyJson(current) as Pod;
       const refuse = (why: string) => conflict({ group: '', resource: 'pods/binding' }, name, why);
       const key = cacheKey(namespace, name);
       checkPrecondition(row, key, binding.metadata.uid, pod.metadata.uid);

@@ -4,7 +4,7 @@ import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Eviction, PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
-import { cloneObject } from '../registry/clone-object.ts';
+import { copyJson } from '../patch/json-value.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate } from '../resource-api.ts';
@@ -71,7 +71,7 @@ async function markEvicted(
   const marked = await api.registry.writes.update(
     { row, namespace, name, subresource: 'status' },
     (current) => {
-      const next = cloneObject(current) as Pod;
+      const next = copyJson(current) as Pod;
       const condition = {
         type: 'DisruptionTarget',
         status: 'True',
@@ -116,7 +116,7 @@ async function takeDisruption({ api, namespace, write }: SubresourceCreate, pod:
   await api.registry.writes.update(
     { row: budgets, namespace, name: budget.name, subresource: 'status' },
     (current) => {
-      const next = cloneObject(current) as PodDisruptionBudget;
+      const next = copyJson(current) as PodDisruptionBudget;
       const now = next.status;
       if (now === undefined || (now.observedGeneration ?? 0) < (next.metadata?.generation ?? 0)) {
         throw budgetExceeded(

@@ -5,11 +5,11 @@ import type { PatchType } from '../../client/api-client.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody, type RequestBody } from '../codec/decode-body.ts';
 import { applyServerSide } from '../patch/apply.ts';
+import { copyJson } from '../patch/json-value.ts';
 import { applyPatch } from '../patch/patch.ts';
 import { resetFieldsOf } from '../patch/reset-fields.ts';
 import { refuseMistyped, refuseOtherType } from '../patch/typed-patch.ts';
 import { shapeOfDefinition } from '../patch/value-shape.ts';
-import { cloneObject } from '../registry/clone-object.ts';
 import { nameMismatch } from '../registry/object-metadata.ts';
 import type { Registry } from '../registry/registry.ts';
 import { cacheKey } from '../registry/stored-object.ts';
@@ -130,7 +130,7 @@ export class ScaleApi {
         }
         const version = wanted.metadata?.resourceVersion ?? '';
         if (version !== '' && version !== current.metadata?.resourceVersion) throw modified(row.handle, name);
-        const object = cloneObject(current);
+        const object = copyJson(current);
         scale.setReplicas(object, replicas);
         if (write.operation === 'Apply') {
           const { managedFields } = wanted.metadata ?? {};

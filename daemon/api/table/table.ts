@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Table, TableColumnDefinition, TableRow } from '../../apimachinery/table.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -67,7 +68,7 @@ const completions: Readonly<Record<string, string>> = {
 
 /** Rows of things that have ended say so: clients may hide them. Only pods do. */
 function completion({ status }: Pod): TableRow['conditions'] {
-  const message = completions[status?.phase ?? ''];
+  const message = own(completions, status?.phase ?? '');
   return message === undefined ? undefined : [{ type: 'Completed', status: 'True', reason: status!.phase!, message }];
 }
 

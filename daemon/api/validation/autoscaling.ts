@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { HorizontalPodAutoscaler as AutoscalerV1 } from '../../apimachinery/types/autoscaling-v1.ts';
 import type {
@@ -161,10 +162,10 @@ const readingOrder = ['Object', 'External', 'Pods', 'Resource', 'ContainerResour
 
 function validateMetric(metric: MetricSpec, at: string, errors: Errors): void {
   if (!metric.type) required(errors, `${at}.type`, 'must specify a metric source type');
-  const wanted = sources[metric.type ?? ''];
+  const wanted = own(sources, metric.type ?? '');
   const refuseType = () => notSupported(errors, `${at}.type`, metric.type ?? '', metricTypes);
   if (wanted === undefined) refuseType();
-  const present = readingOrder.map((type) => sources[type]!).filter(({ field }) => metric[field] !== undefined);
+  const present = readingOrder.map((type) => own(sources, type)!).filter(({ field }) => metric[field] !== undefined);
   const [first] = present;
   first?.check(metric, `${at}.${first.field}`, errors);
   // The original looks at the type before the sources and after them.

@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import type { ConfigMap, Secret } from '../../apimachinery/types/core-v1.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
 import { equalJson } from '../patch/json-value.ts';
@@ -11,7 +12,7 @@ export function validateConfigMap(configMap: ConfigMap, errors: Errors): void {
   let size = 0;
   for (const key in configMap.data) {
     invalidAll(errors, `data[${key}]`, key, configMapKey(key));
-    if (configMap.binaryData !== undefined && key in configMap.binaryData) {
+    if (configMap.binaryData !== undefined && Object.hasOwn(configMap.binaryData, key)) {
       invalid(errors, `data[${key}]`, key, 'duplicate of key present in binaryData');
     }
     size += Buffer.byteLength(configMap.data[key]!);
@@ -92,7 +93,7 @@ export function validateSecret(secret: Secret, errors: Errors): void {
     size += Buffer.byteLength(secret.data[key]!, 'base64');
   }
   if (size > maxDataSize) tooLong(errors, 'data', maxDataSize);
-  secretTypes[secret.type ?? '']?.(secret, errors);
+  own(secretTypes, secret.type ?? '')?.(secret, errors);
 }
 
 export function validateSecretUpdate(secret: Secret, old: Secret, errors: Errors): void {

@@ -1,7 +1,16 @@
 import { labelKeyErrors, labelValueErrors } from '../../apimachinery/label-syntax.ts';
 import type { CounterSet, DeviceCounterConsumption, DeviceTaint } from '../../apimachinery/types/resource-v1.ts';
 import { validateList } from './devices.ts';
-import { duplicate, type Errors, invalid, invalidAll, notSupported, required, tooMany } from './field-error.ts';
+import {
+  duplicate,
+  type Errors,
+  invalid,
+  invalidAll,
+  notSupported,
+  repeatedAt,
+  required,
+  tooMany,
+} from './field-error.ts';
 import { dns1123Label } from './names.ts';
 
 /** What a device has besides its attributes: taints, shares of counters, and conditions that a pod waits for. */
@@ -48,12 +57,14 @@ export function validateBinding(device: Binding, field: string, errors: Errors):
   const validate = (condition: string, at: string) => invalidAll(errors, at, condition, labelKeyErrors(condition));
   validateList(wanted, mostConditions, wantedField, errors, validate);
   validateList(failures, mostConditions, failureField, errors, validate);
+  const wantedAgain = repeatedAt(wanted);
   for (const [index, condition] of wanted.entries()) {
-    if (wanted.indexOf(condition) < index) duplicate(errors, `${wantedField}[${index}]`, condition);
+    if (wantedAgain.has(index)) duplicate(errors, `${wantedField}[${index}]`, condition);
   }
+  const failuresAgain = repeatedAt(failures);
   for (const [index, condition] of failures.entries()) {
     const at = `${failureField}[${index}]`;
-    if (failures.indexOf(condition) < index) duplicate(errors, at, condition);
+    if (failuresAgain.has(index)) duplicate(errors, at, condition);
     if (wanted.includes(condition)) {
       invalid(errors, at, condition, 'bindingFailureConditions must not overlap with bindingConditions');
     }

@@ -1,5 +1,6 @@
 import { goJson, goQuoted } from '../codec/go-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';
+import { longestRefusal } from '../status-errors.ts';
 
 /**
  * Broken rules, worded as Kubernetes' `field` package words them. Validators push into one list: what is right costs
@@ -8,10 +9,16 @@ import type { FieldError } from '../resources/resource-row.ts';
 export type Errors = FieldError[];
 
 /** A value as an error message shows it: text quoted, everything else as JSON. */
-function shown(value: unknown): string {
-  if (value === undefined) return 'null';
-  return typeof value === 'string' ? goQuoted(value) : goJson(value);
+function shown(value: unknown, errors: Errors): string {
+  const before = shownLengths.get(errors) ?? 0;
+  // No refusal gets this far, and a rule may show a whole list once for each of its elements.
+  if (before > longestRefusal) return '';
+  const text = typeof value === 'string' ? goQuoted(value) : goJson(value ?? null);
+  shownLengths.set(errors, before + text.length);
+  return text;
 }
+
+const shownLengths = new WeakMap<Errors, number>();
 
 const withDetail = (head: string, detail: string) => (detail === '' ? head : `${head}: ${detail}`);
 
@@ -20,7 +27,11 @@ export function required(errors: Errors, field: string, detail = ''): void {
 }
 
 export function invalid(errors: Errors, field: string, value: unknown, detail: string): void {
-  errors.push({ type: 'FieldValueInvalid', field, detail: withDetail(`Invalid value: ${shown(value)}`, detail) });
+  errors.push({
+    type: 'FieldValueInvalid',
+    field,
+    detail: withDetail(`Invalid value: ${shown(value, errors)}`, detail),
+  });
 }
 
 export function forbidden(errors: Errors, field: string, detail: string): void {
@@ -28,11 +39,11 @@ export function forbidden(errors: Errors, field: string, detail: string): void {
 }
 
 export function duplicate(errors: Errors, field: string, value: unknown): void {
-  errors.push({ type: 'FieldValueDuplicate', field, detail: `Duplicate value: ${shown(value)}` });
+  errors.push({ type: 'FieldValueDuplicate', field, detail: `Duplicate value: ${shown(value, errors)}` });
 }
 
 export function notFound(errors: Errors, field: string, value: unknown): void {
-  errors.push({ type: 'FieldValueNotFound', field, detail: `Not found: ${shown(value)}` });
+  errors.push({ type: 'FieldValueNotFound', field, detail: `Not found: ${shown(value, errors)}` });
 }
 
 export function notSupported(errors: Errors, field: string, value: unknown, supported: readonly string[]): void {
@@ -41,7 +52,7 @@ export function notSupported(errors: Errors, field: string, value: unknown, supp
     type: 'FieldValueNotSupported',
     field,
     detail: withDetail(
-      `Unsupported value: ${shown(value === undefined ? '' : value)}`,
+      `Unsupported value: ${shown(value === undefined ? '' : value, errors)}`,
       list === '' ? '' : `supported values: ${list}`,
     ),
   });
@@ -74,13 +85,20 @@ export function validateChoice(
   if (value !== undefined && !supported.includes(value)) notSupported(errors, field, value, supported);
 }
 
-/** Each of `keys` once. They are those of the list `field`; `within`: where an element has its key, such as `.name`. */
-export function refuseRepeated(keys: readonly unknown[], field: string, errors: Errors, within = ''): void {
+/** The indexes of the keys that have been there before. */
+export function repeatedAt(keys: readonly unknown[]): ReadonlySet<number> {
   const seen = new Set<unknown>();
+  const repeated = new Set<number>();
   for (const [index, key] of keys.entries()) {
-    if (seen.has(key)) duplicate(errors, `${field}[${index}]${within}`, key);
+    if (seen.has(key)) repeated.add(index);
     seen.add(key);
   }
+  return repeated;
+}
+
+/** Each of `keys` once. They are those of the list `field`; `within`: where an element has its key, such as `.name`. */
+export function refuseRepeated(keys: readonly unknown[], field: string, errors: Errors, within = ''): void {
+  for (const index of repeatedAt(keys)) duplicate(errors, `${field}[${index}]${within}`, keys[index]);
 }
 
 /** A text that may be left out, and passes `check` otherwise, be it empty. */

@@ -9,7 +9,7 @@ import type {
   Subject,
 } from '../../apimachinery/types/flowcontrol-v1.ts';
 import { mandatory } from '../flowcontrol/default-objects.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, refuseRepeated, required } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain, inclusiveRange } from './names.ts';
 
@@ -82,7 +82,7 @@ function validateNonResourceRule(rule: NonResourcePolicyRule, at: string, errors
 const subjectFields = { Group: 'group', ServiceAccount: 'serviceAccount', User: 'user' } as const;
 
 function validateSubject(subject: Subject, at: string, errors: Errors): void {
-  if (!(subject.kind in subjectFields)) {
+  if (!Object.hasOwn(subjectFields, subject.kind)) {
     notSupported(errors, `${at}.kind`, subject.kind ?? '', Object.keys(subjectFields));
     return;
   }
@@ -111,7 +111,7 @@ function keepMandatory(
   errors: Errors,
 ): void {
   const fixed = objects.find(({ metadata }) => metadata.name === name);
-  if (fixed !== undefined && !jsonEqual(fixed.spec, spec))
+  if (fixed !== undefined && !equalJson(fixed.spec, spec))
     invalid(errors, 'spec', spec, `spec of '${name}' must equal the fixed value`);
 }
 

@@ -5,6 +5,7 @@ import {
   invalid,
   invalidAll,
   notSupported,
+  repeatedAt,
   required,
   tooLong,
   tooMany,
@@ -47,9 +48,10 @@ function validateExitCodes(codes: ExitCodes, containers: ReadonlySet<string>, fi
   const at = `${field}.values`;
   if (values.length === 0) invalid(errors, at, values, 'at least one value is required');
   else if (values.length > mostExitCodes) tooMany(errors, at, values.length, mostExitCodes);
+  const repeated = repeatedAt(values);
   for (const [index, code] of values.entries()) {
     if (operator === 'In' && code === 0) invalid(errors, `${at}[${index}]`, code, 'must not be 0 for the In operator');
-    if (values.indexOf(code) < index) duplicate(errors, `${at}[${index}]`, code);
+    if (repeated.has(index)) duplicate(errors, `${at}[${index}]`, code);
   }
   if (values.some((code, index) => index > 0 && values[index - 1]! > code)) {
     invalid(errors, at, values, 'must be ordered');

@@ -1,4 +1,5 @@
 import { labelValueErrors } from '../../apimachinery/label-syntax.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 
 /** Labels of nodes that have a successor, or none. */
@@ -15,12 +16,14 @@ const deprecated: Readonly<Record<string, string>> = {
 
 /** Of the keys of a map of labels that is the field `at`. */
 export function warnOfLabels(labels: Readonly<Record<string, string>> | undefined, at: string): string[] {
-  return Object.keys(labels ?? {}).flatMap((key) => (deprecated[key] ? [`${at}[${key}]: ${deprecated[key]}`] : []));
+  return Object.keys(labels ?? {}).flatMap((key) =>
+    own(deprecated, key) ? [`${at}[${key}]: ${own(deprecated, key)}`] : [],
+  );
 }
 
 /** Of a label that is named by the field `at`. */
 export function warnOfLabel(key: string, at: string): string[] {
-  return deprecated[key] === undefined ? [] : [`${at}: ${key} is ${deprecated[key]}`];
+  return own(deprecated, key) === undefined ? [] : [`${at}: ${key} is ${own(deprecated, key)}`];
 }
 
 /** `withValues`: of values that no label has, too, where they are not refused. */

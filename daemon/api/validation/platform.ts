@@ -8,7 +8,7 @@ import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
 import { validateDefinitionUpdate, validateVersions } from '../customresources/definition-validation.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
+import { equalJson } from '../patch/json-value.ts';
 import { validateConditions } from './conditions.ts';
 import {
   duplicate,
@@ -110,7 +110,7 @@ export function validateRuntimeClass({ handler, overhead, scheduling }: RuntimeC
   validateTolerations(scheduling?.tolerations, 'scheduling.tolerations.tolerations', errors);
   const { tolerations = [] } = scheduling ?? {};
   for (const [index, toleration] of tolerations.entries()) {
-    const isSame = (other: object) => jsonEqual(other, toleration, new Set(['tolerationSeconds']));
+    const isSame = (other: object) => equalJson(other, toleration, new Set(['tolerationSeconds']));
     if (tolerations.findIndex(isSame) < index) duplicate(errors, `scheduling.tolerations[${index}]`, toleration);
   }
 }

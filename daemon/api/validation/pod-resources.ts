@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import { containerAmounts } from '../../apimachinery/quota-usage.ts';
 import type { PodSpec } from '../../apimachinery/types/core-v1.ts';
@@ -43,7 +44,7 @@ export function validatePodResources(
   }
   for (const [index, container] of containers.entries()) {
     for (const [name, limit] of Object.entries(container.resources?.limits ?? {})) {
-      const most = resources.limits?.[name];
+      const most = own(resources.limits, name);
       if (most === undefined || parseQuantity(limit).compare(parseQuantity(most)) <= 0) continue;
       const at = `${field}.containers[${index}][${name}].limits`;
       invalid(errors, at, limit, `must be less than or equal to pod limits of ${most}`);

@@ -1,4 +1,5 @@
 import { mayRestart, mayRestartAll } from '../../apimachinery/container-restart.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type {
   Container,
   ContainerStatus,
@@ -125,7 +126,7 @@ function validateHealth(
   for (const [index, { name, resources = [] }] of (status.allocatedResourcesStatus ?? []).entries()) {
     const at = `${field}[${index}]`;
     const isClaimed = claims.some((claim) => name === `claim:${claim.name}${claim.request ? `/${claim.request}` : ''}`);
-    if (container !== undefined && !isClaimed && requests[name] === undefined) {
+    if (container !== undefined && !isClaimed && own(requests, name) === undefined) {
       const what = name.startsWith('claim:')
         ? "claims in a format 'claim:<claimName>/<request>' or 'claim:<claimName>' if request is empty"
         : 'requests';

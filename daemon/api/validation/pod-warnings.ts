@@ -3,6 +3,7 @@ import type { LabelSelector, ObjectMeta } from '../../apimachinery/types/meta-v1
 import { equalJson } from '../patch/json-value.ts';
 import { appArmorPrefix, appArmorWarning, profileOfAnnotation } from '../resources/app-armor.ts';
 import { warnOfAddress } from './address-warnings.ts';
+import { repeatedAt } from './field-error.ts';
 import { dns1123Label } from './names.ts';
 import { warnOfLabel, warnOfLabels, warnOfTerm } from './node-label-warnings.ts';
 import { containersOf } from './pod-annotations.ts';
@@ -107,9 +108,7 @@ function warnOfNodeLabels(spec: PodSpec, at: string): string[] {
 
 /** `field`: of entries that are to differ in it. */
 function warnOfRepeated(values: readonly string[], field: (index: number) => string, what: string): string[] {
-  return values.flatMap((value, index) =>
-    values.indexOf(value) < index ? [`${field(index)}: duplicate ${what} ${JSON.stringify(value)}`] : [],
-  );
+  return [...repeatedAt(values)].map((index) => `${field(index)}: duplicate ${what} ${JSON.stringify(values[index])}`);
 }
 
 function warnOfPod(metadata: ObjectMeta | undefined, spec: PodSpec, under: string): string[] {

@@ -1,4 +1,5 @@
 import { labelKeyErrors } from '../../apimachinery/label-syntax.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { LimitRange, LimitRangeItem, ResourceQuota, ResourceQuotaSpec } from '../../apimachinery/types/core-v1.ts';
 import { duplicate, type Errors, forbidden, immutableMessage, invalid, invalidAll, required } from './field-error.ts';
@@ -57,7 +58,7 @@ function validateBounds(item: LimitRangeItem, at: string, errors: Errors): void 
   const above = (low: string | undefined, high: string | undefined) =>
     low !== undefined && high !== undefined && parseQuantity(low).compare(parseQuantity(high)) > 0;
   for (const name of names) {
-    const [min, max, standard, request, ratio] = lists.map((list) => item[list]?.[name]);
+    const [min, max, standard, request, ratio] = lists.map((list) => own(item[list], name));
     if (above(min, max))
       invalid(errors, `${at}.min[${name}]`, min, `min value ${min} is greater than max value ${max}`);
     const requestField = `${at}.defaultRequest[${name}]`;
@@ -157,7 +158,7 @@ function validateScopes(
 ): void {
   for (const scope of given.filter((one) => Object.hasOwn(scopes, one))) {
     for (const name of Object.keys(hard)) {
-      if (quotaNames.has(name) && !scopes[scope]?.has(name))
+      if (quotaNames.has(name) && !own(scopes, scope)?.has(name))
         invalid(errors, field, shown, 'unsupported scope applied to resource');
     }
   }
@@ -171,7 +172,7 @@ function validateScopeSelector(spec: ResourceQuotaSpec, errors: Errors): void {
   const names = spec.scopeSelector?.matchExpressions?.map(({ scopeName }) => scopeName) ?? [];
   validateScopes(names, spec, at, spec.scopeSelector, errors);
   for (const { scopeName, operator, values = [] } of spec.scopeSelector?.matchExpressions ?? []) {
-    if (!(scopeName in scopes)) invalid(errors, `${at}.scopeName`, scopeName, 'unsupported scope');
+    if (!Object.hasOwn(scopes, scopeName)) invalid(errors, `${at}.scopeName`, scopeName, 'unsupported scope');
     if (yesOrNo.has(scopeName) && operator !== 'Exists') {
       const message =
         "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity";

@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseQuantity, type Quantity, tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll, required } from './field-error.ts';
@@ -90,7 +91,7 @@ export function validateResourceRequirements(
     validateName(name, at, errors);
     const request = requests[name]!;
     validateQuantityOf(name, request, at, errors);
-    const limit = limits[name];
+    const limit = own(limits, name);
     if (limit === undefined) {
       if (!isNative(name) || isHugePages(name)) {
         required(errors, `${field}.limits`, 'Limit must be set for non overcommitable resources');

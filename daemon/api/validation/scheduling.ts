@@ -182,6 +182,7 @@ export function validateTopologySpread(
   errors: Errors,
 ): void {
   if (constraints === undefined) return;
+  const lastOf = new Map(constraints.map((one, index) => [`${one.topologyKey} ${one.whenUnsatisfiable}`, index]));
   for (const [index, constraint] of constraints.entries()) {
     const at = `${field}[${index}]`;
     const { maxSkew, topologyKey, whenUnsatisfiable, minDomains } = constraint;
@@ -190,10 +191,7 @@ export function validateTopologySpread(
     if (!unsatisfiable.includes(whenUnsatisfiable)) {
       notSupported(errors, `${at}.whenUnsatisfiable`, whenUnsatisfiable ?? '', unsatisfiable);
     }
-    const again = constraints.slice(index + 1).some((other) => {
-      return other.topologyKey === topologyKey && other.whenUnsatisfiable === whenUnsatisfiable;
-    });
-    if (again) {
+    if (lastOf.get(`${topologyKey} ${whenUnsatisfiable}`) !== index) {
       duplicate(errors, `${at}.{topologyKey, whenUnsatisfiable}`, `{${topologyKey}, ${whenUnsatisfiable}}`);
     }
     if (minDomains !== undefined) {

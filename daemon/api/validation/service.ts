@@ -11,6 +11,7 @@ import {
   invalid,
   invalidAll,
   notSupported,
+  repeatedAt,
   required,
 } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain, isIp, portMessage, qualifiedName, validPort } from './names.ts';
@@ -86,9 +87,10 @@ export function validateServiceFamilies({ spec }: Service, errors: Errors, old?:
   } else if (clusterIPs.length > 0) {
     invalid(errors, field, clusterIPs, 'must be empty when `clusterIP` is not specified');
   }
+  const repeated = repeatedAt(families);
   for (const [index, family] of families.entries()) {
     if (!ipFamilies.includes(family)) notSupported(errors, `spec.ipFamilies[${index}]`, family, ipFamilies);
-    if (families.indexOf(family) < index) duplicate(errors, `spec.ipFamilies[${index}]`, family);
+    if (repeated.has(index)) duplicate(errors, `spec.ipFamilies[${index}]`, family);
   }
   if (policy !== undefined && !ipFamilyPolicies.includes(policy)) {
     notSupported(errors, 'spec.ipFamilyPolicy', policy, ipFamilyPolicies);

@@ -9,7 +9,6 @@ import type {
   VolumeAttributesClass,
 } from '../../apimachinery/types/storage-v1.ts';
 import { equalJson } from '../patch/json-value.ts';
-import { jsonEqual } from '../registry/deep-equal.ts';
 import {
   duplicate,
   type Errors,
@@ -18,6 +17,7 @@ import {
   invalid,
   invalidAll,
   notSupported,
+  repeatedAt,
   required,
   tooLong,
 } from './field-error.ts';
@@ -161,9 +161,10 @@ function validateNodeDriver(driver: CSINodeDriver, at: string, errors: Errors): 
   }
   const count = allocatable?.count ?? 0;
   if (count < 0) invalid(errors, `${at}.allocatable.count`, count, notNegative);
+  const repeated = repeatedAt(topologyKeys);
   for (const [index, key] of topologyKeys.entries()) {
     if (key === '') required(errors, at);
-    if (topologyKeys.indexOf(key) < index) duplicate(errors, at, key);
+    if (repeated.has(index)) duplicate(errors, at, key);
     invalidAll(errors, at, key, qualifiedName(key));
   }
 }
@@ -183,7 +184,7 @@ export function validateCsiNodeUpdate(now: CSINode, old: CSINode, errors: Errors
   for (const driver of now.spec?.drivers ?? []) {
     const before = old.spec?.drivers?.find(({ name }) => name === driver.name);
     // How many volumes a node can take may change (KEP-4876).
-    if (before !== undefined && !jsonEqual(driver, before, new Set(['allocatable'])))
+    if (before !== undefined && !equalJson(driver, before, new Set(['allocatable'])))
       invalid(errors, 'spec.drivers', driver, immutableMessage);
   }
 }

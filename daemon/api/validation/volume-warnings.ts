@@ -45,15 +45,22 @@ const filesOf = (items: readonly Pick<KeyToPath, 'path'>[] | undefined, source?:
   (items ?? []).map(({ path }) => (source === undefined ? { path } : { path, source }));
 const quoted = (what: string, name = '') => `${what} ${JSON.stringify(name)}`;
 
+/** Each is compared with each: a warning is not worth more work than that, and an answer has room for few. */
+const mostCompared = 200;
+const mostOverlaps = 50;
+
 /** Files of a volume of which one hides another, or lies where the other is a directory. */
 export function warnOfOverlaps({ name, configMap, secret, downwardAPI, projected }: Volume): string[] {
   const warnings: string[] = [];
   const compare = (files: readonly HeldFile[], what: string): void => {
-    const trimmed = files.map((file) => ({ ...file, path: file.path.replace(/\/+$/, '') }));
+    const trimmed = files
+      .slice(0, mostCompared)
+      .map((file) => ({ ...file, path: file.path.replace(/(?<!\/)\/+$/, '') }));
     for (const [index, file] of trimmed.entries()) {
       for (const other of trimmed.slice(0, index)) {
         const [a, b] = [`${file.path}/`, `${other.path}/`];
         if (a === '/' || b === '/' || !(a.startsWith(b) || b.startsWith(a))) continue;
+        if (warnings.length >= mostOverlaps) return;
         warnings.push(`volume "${name}" (${what}): overlapping paths: ${shownFile(file)} with ${shownFile(other)}`);
       }
     }

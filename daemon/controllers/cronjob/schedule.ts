@@ -1,5 +1,6 @@
 import { CronExpressionParser } from 'cron-parser';
 import { parseDuration } from '../../apimachinery/duration.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 
 /** A schedule that cannot be read. */
 export class ScheduleError extends Error {
@@ -29,7 +30,7 @@ const descriptors: Readonly<Record<string, string>> = {
  */
 export function parseSchedule(text: string, timeZone: string | undefined): Schedule {
   if (text.startsWith('@every ')) return everySchedule(text.slice('@every '.length));
-  const expression = text.startsWith('@') ? descriptors[text] : text;
+  const expression = text.startsWith('@') ? own(descriptors, text) : text;
   if (expression === undefined) throw new ScheduleError(`unrecognized descriptor: ${text}`);
   const fields = expression.trim().split(/\s+/);
   if (fields.length !== 5) {

@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Node, Taint } from '../../apimachinery/types/core-v1.ts';
 import type { Readiness } from './node-health.ts';
@@ -24,7 +25,7 @@ const managedNoSchedule: ReadonlySet<string> = new Set([
 export function noScheduleTaints(node: Node, now: Date): Taint[] | undefined {
   const wanted = new Set<string>();
   for (const { type, status } of node.status?.conditions ?? []) {
-    const key = conditionTaints[type]?.[status];
+    const key = own(conditionTaints, type)?.[status];
     if (key !== undefined) wanted.add(key);
   }
   if (node.spec?.unschedulable === true) wanted.add(unschedulableTaint);

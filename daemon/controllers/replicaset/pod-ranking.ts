@@ -1,4 +1,5 @@
 import { findCondition, isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 
@@ -28,7 +29,7 @@ export function podsToDelete(active: readonly Pod[], related: readonly Pod[], co
 function comparePods(a: Pod, b: Pod, rankOf: (pod: Pod) => number, now: Date): number {
   return (
     Number(isAssigned(a)) - Number(isAssigned(b)) ||
-    (phaseRank[a.status?.phase ?? ''] ?? 0) - (phaseRank[b.status?.phase ?? ''] ?? 0) ||
+    (own(phaseRank, a.status?.phase ?? '') ?? 0) - (own(phaseRank, b.status?.phase ?? '') ?? 0) ||
     Number(isPodReady(a)) - Number(isPodReady(b)) ||
     deletionCost(a) - deletionCost(b) ||
     rankOf(b) - rankOf(a) ||

@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { ConfigMap, Container, EnvVarSource, Pod, Secret, Service } from '../../apimachinery/types/core-v1.ts';
 import { type DownwardFacts, fieldValue, resourceValue } from './downward.ts';
 import { envFileValue } from './env-file.ts';
@@ -40,7 +41,7 @@ async function referencedValue(from: EnvVarSource, sources: Sources): Promise<st
   if (from.configMapKeyRef !== undefined) {
     const { name = '', key, optional } = from.configMapKeyRef;
     const map = await unlessMissing(optional, config.configMap(namespace, name));
-    const value = map?.data?.[key];
+    const value = own(map?.data, key);
     if (value === undefined && optional !== true)
       throw new Error(`couldn't find key ${key} in ConfigMap ${namespace}/${name}`);
     return value;
@@ -48,7 +49,7 @@ async function referencedValue(from: EnvVarSource, sources: Sources): Promise<st
   if (from.secretKeyRef !== undefined) {
     const { name = '', key, optional } = from.secretKeyRef;
     const secret = await unlessMissing(optional, config.secret(namespace, name));
-    const value = secret?.data?.[key];
+    const value = own(secret?.data, key);
     if (value === undefined && optional !== true)
       throw new Error(`couldn't find key ${key} in Secret ${namespace}/${name}`);
     return value === undefined ? undefined : decodeSecret(value).toString();

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { csinodes, nodes } from '../../apimachinery/types/resources.ts';
 import type { CSINode, CSINodeDriver } from '../../apimachinery/types/storage-v1.ts';
@@ -92,7 +93,7 @@ export class CsiNodeObject {
   async #labelNode(driver: string, nodeId: string, topology: Readonly<Record<string, string>>): Promise<void> {
     const { labels = {} } = (await this.#node()).metadata;
     for (const [key, value] of Object.entries(topology)) {
-      const had = labels[key];
+      const had = own(labels, key);
       if (had !== undefined && had !== value)
         throw new Error(
           `detected topology value collision: driver reported "${key}":"${value}" but existing label is "${key}":"${had}"`,

@@ -16,7 +16,7 @@ export interface Shortage {
 }
 
 const measures = { cpu: milliOf, memory: unitsOf, pods: unitsOf } as const;
-const isMeasured = (name: string): name is keyof typeof measures => name in measures;
+const isMeasured = (name: string): name is keyof typeof measures => Object.hasOwn(measures, name);
 
 /** How much of a resource a pod keeps from others. */
 export function requestOf(pod: Pod, name: string): number {

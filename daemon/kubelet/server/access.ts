@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { TokenReview } from '../../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import { subjectaccessreviews, tokenreviews } from '../../apimachinery/types/resources.ts';
@@ -33,7 +34,7 @@ const guards: Readonly<Record<string, readonly string[]>> = {
 /** The subresources of `nodes` that guard a path: who may use any of them is let in. */
 export function subresourcesOf(path: string): readonly string[] {
   const first = /^\/([^/?]*)/.exec(path)?.[1] ?? '';
-  return Object.hasOwn(guards, first) ? guards[first]! : ['proxy'];
+  return Object.hasOwn(guards, first) ? own(guards, first)! : ['proxy'];
 }
 
 const asList = (value: string | string[] | undefined): string[] => (value === undefined ? [] : [value].flat());

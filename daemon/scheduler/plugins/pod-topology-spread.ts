@@ -1,4 +1,5 @@
 import { LabelMatcher, labelSelectorMatcher, matchLabels, newRequirement } from '../../apimachinery/label-selector.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Pod, TopologySpreadConstraint } from '../../apimachinery/types/core-v1.ts';
 import { type ClusterEvent, podsOf } from '../cluster-event.ts';
@@ -45,7 +46,7 @@ function constraintsOf(pod: Pod, whenUnsatisfiable: string): Constraint[] {
 function selectorOf(pod: Pod, { labelSelector, matchLabelKeys = [] }: TopologySpreadConstraint): LabelMatcher {
   const selector = labelSelectorMatcher(labelSelector);
   const more = matchLabelKeys
-    .filter((key) => pod.metadata.labels?.[key] !== undefined)
+    .filter((key) => own(pod.metadata.labels, key) !== undefined)
     .map((key) => newRequirement(key, 'in', [pod.metadata.labels![key]!]));
   return more.length === 0 || selector.isNothing ? selector : new LabelMatcher([...selector.requirements, ...more]);
 }
@@ -317,7 +318,7 @@ function hasDomains(pod: Pod, event: ClusterEvent): boolean {
   const versions = event.kind === 'NodeUpdate' ? [event.node, event.old] : event.kind === 'NodeAdd' ? [event.node] : [];
   const constraints = constraintsOf(pod, 'DoNotSchedule');
   return versions.some(({ metadata }) =>
-    constraints.every(({ topologyKey }) => metadata.labels?.[topologyKey] !== undefined),
+    constraints.every(({ topologyKey }) => own(metadata.labels, topologyKey) !== undefined),
   );
 }
 

@@ -10,6 +10,7 @@ import {
 } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { etcdDescriptors } from '../../../proto/generated/etcd/descriptors.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { Caller, GrpcCall, GrpcMethod, PlainRequest, PlainResponse } from '../../grpc/server.ts';
 import { GrpcError, grpcStatus } from '../../grpc/status.ts';
 import { maxRequestBytes } from '../embedded-store.ts';
@@ -110,7 +111,7 @@ export async function serveJson(
   request: PlainRequest,
   response: PlainResponse,
 ): Promise<void> {
-  const route = routes[path];
+  const route = own(routes, path);
   if (route === undefined || request.method !== 'POST') {
     response.writeHead(route === undefined ? 404 : 405, { 'content-type': 'text/plain; charset=utf-8' });
     response.end(route === undefined ? 'Not Found\n' : 'Method Not Allowed\n');

@@ -1,3 +1,4 @@
+import { own } from '../../apimachinery/own-keys.ts';
 import type { Caller, GrpcCall, StreamMethod, UnaryMethod } from '../../grpc/server.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import { storeError } from '../store-error-table.ts';
@@ -56,7 +57,7 @@ export class Standing {
   }
 
   #check(path: string, request: Uint8Array, caller: Caller): void {
-    if (this.#isLearner() && forLearners[path]?.(request) !== true) throw storeError('not_supported_for_learner');
+    if (this.#isLearner() && own(forLearners, path)?.(request) !== true) throw storeError('not_supported_for_learner');
     if (wantsLeader(caller) && !this.#hasLeader()) throw storeError('no_leader');
   }
 

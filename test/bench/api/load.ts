@@ -218,6 +218,7 @@ function runWatchers(task: LoadTask): Promise<void> {
       socket.on('error', reject);
       socket.on('secureConnect', () => socket.write(requestBytes(task)));
       let headed = false;
+      let lastByte = '';
       socket.on('data', (chunk: Buffer) => {
         if (!headed) {
           headed = true;
@@ -225,6 +226,8 @@ function runWatchers(task: LoadTask): Promise<void> {
         }
         // Each frame ends with a newline of its own before the chunk's end.
         for (let at = chunk.indexOf('}\n'); at !== -1; at = chunk.indexOf('}\n', at + 2)) frames++;
+        if (lastByte + chunk.toString('latin1', 0, 1) === '}\n') frames++;
+        lastByte = chunk.toString('latin1', chunk.length - 1);
         if (frames >= task.frames!) {
           frames = Number.NEGATIVE_INFINITY;
           resolve();

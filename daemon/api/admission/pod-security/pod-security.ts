@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
 import type { Namespace, Pod, PodSpec, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import type { ObjectMeta } from '../../../apimachinery/types/meta-v1.ts';
-import { jsonEqual } from '../../registry/deep-equal.ts';
+import { equalJson } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { forbidden, invalid } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
@@ -119,17 +119,17 @@ function isSignificant({ operation, object, old }: AdmissionRequest): boolean {
       ({ name, image }) => ({ name, image }),
     ),
   });
-  return !jsonEqual(relevant(object as Pod), relevant(old as Pod));
+  return !equalJson(relevant(object as Pod), relevant(old as Pod));
 }
 
 function checkNamespace({ row, name, object, old, operation, warn }: AdmissionRequest, registry: Registry): void {
   const namespace = object as Namespace;
   const policy = policyOf(namespace.metadata?.labels);
   const before = operation === 'UPDATE' ? policyOf((old as Namespace).metadata?.labels) : undefined;
-  if (policy.errors.length > 0 && !jsonEqual(policy.errors, before?.errors ?? [])) {
+  if (policy.errors.length > 0 && !equalJson(policy.errors, before?.errors ?? [])) {
     throw invalid(row.handle, name || (namespace.metadata?.name ?? ''), policy.errors);
   }
-  if (before === undefined || jsonEqual(policy.enforce, before.enforce) || policy.enforce.level === 'privileged')
+  if (before === undefined || equalJson(policy.enforce, before.enforce) || policy.enforce.level === 'privileged')
     return;
   const sameVersion = policy.enforce.minor === before.enforce.minor;
   if (sameVersion && !isStricter(policy.enforce.level, before.enforce.level)) return;

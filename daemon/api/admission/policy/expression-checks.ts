@@ -1,3 +1,4 @@
+import { own } from '../../../apimachinery/own-keys.ts';
 import type {
   MatchCondition,
   MutatingAdmissionPolicy,
@@ -7,7 +8,7 @@ import type {
 import { CelCompileError } from '../../cel/errors.ts';
 import { typeOfExpression } from '../../cel/expression-type.ts';
 import { messagesAsMaps } from '../../cel/message-literals.ts';
-import { type CelType, dyn, objectType, typeNamed, typeText } from '../../cel/types.ts';
+import { type CelType, dyn, typeNamed, typeText } from '../../cel/types.ts';
 import { apiFacts, definitionOfKind } from '../../codec/schema.ts';
 import { duplicate, type Errors, invalid, required } from '../../validation/field-error.ts';
 import { qualifiedName } from '../../validation/names.ts';
@@ -31,7 +32,8 @@ const plainVariables: Variables = new Map([
 function seenBy(paramKind: unknown, types?: Readonly<Record<string, CelType>>, object: CelType = dyn): Variables {
   const seen = new Map(plainVariables).set('object', object);
   if (paramKind !== undefined) seen.set('params', dyn);
-  if (types !== undefined) seen.set('variables', objectType('kubernetes.variables', types));
+  if (types !== undefined)
+    seen.set('variables', { name: 'kubernetes.variables', of: [], field: (name) => own(types, name) });
   return seen;
 }
 

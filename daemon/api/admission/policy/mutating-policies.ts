@@ -9,10 +9,8 @@ import { toCel } from '../../cel/environment.ts';
 import { fromCel, messagesAsMaps } from '../../cel/message-literals.ts';
 import { mergeApplied } from '../../patch/apply-merge.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
-import { isObject } from '../../patch/json-value.ts';
+import { copyJson, equalJson, isObject } from '../../patch/json-value.ts';
 import { shapeOfDefinition } from '../../patch/value-shape.ts';
-import { cloneObject } from '../../registry/clone-object.ts';
-import { jsonEqual } from '../../registry/deep-equal.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import { forbidden } from '../../status-errors.ts';
@@ -47,7 +45,7 @@ export class MutatingPolicies {
     const registry = this.#registry();
     const bindings = registry.hub.cacheOf(registry.require(group, 'v1', 'mutatingadmissionpolicybindings')).list('');
     if (bindings.length === 0 || request.object === undefined) return false;
-    const before = cloneObject(request.object);
+    const before = copyJson(request.object);
     const policies = registry.hub.cacheOf(registry.require(group, 'v1', 'mutatingadmissionpolicies'));
     for (const { object } of bindings) {
       const binding = object as MutatingAdmissionPolicyBinding;
@@ -55,7 +53,7 @@ export class MutatingPolicies {
       if (policy === undefined || (again && policy.spec.reinvocationPolicy !== 'IfNeeded')) continue;
       this.#apply(policy, binding, request);
     }
-    return !jsonEqual(before, request.object);
+    return !equalJson(before, request.object);
   }
 
   #apply(policy: MutatingAdmissionPolicy, binding: MutatingAdmissionPolicyBinding, request: AdmissionRequest): void {

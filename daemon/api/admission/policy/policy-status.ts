@@ -1,8 +1,8 @@
 import { isApiError } from '../../../apimachinery/api-error.ts';
 import type { ValidatingAdmissionPolicy } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Logger } from '../../../log/logger.ts';
+import { copyJson } from '../../patch/json-value.ts';
 
-import { cloneObject } from '../../registry/clone-object.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { typeWarnings } from './expression-checks.ts';
 
@@ -17,7 +17,7 @@ export function keepPolicyStatus(registry: Registry, logger: Logger): () => void
       .update(
         { row, namespace: '', name, subresource: 'status' },
         (current) => {
-          const next = cloneObject(current) as ValidatingAdmissionPolicy;
+          const next = copyJson(current) as ValidatingAdmissionPolicy;
           const warnings = typeWarnings(policy);
           next.status = {
             ...next.status,

@@ -11,8 +11,7 @@ import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import type { Logger } from '../../../log/logger.ts';
 import { DecodeError } from '../../codec/decode.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
-import { cloneObject } from '../../registry/clone-object.ts';
-import { jsonEqual } from '../../registry/deep-equal.ts';
+import { copyJson, equalJson } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import { forbidden, internalError } from '../../status-errors.ts';
@@ -117,10 +116,10 @@ export class Webhooks {
     const left = new Map<AnyWebhook, unknown>();
     let isChanged = false;
     for (const webhook of webhooks) {
-      const before = request.object === undefined ? undefined : cloneObject(request.object);
+      const before = request.object === undefined ? undefined : copyJson(request.object);
       if (!(await this.#mutateOnce(webhook, request))) continue;
-      isChanged ||= !jsonEqual(before, request.object);
-      if (webhook.reinvocationPolicy === 'IfNeeded') left.set(webhook, cloneObject(request.object));
+      isChanged ||= !equalJson(before, request.object);
+      if (webhook.reinvocationPolicy === 'IfNeeded') left.set(webhook, copyJson(request.object));
     }
     if (left.size > 0) this.#left.set(request, left);
     return isChanged;
@@ -129,7 +128,7 @@ export class Webhooks {
   /** Those who want to be asked again are, once, when what they left has been changed by another. */
   async #mutateAgain(request: AdmissionRequest): Promise<void> {
     for (const [webhook, object] of this.#left.get(request) ?? []) {
-      if (!jsonEqual(object, request.object)) await this.#mutateOnce(webhook, request);
+      if (!equalJson(object, request.object)) await this.#mutateOnce(webhook, request);
     }
   }
 

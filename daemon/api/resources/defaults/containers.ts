@@ -1,3 +1,4 @@
+import { own } from '../../../apimachinery/own-keys.ts';
 import type { Container, HTTPGetAction, LifecycleHandler, Probe } from '../../../apimachinery/types/core-v1.ts';
 import { defaultPullPolicy } from './image-reference.ts';
 
@@ -50,5 +51,6 @@ export function defaultRequestsFromLimits(container: Container): void {
   const { resources } = container;
   if (resources?.limits === undefined) return;
   resources.requests ??= {};
-  for (const name in resources.limits) resources.requests[name] ??= resources.limits[name]!;
+  for (const name in resources.limits)
+    resources.requests[name] = own(resources.requests, name) ?? resources.limits[name]!;
 }

@@ -1,0 +1,47 @@
+import { once } from 'node:events';
+import type { Worker } from 'node:worker_threads';
+import { startWorker } from '../../worker-thread.ts';
+import { type ConvertedYaml, yamlToJson } from './yaml-to-json.ts';
+
+/** A megabyte of YAML can take seconds to read, and hundreds of times its size in memory. Longer texts than this are left to a thread. */
+const longestInPlace = 8 * 1024;
+const resourceLimits = { maxOldGenerationSizeMb: 512 };
+const timeoutMs = 20_000;
+const idleMs = 10_000;
+
+let worker: Worker | undefined;
+let idle: NodeJS.Timeout | undefined;
+let queue: Promise<unknown> = Promise.resolve();
+
+/** As `yamlToJson`, while others are served. Long texts take turns; one that needs too much time or memory is refused. */
+export function convertYaml(text: string): ConvertedYaml | Promise<ConvertedYaml> {
+  if (text.length <= longestInPlace) return yamlToJson(text);
+  const convert = () => inThread(text);
+  const converted = queue.then(convert, convert);
+  queue = converted;
+  return converted;
+}
+
+async function inThread(text: string): Promise<ConvertedYaml> {
+  clearTimeout(idle);
+  worker ??= startWorker('yaml-worker', import.meta.url, { resourceLimits }).on('error', function (this: Worker) {
+    if (worker === this) stop();
+  });
+  worker.postMessage(text);
+  try {
+    const [converted] = await once(worker, 'message', { signal: AbortSignal.timeout(timeoutMs) });
+    worker.unref();
+    idle = setTimeout(stop, idleMs).unref();
+    return converted;
+  } catch (error) {
+    stop();
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'ABORT_ERR' && code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
+    return { refusal: 'yaml: document is too large to be read; send it as JSON' };
+  }
+}
+
+function stop(): void {
+  void worker?.terminate();
+  worker = undefined;
+}

@@ -1,0 +1,113 @@
+import t from 'tap';
+import { TestingHttp } from './testing-http.ts';
+import { startTestingServer } from './testing-server.ts';
+
+// Requests that take minutes, or all memory, where work grows faster than what is sent. No clock is needed to see that.
+
+t.setTimeout(180_000);
+const server = await startTestingServer();
+const http = new TestingHttp(server);
+const stranger = new TestingHttp(server, null);
+t.teardown(async () => {
+  await Promise.all([http.close(), stranger.close()]);
+  await server.stop();
+});
+
+const maps = '/api/v1/namespaces/default/configmaps';
+const templates = '/api/v1/namespaces/default/podtemplates';
+const dry = '?dryRun=All&fieldManager=test';
+const yaml = { 'content-type': 'application/yaml' };
+const many = <T>(length: number, make: (index: number) => T): T[] => Array.from({ length }, (_, index) => make(index));
+const template = (container: object, spec = {}) => ({
+  metadata: { name: 'a' },
+  template: { spec: { containers: [{ name: 'a', image: 'a', ...container }], ...spec } },
+});
+await http.post(maps, { metadata: { name: 'a' } });
+
+t.test('texts that nearly match a pattern', async (t) => {
+  t.equal((await stranger.get(`/version?timeout=${'11s'.repeat(60)}x`)).code, 400);
+  const digits = `${'1'.repeat(1e6)}!`;
+  t.equal((await http.post(templates + dry, template({ resources: { limits: { cpu: digits } } }))).code, 400);
+  const volumes = [{ name: 'a', configMap: { name: 'a', items: [{ key: 'a', path: `a${'/'.repeat(1e6)}a` }] } }];
+  t.equal((await http.post(templates + dry, template({}, { volumes }))).code, 201);
+  const shown = await http.post(
+    maps + dry,
+    { metadata: { name: 'b' }, data: { digits } },
+    { accept: 'application/yaml' },
+  );
+  t.equal(shown.code, 201);
+});
+
+t.test('JSON patches that grow', async (t) => {
+  const patched = async (operations: object[]) =>
+    (await http.patch(`${maps}/a`, 'json-patch+json', [{ op: 'add', path: '/x', value: [] }, ...operations])).code;
+  const double = { op: 'copy', from: '/x', path: '/x/-' };
+  t.equal(await patched(many(5, () => double)), 200);
+  t.equal(await patched(many(60, () => double)), 422);
+  const wrap = [
+    { op: 'add', path: '/y', value: [] },
+    { op: 'move', from: '/x', path: '/y/-' },
+    { op: 'move', from: '/y', path: '/x' },
+  ];
+  t.equal(await patched(many(3000, () => wrap).flat()), 422);
+});
+
+t.test('depth', async (t) => {
+  const deep = `{"apiVersion":"v1","kind":"ConfigMap","n":1234567890123456789,"data":${'{"a":'.repeat(20_000)}1${'}'.repeat(20_001)}`;
+  for (const type of ['merge-patch+json', 'strategic-merge-patch+json', 'apply-patch+yaml'])
+    t.equal((await http.patch(`${maps}/a${dry}`, type, deep)).code, 400, type);
+});
+
+t.test('long lists', async (t) => {
+  const ownerReferences = many(40_000, (index) => ({
+    apiVersion: 'v1',
+    kind: 'A',
+    name: 'a',
+    uid: String(index >> 1),
+  }));
+  const owned = await http.post(maps + dry, { metadata: { name: 'b', ownerReferences } });
+  t.equal(owned.body.metadata.ownerReferences.length, 20_000);
+  const managedFields = many(20_000, (index) => ({
+    manager: `m${index}`,
+    operation: 'Update',
+    fieldsType: 'FieldsV1',
+    fieldsV1: { [`f:${index}`]: {} },
+  }));
+  const managed = await http.patch(`${maps}/a${dry}`, 'merge-patch+json', { metadata: { managedFields } });
+  t.equal(managed.body.metadata.managedFields.length, 10);
+});
+
+t.test('refusals come to an end', async (t) => {
+  const ownerReferences = many(10_000, (index) => ({
+    apiVersion: 'v1',
+    kind: 'A',
+    name: 'a',
+    uid: String(index),
+    controller: true,
+  }));
+  const { code, text } = await http.post(maps, { metadata: { name: 'b', ownerReferences } });
+  t.equal(code, 422);
+  t.ok(text.length < 5e6, 'though each cause shows the whole list');
+  const unknown = Object.fromEntries(many(500, (index) => [`a${index}`, 1]));
+  const strict = await http.post(`${maps}?fieldValidation=Strict`, unknown);
+  t.equal(strict.body.message.match(/unknown field/g).length, 100);
+  const below = `{"${'a'.repeat(1e6)}":{${many(50_000, (index) => `"${index}":1,"${index}":1`)}}}`;
+  t.equal((await http.patch(`${maps}/a`, 'merge-patch+json', below)).code, 200);
+});
+
+t.test('long YAML', async (t) => {
+  const head = 'metadata: {name: b}\ndata:\n';
+  const [repeated, broken, aliased, plain] = await Promise.all([
+    http.post(maps + dry, head + '  a: b\n'.repeat(50_000), yaml),
+    http.post(maps + dry, `${head}${'  a: b\n'.repeat(2000)}\tc: d`, yaml),
+    http.post(maps + dry, `${head}  a: &a ${'a'.repeat(1e5)}\nx: [${'*a,'.repeat(99)}]`, yaml),
+    http.post(maps + dry, head + many(2000, (index) => `  a${index}: ü\n`).join(''), yaml),
+  ]);
+  t.match(repeated.headers['warning']?.[0], /line 4: key \\"a\\" already set/);
+  t.match(broken.body.message, /yaml: line 2003: found character/);
+  t.match(aliased.body.message, /excessive aliasing/);
+  t.same(
+    Object.values(plain.body.data),
+    many(2000, () => 'ü'),
+  );
+});
