@@ -1,5 +1,6 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
+import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';
 import type { Identity, PatchType } from '../client/api-client.ts';
 import type { AdmissionRequest } from './admission/admission.ts';
 import type { AuthorizerChain } from './authorization/authorizer.ts';
@@ -8,7 +9,8 @@ import type { RequestBody } from './codec/decode-body.ts';
 import { decodeBody, strictWarnings } from './codec/decode-body.ts';
 import type { HandlerContext } from './http/resource-handler.ts';
 import { applyServerSide } from './patch/apply.ts';
-import { applyPatch } from './patch/patch.ts';
+import { withManagedFields } from './patch/managers.ts';
+import { applyPatch, reachesManagedFields } from './patch/patch.ts';
 import { resetFieldsOf } from './patch/reset-fields.ts';
 import { refuseMistyped, refuseOtherType } from './patch/typed-patch.ts';
 import { shapeOfDefinition } from './patch/value-shape.ts';
@@ -162,12 +164,19 @@ export class ResourceApi {
     if (type === 'apply') return this.#apply(target, body, write, force);
     const { definition } = target.row.handle;
     const { value: patch, strictErrors = [] } = body;
+    const isWhole = reachesManagedFields(type, patch);
     const object = await this.registry.writes.patch(
       target,
       (current) => ({
-        value: applyPatch({ type, patch, object: current, definition }),
+        value: applyPatch({
+          type,
+          patch,
+          object: isWhole ? current : withManagedFields(current, undefined),
+          definition,
+        }),
+        managedFields: isWhole ? undefined : current.metadata?.managedFields,
         strictErrors,
-        ...(type === 'strategic' ? { shown: patch } : {}),
+        shown: type === 'strategic' ? patch : undefined,
       }),
       write,
     );
@@ -189,14 +198,9 @@ export class ResourceApi {
     const checked = decodeBody<KubernetesObject>(handle, { value: patch }, 'Ignore', write.warn);
     const given = checked.metadata?.name ?? '';
     if ((sent.metadata?.name ?? name) !== name) throw nameMismatch(given, name);
-    const config = {
-      ...sent,
-      metadata: {
-        ...sent.metadata,
-        name,
-        ...(handle.namespaced ? { namespace: sent.metadata?.namespace ?? namespace } : {}),
-      },
-    };
+    const metadata: ObjectMeta = Object.assign({}, sent.metadata, { name });
+    if (handle.namespaced) metadata.namespace ??= namespace;
+    const config = { ...sent, metadata };
     const merge = (live: KubernetesObject | undefined) => {
       const value = applyServerSide({
         live,
@@ -213,12 +217,16 @@ export class ResourceApi {
       if (write.fieldValidation === 'Strict' && strictErrors.length > 0) {
         throw badRequest(`error strict decoding YAML: error converting YAML to JSON: ${strictErrors.join(', ')}`);
       }
-      return { value };
+      return value;
+    };
+    const patched = (live: KubernetesObject) => {
+      const merged = merge(live);
+      return { value: withManagedFields(merged, undefined), managedFields: merged.metadata?.managedFields };
     };
     if (write.fieldValidation === 'Warn') for (const warning of strictWarnings(strictErrors)) write.warn(warning);
     const quiet: WriteRequest = { ...write, fieldValidation: 'Ignore', operation: 'Apply' };
     try {
-      return { object: await this.registry.writes.patch(target, merge, quiet), created: false };
+      return { object: await this.registry.writes.patch(target, patched, quiet), created: false };
     } catch (error) {
       if (subresource !== '' || !isApiError(error, 'NotFound') || error.status.details?.name !== name) throw error;
       const { uid } = checked.metadata ?? {};
@@ -232,13 +240,13 @@ export class ResourceApi {
     }
     try {
       return {
-        object: await this.registry.writes.create(row, namespace, merge(undefined), quiet, name),
+        object: await this.registry.writes.create(row, namespace, { value: merge(undefined) }, quiet, name),
         created: true,
       };
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
       // Someone else was first: what they made is what to merge with.
-      return { object: await this.registry.writes.patch(target, merge, quiet), created: false };
+      return { object: await this.registry.writes.patch(target, patched, quiet), created: false };
     }
   }
 }

@@ -6,7 +6,8 @@
 /** Begins the text that stands for a `bigint` on its way through `JSON`; no client can know it. */
 const mark = `\uE000${crypto.randomUUID()}:`;
 const marked = new RegExp(`"${mark}(-?\\d+)"`, 'g');
-const longDigits = /\d{16}/;
+/** Written out, V8 skips through a text by several characters at a time. */
+const longDigits = new RegExp('\\d'.repeat(16));
 const token = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
 const least = -(2n ** 63n);
 const most = 2n ** 63n - 1n;

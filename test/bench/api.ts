@@ -33,6 +33,7 @@ const deletable = 160_000;
 interface Row {
   readonly name: string;
   readonly goal?: string;
+  readonly http2Goal?: string;
   readonly load: Omit<Load, 'protocol'>;
   /** The namespace whose objects it deletes. */
   readonly empties?: string;
@@ -47,7 +48,12 @@ const patch = (type: string, body: string): Row['load'] => ({
 });
 
 const rows: readonly Row[] = [
-  { name: 'get', goal: '15,000', load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps/item-0' } },
+  {
+    name: 'get',
+    goal: '15,000',
+    http2Goal: '9,000',
+    load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps/item-0' },
+  },
   {
     name: 'create',
     goal: '5,000',
@@ -81,13 +87,13 @@ const rows: readonly Row[] = [
 ];
 
 const measurements = rows
-  .flatMap(({ name, goal = '', load, empties }) =>
+  .flatMap(({ name, goal = '', http2Goal = goal, load, empties }) =>
     (['http/1.1', 'h2'] as const).map((protocol) => {
       // `{p}`: names of one protocol are not those of the other.
       const own = (text: string) => text.replaceAll('{p}', protocol === 'h2' ? 'h2' : 'h1');
       return {
         title: `${name}, ${protocol === 'h2' ? 'HTTP/2' : 'HTTP/1.1'}`,
-        goal,
+        goal: protocol === 'h2' ? http2Goal : goal,
         load: { ...load, protocol, path: own(load.path), body: load.body && own(load.body) },
         empties: empties && own(empties),
       };

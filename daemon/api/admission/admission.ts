@@ -2,7 +2,7 @@ import type { ApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { forbidden } from '../status-errors.ts';
+import { forbidden, qualifiedResource } from '../status-errors.ts';
 import { observeStep } from './metrics.ts';
 
 export type AdmissionOperation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';
@@ -82,7 +82,7 @@ interface Selected {
 /** The plug-ins in their order. */
 export class AdmissionChain {
   readonly #plugins: readonly AdmissionPlugin[];
-  readonly #selected = new Map<string, Selected>();
+  readonly #selected = new WeakMap<ResourceRow, Map<string, Selected>>();
 
   constructor(plugins: readonly AdmissionPlugin[]) {
     this.#plugins = plugins;
@@ -123,12 +123,12 @@ export class AdmissionChain {
   }
 
   #select({ operation, row, objectKind }: AdmissionRequest): Selected {
-    const { group, resource } = row.handle;
-    const name = group === '' ? resource : `${resource}.${group}`;
     const isOther = objectKind !== undefined;
-    const key = `${operation} ${name} ${isOther}`;
-    let selected = this.#selected.get(key);
+    const key = isOther ? `other ${operation}` : operation;
+    const known = this.#selected.get(row) ?? new Map<string, Selected>();
+    let selected = known.get(key);
     if (selected === undefined) {
+      const name = qualifiedResource(row.handle);
       const plugins = this.#plugins.filter(
         (plugin) =>
           plugin.operations.includes(operation) &&
@@ -139,7 +139,7 @@ export class AdmissionChain {
         admit: plugins.flatMap((plugin) => (plugin.admit === undefined ? [] : [plugin.admit])),
         validate: plugins.flatMap((plugin) => (plugin.validate === undefined ? [] : [plugin.validate])),
       };
-      this.#selected.set(key, selected);
+      this.#selected.set(row, known.set(key, selected));
     }
     return selected;
   }

@@ -9,7 +9,7 @@ const steps = 'apiserver_admission_step_admission_duration_seconds';
 publishHistogram(
   steps,
   'Admission sub-step latency histogram in seconds, broken out for each operation and API resource and step type (validate or admit).',
-  () => [...series.values()].flatMap(({ labels, buckets }) => buckets.samples(steps, labels)),
+  () => series.flatMap(({ labels, buckets }) => buckets.samples(steps, labels)),
 );
 
 const webhooks = new Histogram({
@@ -50,15 +50,20 @@ const checks = new Counter({
 
 const seconds = (started: number) => (performance.now() - started) / 1000;
 const stepBounds = [0.005, 0.025, 0.1, 0.5, 1, 2.5];
-const series = new Map<string, { readonly labels: Readonly<Record<string, string>>; readonly buckets: Buckets }>();
+const series: {
+  readonly labels: Readonly<Record<'type' | 'operation' | 'rejected', string>>;
+  readonly buckets: Buckets;
+}[] = [];
 
 /** `started`: by the clock of `performance`. */
 export function observeStep(type: AdmissionStep, operation: string, isRejected: boolean, started: number): void {
-  const key = `${type} ${operation} ${isRejected}`;
-  let found = series.get(key);
+  const rejected = String(isRejected);
+  let found = series.find(
+    ({ labels }) => labels.operation === operation && labels.type === type && labels.rejected === rejected,
+  );
   if (found === undefined) {
-    found = { labels: { type, operation, rejected: String(isRejected) }, buckets: new Buckets(stepBounds) };
-    series.set(key, found);
+    found = { labels: { type, operation, rejected }, buckets: new Buckets(stepBounds) };
+    series.push(found);
   }
   found.buckets.observe(seconds(started));
 }

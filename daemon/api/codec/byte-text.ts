@@ -1,5 +1,3 @@
-import { isAscii } from 'node:buffer';
-
 /**
  * UTF-8 in a string, a character for each byte. What is kept in great numbers for long is kept so: V8 moves and frees a string like
  * any object. Buffers it counts as memory beside its own, and whenever 64 MiB of that have come since its last collection, it
@@ -17,8 +15,7 @@ export function byteTextOf(bytes: Buffer): ByteText {
 
 /** The text that the bytes are. */
 export function readByteText(text: ByteText): string {
-  const bytes = bytesOf(text);
-  return isAscii(bytes) ? text : bytes.toString();
+  return Buffer.byteLength(text) === text.length ? text : bytesOf(text).toString();
 }
 
 export function bytesOf(text: ByteText): Buffer {

@@ -3,7 +3,7 @@ import { parseTime } from '../../apimachinery/time.ts';
 import { numberText } from '../../apimachinery/written-numbers.ts';
 import { copyJson, isNumber, jsonKind } from '../patch/json-value.ts';
 import { customDefinition } from './custom-definitions.ts';
-import { countKeys } from './duplicate-keys.ts';
+import { countKeys, mostStrictProblems } from './duplicate-keys.ts';
 import { goFields } from './go-fields.ts';
 import { type Definition, definitionOf, type FieldType } from './schema.ts';
 import { emptyObject, zeroValue } from './zero-value.ts';
@@ -29,11 +29,20 @@ interface DecodeState {
   readonly asSent: boolean;
 }
 
-/** `struct` and `goPath` word a type error as Go does; `path` (with indices) an unknown field. */
+/** A value within another. Paths are put in words only for what is wrong. */
 interface Place {
+  readonly parent: Place | undefined;
+  readonly key: string | number;
+  /** The type that it is a field of; empty within a list or a map. */
   readonly struct: string;
-  readonly goPath: string;
-  readonly path: string;
+}
+
+const stepsTo = (place: Place): Place[] => (place.parent === undefined ? [] : [...stepsTo(place.parent), place]);
+
+/** `spec.containers[0].name`. */
+function pathOf({ parent, key }: Place): string {
+  if (parent?.parent === undefined) return String(key);
+  return pathOf(parent) + (typeof key === 'number' ? `[${key}]` : `.${key}`);
 }
 
 type Decoder = (value: unknown, state: DecodeState, place: Place) => unknown;
@@ -51,7 +60,9 @@ const timeLayouts = { time: '2006-01-02T15:04:05Z07:00', micro: '2006-01-02T15:0
 function mismatch(value: unknown, place: Place, goType: string): DecodeError {
   const kind = jsonKind(value);
   const what = kind === 'number' && /^(u?int|float)/.test(goType) ? `number ${numberText(value)}` : kind;
-  const where = place.struct === '' ? 'Go value' : `Go struct field ${place.struct}.${place.goPath}`;
+  const fields = stepsTo(place).filter(({ struct }) => struct !== '');
+  const goPath = fields.map(({ key }) => key).join('.');
+  const where = fields.length === 0 ? 'Go value' : `Go struct field ${fields.at(-1)!.struct}.${goPath}`;
   return new DecodeError(`json: cannot unmarshal ${what} into ${where} of type ${goType}`, conversion(value, goType));
 }
 
@@ -215,7 +226,7 @@ function compileList(element: FieldType, goType: string): Decoder {
       list[i] =
         item === null
           ? zeroValue(element)
-          : decode(item, state, isStruct ? { ...place, path: `${place.path}[${i}]` } : place);
+          : decode(item, state, isStruct ? { parent: place, key: i, struct: '' } : place);
     }
     return list;
   };
@@ -232,9 +243,7 @@ function compileMap(element: FieldType, goType: string): Decoder {
       state.keys++;
       const item = (value as Record<string, unknown>)[key];
       map[key] =
-        item === null
-          ? zeroValue(element)
-          : decode(item, state, isStruct ? { ...place, path: `${place.path}.${key}` } : place);
+        item === null ? zeroValue(element) : decode(item, state, isStruct ? { parent: place, key, struct: '' } : place);
     }
     return map;
   };
@@ -272,20 +281,18 @@ function compileStruct(name: string, definition: Definition): Decoder {
     fields ??= compile();
     const result: Record<string, unknown> = {};
     const source = value as Record<string, unknown>;
-    const prefix = place.path === '' ? '' : `${place.path}.`;
-    const goPrefix = place.goPath === '' ? '' : `${place.goPath}.`;
-    for (const key of Object.keys(source)) {
+    for (const key in source) {
       state.keys++;
       const item = source[key];
       const field = fields.get(key);
       if (field === undefined) {
-        state.unknown.push(prefix + key);
+        if (state.unknown.length < mostStrictProblems) state.unknown.push(pathOf({ parent: place, key, struct }));
         state.keys += countKeys(item);
         continue;
       }
       if (item === null && state.asSent) result[key] = null;
       if (item === null || item === undefined) continue;
-      const decoded = field.decode(item, state, { struct, goPath: goPrefix + key, path: prefix + key });
+      const decoded = field.decode(item, state, { parent: place, key, struct });
       if (field.omitEmpty && !state.asSent && isEmpty(decoded)) continue;
       result[key] = decoded;
     }
@@ -315,7 +322,7 @@ function structDecoder(name: string): Decoder {
   return decoder;
 }
 
-const root: Place = { struct: '', goPath: '', path: '' };
+const root: Place = { parent: undefined, key: '', struct: '' };
 
 /**
  * A copy of `value` that holds only what `definition` knows, with types checked and quantities and times in canonical

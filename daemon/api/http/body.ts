@@ -128,7 +128,7 @@ function depthBeyond(text: string, limit: number): boolean {
 }
 
 /** To YAML a number too large to be one is text. */
-const maybeTooLarge = /\d[eE]\+?\d{3}|\d{309}/;
+const maybeTooLarge = /\d(?:[eE]\+?\d\d\d|\d\d\d\d\d{304})/;
 
 /** Parses YAML; `fail` makes the error of a message in the words of Go's decoder. */
 export async function parseYaml(text: string, fail: (why: string) => Error): Promise<RequestBody> {

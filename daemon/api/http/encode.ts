@@ -1,6 +1,6 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
-import { type ByteText, byteText, joinBytes } from '../codec/byte-text.ts';
+import { type ByteText, bytesOf, byteText, joinBytes } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { fillMessage } from '../protobuf/encode.ts';
 import { EncodedObjects } from '../protobuf/encoded-objects.ts';
@@ -121,7 +121,7 @@ const wholeObjects = new EncodedObjects(
 );
 
 /** Objects as they stand in protobuf lists and envelopes: whole, or their metadata alone. */
-export function protobufPayload(form: ObjectForm): (stored: StoredObject) => Uint8Array {
+export function protobufPayload(form: ObjectForm): (stored: StoredObject) => ByteText {
   const encoded = form.as === '' ? wholeObjects : partialObjects;
   return (stored) => encoded.get(stored);
 }
@@ -129,7 +129,7 @@ export function protobufPayload(form: ObjectForm): (stored: StoredObject) => Uin
 /** One object in protobuf. */
 export function protobufOf(stored: StoredObject, form: ObjectForm): Buffer {
   const { handle } = stored.row;
-  const message = protobufPayload(form)(stored);
+  const message = bytesOf(protobufPayload(form)(stored));
   return form.as === ''
     ? envelopeOf(apiVersionOf(handle), handle.kind, message)
     : envelopeOf('meta.k8s.io/v1', 'PartialObjectMetadata', message);

@@ -1,7 +1,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import {
+  constants,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Stream,
+  sensitiveHeaders,
+} from 'node:http2';
 import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
+import type { ByteText } from '../codec/byte-text.ts';
 import { entityTooLarge } from '../status-errors.ts';
 
 export type ResponseHeaders = Record<string, string | number | readonly string[]>;
@@ -9,7 +16,7 @@ export type ResponseHeaders = Record<string, string | number | readonly string[]
 /** A response that is written piece by piece. */
 export interface ResponseStream {
   /** False: the client is behind. */
-  write(chunk: Buffer | string): boolean;
+  write(chunk: Buffer | ByteText): boolean;
   end(): void;
   /** Resolves when what was written has been taken, or the client is gone. */
   drained(): Promise<void>;
@@ -73,6 +80,12 @@ function collect(source: Readable, announced: string | undefined, limit: number)
     if (announced !== undefined && Number(announced) > limit) {
       source.resume();
       reject(entityTooLarge(limit));
+      return;
+    }
+    // Mostly it has come with the head.
+    if (source.readableLength > 0 && source.readableLength === Number(announced)) {
+      resolve(source.read());
+      source.resume();
       return;
     }
     let chunks: Buffer[] = [];
@@ -157,7 +170,7 @@ export class Http1Exchange implements Exchange {
     return {
       write: (chunk) => {
         this.sentBytes += chunk.length;
-        return response.write(chunk);
+        return response.write(chunk, 'latin1');
       },
       end: () => response.end(),
       drained: () => drained(response),
@@ -225,9 +238,8 @@ export class Http2Exchange implements Exchange {
     this.status = status;
     const bytes = typeof body === 'string' ? Buffer.from(body, encoding) : body;
     this.sentBytes = bytes.length;
-    const all = lowerCase(headers);
-    all[':status'] = status;
-    if (status !== 304) all['content-length'] = bytes.length;
+    if (status !== 304) headers['Content-Length'] = bytes.length;
+    const all = http2Headers(status, headers);
     if (this.method === 'HEAD' || bytes.length === 0) {
       stream.respond(all, { endStream: true });
       return;
@@ -240,15 +252,15 @@ export class Http2Exchange implements Exchange {
     const stream = this.#stream;
     this.status = status;
     if (!stream.destroyed && !stream.closed) {
-      const all = lowerCase(headers);
-      all[':status'] = status;
-      stream.respond(all);
+      // What another server has answered may spell a name otherwise, and then takes its place.
+      const named = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]);
+      stream.respond(http2Headers(status, Object.fromEntries(named)));
     }
     return {
       write: (chunk) => {
         if (stream.destroyed || stream.closed || stream.writableEnded) return true;
         this.sentBytes += chunk.length;
-        return stream.write(chunk);
+        return stream.write(chunk, 'latin1');
       },
       end: () => {
         if (!stream.writableEnded) stream.end();
@@ -274,14 +286,11 @@ export class Http2Exchange implements Exchange {
   }
 }
 
-/** HTTP/2 takes lower-case names only. */
-function lowerCase(headers: ResponseHeaders): Record<string, string | number | string[]> {
-  const result: Record<string, string | number | string[]> = {};
-  for (const name in headers) {
-    const value = headers[name]!;
-    result[name.toLowerCase()] = typeof value === 'object' ? [...value] : value;
-  }
-  return result;
+/** It never comes again, and would push what does out of the connection's table of headers. */
+const neverIndexed = ['audit-id'];
+
+function http2Headers(status: number, headers: ResponseHeaders): OutgoingHttpHeaders {
+  return Object.assign(headers as OutgoingHttpHeaders, { ':status': status, [sensitiveHeaders]: neverIndexed });
 }
 
 function drained(target: NodeJS.EventEmitter & { writableNeedDrain: boolean; destroyed: boolean }): Promise<void> {

@@ -10,6 +10,7 @@ import { type Attributes, type AuthorizerChain, selecting } from '../authorizati
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
+import { joinCohort } from './cohort.ts';
 import { clientWentAway, type Exchange } from './exchange.ts';
 import { isConnection, parseRequest, type RequestInfo } from './request-info.ts';
 import { inflightRequests, observeRequest, observeTermination } from './request-metrics.ts';
@@ -58,6 +59,7 @@ export class FrontDoor {
 
   async handle(exchange: Exchange): Promise<void> {
     const started = performance.now();
+    await joinCohort();
     const info = parseRequest(exchange.method, exchange.url);
     const warnings: string[] = [];
     let audited: AuditedRequest | undefined;

@@ -1,10 +1,10 @@
 import { apiVersionOf } from '../../apimachinery/resource.ts';
-import { type ByteText, byteText, joinBytes } from '../codec/byte-text.ts';
+import { type ByteText, byteText, byteTextOf } from '../codec/byte-text.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
 import { listHead } from '../protobuf/envelope.ts';
 import type { ListPage } from '../registry/reads.ts';
 import { type StoredObject, typeLength } from '../registry/stored-object.ts';
-import { nextTurn, turnMs } from '../registry/turns.ts';
+import { inTurns, nextTurn, turnMs } from '../registry/turns.ts';
 import { columnDefinitions, type IncludeObject, needsWholeList, tableRow } from '../table/table.ts';
 import { listMeta, listObject, listTable, ownListMeta, partialList, protobufPayload, saysItemTypes } from './encode.ts';
 import type { Exchange } from './exchange.ts';
@@ -12,20 +12,20 @@ import type { Representation } from './negotiate.ts';
 import { inBeta } from './object-forms.ts';
 import { acceptsGzip, commonHeaders, openBody, sendBytes, sendValue } from './response.ts';
 
-/** A list as text or bytes: what comes first, then each object, then the end. */
+/** A list as it is sent: what comes first, then each object, then the end. */
 interface ListForm {
   /** `itemBytes`: what all the items take, right where `sized` asks for it. */
-  head(itemBytes: number): Buffer;
-  item(stored: StoredObject): ByteText | Uint8Array;
-  readonly separator: Buffer;
-  readonly end: Buffer;
+  head(itemBytes: number): ByteText;
+  item(stored: StoredObject): ByteText;
+  readonly separator: string;
+  readonly end: string;
   /** The head says how long the items are, so they are all made before it is sent. */
   readonly sized?: true;
   /** What all the items take, where that costs nothing to know. */
   readonly knownLength?: number;
 }
 
-/** What is made at a time, in bytes: joining many small buffers costs less than sending them. */
+/** What is made at a time, in bytes: joining many small texts costs less than sending them. */
 const pieceBytes = 64 * 1024;
 /** How many items are made between two looks at the clock. */
 const glanceEvery = 16;
@@ -34,29 +34,24 @@ const shortList = 250;
 /** Of whole objects up to so many the length is told beforehand. */
 const countedUpTo = 5000;
 
-const nothing = Buffer.alloc(0);
-const comma = Buffer.from(',');
-const commaOpen = Buffer.from(',{');
-const jsonEnd = Buffer.from(']}\n');
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
 
 /** The head of a JSON list whose last field is the array of its items. */
 function jsonForm(head: object, items: string, item: ListForm['item']): ListForm {
-  const text = Buffer.from(`${JSON.stringify(head).slice(0, -1)},"${items}":[`);
-  return { head: () => text, item, separator: comma, end: jsonEnd };
+  const text = byteText(`${JSON.stringify(head).slice(0, -1)},"${items}":[`);
+  return { head: () => text, item, separator: ',', end: ']}\n' };
 }
 
 /** Whole objects. What an object's text says of its type is cut off where the list says it: no text is made anew. */
 function wholeForm(page: ListPage, head: object): ListForm {
   const isCut = !saysItemTypes(page) && page.items.length > 0;
-  const plain = jsonForm(head, 'items', ({ json, row }) => (isCut ? json.slice(typeLength(row)) : json));
-  const separator = isCut ? commaOpen : comma;
-  const form = isCut
-    ? { ...plain, separator, head: () => Buffer.concat([plain.head(0), commaOpen.subarray(1)]) }
-    : plain;
+  const cut = isCut ? typeLength(page.items[0]!.row) : 0;
+  const plain = jsonForm(head, 'items', ({ json }) => json.slice(cut));
+  const separator = isCut ? ',{' : ',';
+  const form = isCut ? { ...plain, separator, head: () => `${plain.head(0)}{` } : plain;
   if (page.items.length > countedUpTo) return form;
   const knownLength = page.items.reduce(
-    (sum, item) => sum + form.item(item).length + separator.length,
+    (sum, item) => sum + item.json.length - cut + separator.length,
     -separator.length,
   );
   return { ...form, knownLength };
@@ -71,10 +66,10 @@ function formOfList(page: ListPage, representation: Representation, include: Inc
   if (format === 'protobuf') {
     const meta = encodeMessage(`${metaV1}.ListMeta`, metadata);
     return {
-      head: (itemBytes) => listHead(apiVersion, list, meta, itemBytes),
+      head: (itemBytes) => byteTextOf(listHead(apiVersion, list, meta, itemBytes)),
       item: protobufPayload(representation),
-      separator: nothing,
-      end: nothing,
+      separator: '',
+      end: '',
       sized: true,
     };
   }
@@ -87,27 +82,24 @@ function formOfList(page: ListPage, representation: Representation, include: Inc
   );
 }
 
-/** The items of a list joined in pieces, none of which takes long to make. */
-function* piecesOf(form: ListForm, items: readonly StoredObject[]): Generator<Buffer> {
-  let parts: (ByteText | Uint8Array)[] = [];
+/** The items of a list joined in pieces, none of which takes long to make. Not in buffers: each 64 MiB of those make V8 mark its whole heap. */
+function* piecesOf<T>(items: readonly T[], textOf: (item: T) => ByteText, separator: string): Generator<ByteText> {
+  let parts: ByteText[] = [];
   let size = 0;
   let began = performance.now();
   for (let i = 0; i < items.length; i++) {
-    const item = form.item(items[i]!);
-    if (i > 0) {
-      parts.push(form.separator);
-      size += form.separator.length;
-    }
-    parts.push(item);
-    size += item.length;
-    if (size >= pieceBytes || (i % glanceEvery === 0 && performance.now() - began >= turnMs)) {
-      yield joinBytes(parts, size);
-      parts = [];
+    const text = textOf(items[i]!);
+    parts.push(text);
+    size += text.length;
+    if (size >= pieceBytes || (parts.length % glanceEvery === 0 && performance.now() - began >= turnMs)) {
+      yield parts.join(separator);
+      // The next piece begins with a separator, if anything follows.
+      parts = [''];
       size = 0;
       began = performance.now();
     }
   }
-  yield joinBytes(parts, size);
+  yield parts.join(separator);
 }
 
 /**
@@ -140,26 +132,24 @@ export async function sendList(
   const { contentType } = representation;
   const form = formOfList(page, representation, include);
   if (page.items.length <= shortList || exchange.method === 'HEAD') {
-    const items = Buffer.concat([...piecesOf(form, page.items)]);
-    sendBytes(exchange, 200, headers, contentType, Buffer.concat([form.head(items.length), items, form.end]));
+    const items = page.items.map(form.item).join(form.separator);
+    sendBytes(exchange, 200, headers, contentType, form.head(items.length) + items + form.end, 'latin1');
     return;
   }
   let closed = false;
   exchange.onClose(() => {
     closed = true;
   });
-  let pieces: Iterable<Buffer> = piecesOf(form, page.items);
+  let pieces = piecesOf(page.items, form.item, form.separator);
   let itemBytes = form.knownLength;
   if (form.sized === true) {
-    const made: Buffer[] = [];
-    itemBytes = 0;
-    for (const piece of pieces) {
-      made.push(piece);
-      itemBytes += piece.length;
-      await nextTurn();
-      if (closed) return;
-    }
-    pieces = made;
+    const made: ByteText[] = [];
+    await inTurns(page.items, (item) => {
+      if (!closed) made.push(form.item(item));
+    });
+    if (closed) return;
+    itemBytes = made.reduce((sum, text) => sum + text.length, 0);
+    pieces = piecesOf(made, (text) => text, form.separator);
   }
   const head = form.head(itemBytes ?? 0);
   const compress = acceptsGzip(exchange);

@@ -90,7 +90,7 @@ export const routeTypes = {
  * routes. Fails with 406.
  */
 export function checkRoute(accept: string | undefined, offered: readonly string[]): void {
-  if (accept === undefined || accept === '') return;
+  if (accept === undefined || accept === '' || offered.includes(accept)) return;
   const types = accept.split(',').map((clause) => clause.split(';', 1)[0]!.trim());
   if (types.some((type) => type === '*/*' || offered.includes(type))) return;
   throw apiError('NotAcceptable', `406: Not Acceptable\n\nAvailable representations: ${offered.join(', ')}`, {});

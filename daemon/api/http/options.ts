@@ -16,6 +16,7 @@ export interface WriteParameters {
 
 const fieldValidations = new Set(['', 'Ignore', 'Warn', 'Strict']);
 const maxFieldManager = 128;
+const unprintable = /[\p{C}\p{Zl}\p{Zp}]/u;
 
 /** What is wrong with the values of `dryRun`. */
 export function dryRunProblems(values: readonly string[]): FieldError[] {
@@ -44,8 +45,10 @@ export function writeParameters(exchange: Exchange, query: URLSearchParams, kind
       detail: `Too long: may not be more than ${maxFieldManager} bytes`,
     });
   }
-  for (const [position, character] of [...manager].entries()) {
-    if (!/[\p{C}\p{Zl}\p{Zp}]/u.test(character)) continue;
+  for (const { 0: character, index } of unprintable.test(manager)
+    ? manager.matchAll(new RegExp(unprintable, 'gu'))
+    : []) {
+    const position = Buffer.byteLength(manager.slice(0, index));
     const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0');
     problems.push({
       type: 'FieldValueInvalid',

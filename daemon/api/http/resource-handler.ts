@@ -66,10 +66,10 @@ const undecodable: Readonly<Record<PatchType, string>> = {
   apply: 'error decoding YAML: error converting YAML to JSON: ',
 };
 
-/** Resources that clients are told to leave, at every use of them. */
+/** Core resources that clients are told to leave, at every use of them. */
 const deprecations: ReadonlyMap<string, string> = new Map([
-  ['/v1/componentstatuses', 'v1 ComponentStatus is deprecated in v1.19+'],
-  ['/v1/endpoints', 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice'],
+  ['componentstatuses', 'v1 ComponentStatus is deprecated in v1.19+'],
+  ['endpoints', 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice'],
 ]);
 
 /** Serves the requests of resources: the REST verbs onto the registry. */
@@ -86,7 +86,7 @@ export class ResourceHandler {
   async handle(context: HandlerContext): Promise<void> {
     const { request, info } = context;
     const { group, version, resource, subresource } = request;
-    const deprecated = deprecations.get(`${group}/${version}/${resource}`);
+    const deprecated = group === '' && version === 'v1' ? deprecations.get(resource) : undefined;
     if (deprecated !== undefined) context.warnings.push(deprecated);
     const row = this.#api.registry.row(group, version, resource);
     if (row === undefined) {
@@ -353,6 +353,7 @@ export class ResourceHandler {
 
   #writeOf(context: HandlerContext, parameters: Omit<WriteRequest, 'identity' | 'warn'>): WriteRequest {
     const { dryRun, fieldManager, fieldValidation } = parameters;
+    const { query } = context.info;
     return {
       identity: context.identity,
       dryRun,
@@ -360,9 +361,11 @@ export class ResourceHandler {
       fieldValidation,
       warn: (text) => context.warnings.push(text),
       notes: notesOn(context.exchange),
-      options: Object.fromEntries(
-        [...context.info.query].filter(([name]) => name === 'fieldManager' || name === 'fieldValidation'),
-      ),
+      operation: 'Update',
+      options: {
+        fieldManager: query.get('fieldManager') ?? undefined,
+        fieldValidation: query.get('fieldValidation') ?? undefined,
+      },
     };
   }
 

@@ -4,6 +4,7 @@ import type { ApiError } from '../../apimachinery/api-error.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
+import type { ByteText } from '../codec/byte-text.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import type { Exchange, ResponseHeaders, ResponseStream } from './exchange.ts';
 import { errorFormat, type Representation } from './negotiate.ts';
@@ -135,7 +136,7 @@ export function openBody(
   status: number,
   headers: ResponseHeaders,
   compress: boolean,
-): { write(chunk: Buffer): Promise<void>; end(): void } {
+): { write(chunk: ByteText): Promise<void>; end(): void } {
   if (!compress) {
     const stream = exchange.stream(status, headers);
     return {
@@ -160,8 +161,11 @@ export function openBody(
   return {
     write: (chunk) =>
       new Promise((resolve) => {
-        compressor.write(chunk, () => resolve());
-        compressor.once('close', () => resolve());
+        compressor.once('close', resolve);
+        compressor.write(chunk, 'latin1', () => {
+          compressor.off('close', resolve);
+          resolve();
+        });
       }),
     end: () => {
       compressor.end();

@@ -104,6 +104,8 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     key: options.tls.key,
     ca: options.tls.clientCa,
     minVersion: 'TLSv1.3',
+    // In Go's order. OpenSSL begins with AES-256, which makes long lists slower.
+    ciphers: 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256',
   });
   const tls = createTlsServer({
     ...context(),

@@ -52,7 +52,8 @@ function mergeLists(live: readonly unknown[], config: readonly unknown[], shape:
  * owns anything in it.
  */
 export function pruneUnowned(value: JsonObject, last: FieldSet, owned: FieldSet, shape: Shape): void {
-  for (const [element, lastNode] of Object.entries(last)) {
+  for (const element in last) {
+    const lastNode = last[element]!;
     if (!element.startsWith('f:')) continue;
     const name = element.slice(2);
     const current = own(value, name);

@@ -15,7 +15,16 @@ import {
 import { isObject, type JsonObject } from './json-value.ts';
 import { fieldsAppliedByClient, kubectlManager, updateLastApplied } from './last-applied.ts';
 import { unmanagedFields } from './managed-fields.ts';
-import { decodeManagers, encodeManagers, identify, type Manager, stamp, takeFromOthers } from './managers.ts';
+import {
+  decodeManagers,
+  encodeManagers,
+  identify,
+  type Manager,
+  managerOf,
+  stamp,
+  takeFromOthers,
+  withManagedFields,
+} from './managers.ts';
 import { compareObjects, fieldsOf } from './owned-fields.ts';
 import type { ResetFields } from './reset-fields.ts';
 import { withoutReset } from './reset-fields.ts';
@@ -43,7 +52,7 @@ export interface ApplyRequest<T extends KubernetesObject> {
 
 /**
  * Server-side apply: the live object with the configuration merged in, what the applier no longer names taken out, and
- * `metadata.managedFields` brought up to date. The result shares nothing with its arguments.
+ * `metadata.managedFields` brought up to date. The result shares only sets of fields with its arguments.
  *
  * Throws the 409 that lists every field of which another manager holds another value, unless `force` is set; BadRequest
  * for a configuration that carries managed fields; what the original answers to fields that the schema does not have, and
@@ -63,7 +72,7 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
   const last = managers.get(id)?.fields ?? emptySet;
   const wanted = withoutReset(difference(fields, unmanagedFields), reset);
 
-  const before = withoutManagedFields((live ?? {}) as JsonObject);
+  const before = withManagedFields(live ?? {}, undefined) as JsonObject;
   const merged = mergeApplied(before, config, shape) as JsonObject;
   // With the name, which nobody owns but every configuration has: the metadata stays when its last label goes.
   const owned = unionOfAll([
@@ -83,7 +92,7 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
   takeFromOthers(managers, id, union(touched, removed));
   const time = Object.values(comparison).every(isEmptySet) ? managers.get(id)?.time : stamp(now, subresource);
   if (isEmptySet(wanted)) managers.delete(id);
-  else managers.set(id, { ...identity, time, fields: wanted });
+  else managers.set(id, managerOf(identity, time, wanted));
   merged['metadata'] ??= {};
   const metadata = merged['metadata'] as JsonObject;
   metadata['managedFields'] = encodeManagers(managers);
@@ -182,11 +191,4 @@ function withoutNulls(value: JsonObject): JsonObject {
     result[name] = isObject(item) ? withoutNulls(item) : item;
   }
   return result;
-}
-
-function withoutManagedFields(object: JsonObject): JsonObject {
-  const metadata = object['metadata'];
-  if (!isObject(metadata) || metadata['managedFields'] === undefined) return object;
-  const { managedFields: _managed, ...rest } = metadata;
-  return { ...object, metadata: rest };
 }

@@ -1,7 +1,7 @@
 /**
  * A set of fields of an object, in the very form `metadata.managedFields` stores it (FieldsV1): names are path elements
  * (`f:spec`, `k:{"name":"a"}`, `v:"x"`), an element without names below it is in the set, one with names is in it when
- * it also has the name `.`. Values are never changed: every operation makes what it yields.
+ * it also has the name `.`. Values are never changed: sets share their parts.
  */
 export interface FieldSet {
   readonly [element: string]: FieldSet;
@@ -25,7 +25,10 @@ export function isMember(node: FieldSet | undefined): boolean {
 /** An element of a set from its parts; undefined when nothing of it is in the set. */
 export function makeNode(member: boolean, children: Record<string, FieldSet> | undefined): FieldSet | undefined {
   if (children === undefined || isEmptySet(children)) return member ? emptySet : undefined;
-  return member ? { [self]: emptySet, ...children } : children;
+  if (!member) return children;
+  const node: Record<string, FieldSet> = { '.': emptySet };
+  for (const name in children) node[name] = children[name]!;
+  return node;
 }
 
 type Combine = (left: FieldSet | undefined, right: FieldSet | undefined) => FieldSet | undefined;
@@ -69,8 +72,31 @@ function atRoot(combine: Combine, left: FieldSet, right: FieldSet): FieldSet {
   return children;
 }
 
-export const union = (left: FieldSet, right: FieldSet): FieldSet => atRoot(unionNode, left, right);
-export const difference = (left: FieldSet, right: FieldSet): FieldSet => atRoot(differenceNode, left, right);
+/** Whether all that is below `part` is below `whole`. */
+function covers(whole: FieldSet, part: FieldSet): boolean {
+  for (const name in part) {
+    if (name === self) continue;
+    const node = whole[name];
+    if (node === undefined || (isMember(part[name]) && !isMember(node)) || !covers(node, part[name]!)) return false;
+  }
+  return true;
+}
+
+/** Whether anything is below both. */
+function overlaps(left: FieldSet, right: FieldSet): boolean {
+  for (const name in left) {
+    const node = right[name];
+    if (node === undefined || name === self) continue;
+    if ((isMember(node) && isMember(left[name])) || overlaps(left[name]!, node)) return true;
+  }
+  return false;
+}
+
+// Most writes change what their writer owns already, and to see that costs less than to make the same set again.
+export const union = (left: FieldSet, right: FieldSet): FieldSet =>
+  isEmptySet(left) ? right : covers(left, right) ? left : atRoot(unionNode, left, right);
+export const difference = (left: FieldSet, right: FieldSet): FieldSet =>
+  overlaps(left, right) ? atRoot(differenceNode, left, right) : left;
 export const intersection = (left: FieldSet, right: FieldSet): FieldSet => atRoot(intersectionNode, left, right);
 
 /** By halves: one after the other, each would copy all that came before it. */

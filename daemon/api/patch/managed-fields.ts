@@ -10,6 +10,7 @@ import {
   encodeEntry,
   encodeManagers,
   identify,
+  managerOf,
   stamp,
   takeFromOthers,
 } from './managers.ts';
@@ -64,7 +65,12 @@ export function trackUpdate(
   const { metadata } = object;
   const sent = metadata.managedFields;
   const isReset = write.subresource === '' && sent !== undefined && isEmptied(sent);
-  const isTaken = write.subresource === '' && sent !== undefined && sent.length > 0 && sent.every(isReadable);
+  const isTaken =
+    write.subresource === '' &&
+    sent !== undefined &&
+    sent !== old?.metadata?.managedFields &&
+    sent.length > 0 &&
+    sent.every(isReadable);
   const source = isReset ? undefined : isTaken ? sent : old?.metadata?.managedFields;
   if (old !== undefined && (source === undefined || source.length === 0)) {
     delete metadata.managedFields;
@@ -100,7 +106,7 @@ export function trackUpdate(
   const fields = isToZero ? emptySet : union(difference(before?.fields ?? emptySet, removed), changed);
   const time = isEmptySet(changed) ? before?.time : stamp(write.now, write.subresource);
   if (isEmptySet(fields)) managers.delete(id);
-  else managers.set(id, { ...identity, time, fields });
+  else managers.set(id, managerOf(identity, time, fields));
   capUpdaters(managers);
   if (managers.size === 0) delete metadata.managedFields;
   else metadata.managedFields = encodeManagers(managers);
@@ -157,7 +163,8 @@ function trackCreate(
  * again writes nothing. Only now can that be seen: a configuration may name values that are the same as none.
  */
 export function keepTimesIfUnchanged(object: KubernetesObject, old: KubernetesObject): void {
-  const [entries, before] = [object.metadata?.managedFields, old.metadata?.managedFields];
+  const entries = object.metadata?.managedFields;
+  const before = old.metadata?.managedFields;
   if (entries === undefined || entries.length !== before?.length) return;
   if (!equalJson(object.metadata, old.metadata, managedFieldsKey) || !equalJson(object, old, metadataKey)) return;
   if (entries.every((entry) => before.some((other) => equalJson(entry, other, timeKey))))

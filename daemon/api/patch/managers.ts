@@ -1,3 +1,4 @@
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import { difference, emptySet, type FieldSet, isEmptySet, sortedSet, unionOfAll } from './field-set.ts';
@@ -20,7 +21,7 @@ const ancientChanges = 'ancient-changes';
 
 /** An applier is the same whatever version it applies in; an updater is not. */
 export function identify({ name, operation, apiVersion, subresource }: ManagerIdentity): string {
-  return JSON.stringify([name, operation, operation === 'Apply' ? '' : apiVersion, subresource]);
+  return `${name}\n${operation}\n${operation === 'Apply' ? '' : apiVersion}\n${subresource}`;
 }
 
 export function decodeManagers(entries: readonly ManagedFieldsEntry[] | undefined): Map<string, Manager> {
@@ -45,28 +46,33 @@ export function encodeManagers(managers: ReadonlyMap<string, Manager>): ManagedF
 }
 
 export function encodeEntry({ name, operation, apiVersion, subresource, time, fields }: Manager): ManagedFieldsEntry {
-  return {
-    manager: name,
-    operation,
-    apiVersion,
-    ...(time === undefined ? {} : { time }),
-    fieldsType: 'FieldsV1',
-    fieldsV1: sortedSet(fields) as unknown as Record<string, unknown>,
-    ...(subresource === '' ? {} : { subresource }),
-  };
+  const entry: ManagedFieldsEntry = { manager: name, operation, apiVersion };
+  if (time !== undefined) entry.time = time;
+  entry.fieldsType = 'FieldsV1';
+  entry.fieldsV1 = sortedSet(fields);
+  if (subresource !== '') entry.subresource = subresource;
+  return entry;
 }
 
+const compareTexts = (left = '', right = '') => (left === right ? 0 : left < right ? -1 : 1);
+
 function compareManagers(left: Manager, right: Manager): number {
-  const keys = (manager: Manager) => [
-    manager.operation,
-    manager.time ?? '',
-    manager.name,
-    manager.apiVersion,
-    manager.subresource,
-  ];
-  const [a, b] = [keys(left), keys(right)];
-  const at = a.findIndex((key, index) => key !== b[index]);
-  return at < 0 ? 0 : a[at]! < b[at]! ? -1 : 1;
+  return (
+    compareTexts(left.operation, right.operation) ||
+    compareTexts(left.time, right.time) ||
+    compareTexts(left.name, right.name) ||
+    compareTexts(left.apiVersion, right.apiVersion) ||
+    compareTexts(left.subresource, right.subresource)
+  );
+}
+
+/** Field by field: V8 gives each `{ ...identity, time, fields }` a class of its own. */
+export function managerOf(
+  { name, operation, apiVersion, subresource }: ManagerIdentity,
+  time: string | undefined,
+  fields: FieldSet,
+): Manager {
+  return { name, operation, apiVersion, subresource, time, fields };
 }
 
 /** Takes fields from all managers but `except`; one left with nothing is gone. */
@@ -81,6 +87,7 @@ export function takeFromOthers(managers: Map<string, Manager>, except: string, f
 
 /** Folds the oldest updaters of the object itself into one, so that their number stays bounded. */
 export function capUpdaters(managers: Map<string, Manager>): void {
+  if (managers.size <= mostUpdaters) return;
   const updaters = [...managers].filter(
     ([, { operation, subresource }]) => operation === 'Update' && subresource === '',
   );
@@ -103,4 +110,16 @@ export function capUpdaters(managers: Map<string, Manager>): void {
 /** When a manager has last changed something; of a write through `scale` that is not kept. */
 export function stamp(now: Date, subresource: string): string | undefined {
   return subresource === 'scale' ? undefined : formatTime(now);
+}
+
+/** An object like this one with other managers, or none. All else is shared. */
+export function withManagedFields(
+  object: KubernetesObject,
+  managedFields: ManagedFieldsEntry[] | undefined,
+): KubernetesObject {
+  if (object.metadata?.managedFields === managedFields) return object;
+  const copy = { ...object };
+  copy.metadata = { ...object.metadata };
+  copy.metadata.managedFields = managedFields;
+  return copy;
 }

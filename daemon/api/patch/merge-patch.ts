@@ -22,7 +22,8 @@ export function applyMergePatch(object: unknown, patch: unknown): unknown {
 function merge(target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return copyJson(patch);
   const result: JsonObject = isObject(target) ? target : {};
-  for (const [name, value] of Object.entries(patch)) {
+  for (const name in patch) {
+    const value = patch[name];
     if (value === null) delete result[name];
     else result[name] = merge(own(result, name), value);
   }

@@ -10,9 +10,12 @@ export function mistypedFields(value: unknown, shape: Shape, path = ''): string[
   if (shape.kind === 'leaf') return shape.holds === undefined ? [] : mistypedLeaf(value, shape.holds, path);
   if (shape.kind === 'struct' || shape.kind === 'map') {
     if (!isObject(value)) return expected('map');
-    return Object.entries(value).flatMap(([name, item]) =>
-      mistypedFields(item, fieldOf(shape, name).shape, `${path}.${name}`),
-    );
+    const problems: string[] = [];
+    for (const name in value) {
+      for (const problem of mistypedFields(value[name], fieldOf(shape, name).shape, `${path}.${name}`))
+        problems.push(problem);
+    }
+    return problems;
   }
   if (!Array.isArray(value)) return expected('list');
   return value.flatMap((item, index) => {

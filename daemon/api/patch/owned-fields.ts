@@ -117,7 +117,6 @@ interface Changes {
   removed?: FieldSet | undefined;
 }
 
-const kinds = ['added', 'modified', 'removed'] as const;
 const nothing: Changes = {};
 
 /** Fields added, changed and taken away, by the shape of the object. */
@@ -128,29 +127,32 @@ export function compareObjects(old: JsonObject, now: JsonObject, shape: Shape): 
 
 /** Collects the changes of the parts of a value. */
 class Parts {
-  readonly #children: Record<(typeof kinds)[number], Record<string, FieldSet> | undefined> = {
-    added: undefined,
-    modified: undefined,
-    removed: undefined,
-  };
+  #added: Children;
+  #modified: Children;
+  #removed: Children;
 
-  add(element: string, changes: Changes): void {
-    for (const kind of kinds) {
-      const node = changes[kind];
-      if (node === undefined) continue;
-      const children = this.#children[kind] ?? {};
-      children[element] = node;
-      this.#children[kind] = children;
-    }
+  add(element: string, { added, modified, removed }: Changes): void {
+    this.#added = withChild(this.#added, element, added);
+    this.#modified = withChild(this.#modified, element, modified);
+    this.#removed = withChild(this.#removed, element, removed);
   }
 
   changes(added: boolean, removed: boolean): Changes {
     return {
-      added: makeNode(added, this.#children.added),
-      modified: makeNode(false, this.#children.modified),
-      removed: makeNode(removed, this.#children.removed),
+      added: makeNode(added, this.#added),
+      modified: makeNode(false, this.#modified),
+      removed: makeNode(removed, this.#removed),
     };
   }
+}
+
+type Children = Record<string, FieldSet> | undefined;
+
+function withChild(children: Children, element: string, node: FieldSet | undefined): Children {
+  if (node === undefined) return children;
+  const more = children ?? {};
+  more[element] = node;
+  return more;
 }
 
 function compareFields(old: JsonObject, now: JsonObject, shape: Shape, added = false, removed = false): Changes {
@@ -158,7 +160,8 @@ function compareFields(old: JsonObject, now: JsonObject, shape: Shape, added = f
   for (const name in now) {
     const before = own(old, name);
     const after = now[name];
-    if (before === after) continue;
+    // Lists are compared by the keys of their elements, which cost more to make than a look at all that they hold.
+    if (before === after || (Array.isArray(after) && equalJson(before, after))) continue;
     const { element, shape: child, always } = fieldOf(shape, name);
     const changes = compareValue(added || before !== undefined ? before : always, after, child);
     if (changes !== undefined) parts.add(element, changes);

@@ -1,5 +1,5 @@
 import { applyJsonPatch, unprocessablePatch } from './json-patch.ts';
-import { isObject } from './json-value.ts';
+import { isObject, type JsonObject } from './json-value.ts';
 import { applyMergePatch } from './merge-patch.ts';
 import { applyStrategicMergePatch } from './strategic-merge.ts';
 
@@ -26,4 +26,24 @@ export function applyPatch<T>({ type, patch, object, definition }: PatchRequest<
         : applyStrategicMergePatch(object, patch, definition);
   if (!isObject(result)) throw unprocessablePatch();
   return result as T;
+}
+
+/** The whole object, its metadata, or something of its managers. */
+const pointerToManagers = /^[^/]*(?:\/metadata(?:\/managedFields|$)|$)/;
+
+/** False: the patch neither reads nor changes `metadata.managedFields`, which are often half of an object. */
+export function reachesManagedFields(type: PatchRequest<unknown>['type'], patch: unknown): boolean {
+  if (type === 'json') {
+    const reaches = (pointer: unknown) => typeof pointer === 'string' && pointerToManagers.test(pointer);
+    return !Array.isArray(patch) || patch.some((step) => reaches(step?.path) || reaches(step?.from));
+  }
+  if (!isObject(patch)) return true;
+  const { metadata = {} } = patch;
+  return !isObject(metadata) || namesManagers(patch) || namesManagers(metadata);
+}
+
+/** By their name, or maybe by a directive. */
+function namesManagers(part: JsonObject): boolean {
+  for (const name in part) if (name === 'managedFields' || name.startsWith('$')) return true;
+  return false;
 }

@@ -32,8 +32,7 @@ export function refuseOtherType(config: unknown, wanted: Pick<Resource, 'group' 
 
 /** Refuses a configuration, as it was sent, with values that are not of the types that the schema has. */
 export function refuseMistyped(sent: KubernetesObject, shape: Shape): void {
-  const { apiVersion: _apiVersion, kind: _kind, ...fields } = sent as KubernetesObject & object;
-  const problems = mistypedFields(fields, shape);
+  const problems = mistypedFields(sent, shape);
   if (problems.length > 0) throw typedPatchFailure(sent, listed(problems));
 }
 

@@ -1,3 +1,5 @@
+import type { ByteText } from '../codec/byte-text.ts';
+import { byteTextOf } from '../codec/byte-text.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 
 /** What nobody has asked for between two of these moments, in milliseconds, is forgotten. */
@@ -10,8 +12,8 @@ const forgetMs = 30_000;
 export class EncodedObjects {
   readonly #encode: (stored: StoredObject) => Uint8Array;
   readonly #maxBytes: number;
-  #recent = new Map<StoredObject, Uint8Array>();
-  #older = new Map<StoredObject, Uint8Array>();
+  #recent = new Map<StoredObject, ByteText>();
+  #older = new Map<StoredObject, ByteText>();
   #bytes = 0;
   #forgetting: NodeJS.Timeout | undefined;
 
@@ -20,13 +22,14 @@ export class EncodedObjects {
     this.#maxBytes = maxBytes;
   }
 
-  get(stored: StoredObject): Uint8Array {
+  get(stored: StoredObject): ByteText {
     let encoded = this.#recent.get(stored);
     if (encoded !== undefined) return encoded;
     encoded = this.#older.get(stored);
     if (encoded !== undefined) this.#older.delete(stored);
     else {
-      encoded = this.#encode(stored);
+      const { buffer, byteOffset, length } = this.#encode(stored);
+      encoded = byteTextOf(Buffer.from(buffer, byteOffset, length));
       if (this.#bytes + encoded.length > this.#maxBytes) return encoded;
       this.#bytes += encoded.length;
     }

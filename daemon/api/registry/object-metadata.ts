@@ -48,15 +48,15 @@ export function nameMismatch(given: string, expected: string): Error {
 
 /** Fields of metadata that only the system sets, as an update must not: what it leaves out is kept, what it changes is refused. */
 export function changedSystemMetadata(next: KubernetesObject, old: KubernetesObject): FieldError[] {
-  const metadata = next.metadata as Record<string, unknown>;
-  const before = old.metadata as Record<string, unknown>;
+  const { name, namespace, uid, deletionTimestamp, deletionGracePeriodSeconds: grace } = next.metadata!;
+  const before = old.metadata!;
   const errors: Errors = [];
-  const refuse = (field: string) => invalid(errors, `metadata.${field}`, metadata[field], immutableMessage);
-  for (const field of ['name', 'namespace', 'uid'])
-    if (metadata[field] && metadata[field] !== before[field]) refuse(field);
-  if (metadata['deletionTimestamp'] && before['deletionTimestamp'] === undefined) refuse('deletionTimestamp');
-  const grace = metadata['deletionGracePeriodSeconds'];
-  if (grace !== undefined && grace !== before['deletionGracePeriodSeconds']) refuse('deletionGracePeriodSeconds');
+  const refuse = (field: string, value: unknown) => invalid(errors, `metadata.${field}`, value, immutableMessage);
+  if (name && name !== before.name) refuse('name', name);
+  if (namespace && namespace !== before.namespace) refuse('namespace', namespace);
+  if (uid && uid !== before.uid) refuse('uid', uid);
+  if (deletionTimestamp && before.deletionTimestamp === undefined) refuse('deletionTimestamp', deletionTimestamp);
+  if (grace !== undefined && grace !== before.deletionGracePeriodSeconds) refuse('deletionGracePeriodSeconds', grace);
   return errors;
 }
 
@@ -64,8 +64,10 @@ export function keepSystemMetadata(next: KubernetesObject, old: KubernetesObject
   const metadata = next.metadata as Record<string, unknown>;
   const before = old.metadata as Record<string, unknown>;
   for (const field of systemMetadata) {
-    if (before[field] !== undefined) metadata[field] = before[field];
-    else if (metadata[field] !== undefined) delete metadata[field];
+    const value = before[field];
+    if (metadata[field] === value) continue;
+    if (value === undefined) delete metadata[field];
+    else metadata[field] = value;
   }
 }
 

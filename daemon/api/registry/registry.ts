@@ -28,7 +28,8 @@ export class Registry {
   readonly writes: Writes;
   readonly deletion: Deletion;
   readonly admission: AdmissionChain;
-  readonly #index = new Map<string, ResourceRow>();
+  /** By the name of their resource alone: a key made of three parts costs more to make than the few rows to look through. */
+  #index: ReadonlyMap<string, readonly ResourceRow[]>;
 
   constructor(options: {
     readonly store: Store;
@@ -54,9 +55,7 @@ export class Registry {
       track: options.track,
     });
     this.deletion = new Deletion(this.objects, admission);
-    for (const row of rows) {
-      this.#index.set(`${row.handle.group}/${row.handle.version}/${row.handle.resource}`, row);
-    }
+    this.#index = byResource(rows);
   }
 
   /** Every row that is served now. */
@@ -79,14 +78,12 @@ export class Registry {
   }
 
   #replaceRows(storage: string, served: readonly ResourceRow[]): void {
-    const key = ({ handle }: ResourceRow) => `${handle.group}/${handle.version}/${handle.resource}`;
-    for (const row of this.#rows) if (row.storage === storage) this.#index.delete(key(row));
     this.#rows = [...this.#rows.filter((row) => row.storage !== storage), ...served];
-    for (const row of served) this.#index.set(key(row), row);
+    this.#index = byResource(this.#rows);
   }
 
   row(group: string, version: string, resource: string): ResourceRow | undefined {
-    return this.#index.get(`${group}/${version}/${resource}`);
+    return this.#index.get(resource)?.find(({ handle }) => handle.group === group && handle.version === version);
   }
 
   /** The row of a resource that must be there. */
@@ -114,4 +111,10 @@ export class Registry {
     await Promise.all(Array.from({ length: Math.min(deleteWorkers, items.length) }, worker));
     return page;
   }
+}
+
+function byResource(rows: readonly ResourceRow[]): Map<string, ResourceRow[]> {
+  const index = new Map<string, ResourceRow[]>();
+  for (const row of rows) index.set(row.handle.resource, [...(index.get(row.handle.resource) ?? []), row]);
+  return index;
 }

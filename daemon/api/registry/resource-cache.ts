@@ -10,14 +10,18 @@ export interface CacheEvent {
   readonly previous?: StoredObject;
   readonly revision: number;
   readonly time: number;
+  /** Of the text that only the history still holds. */
+  readonly bytes: number;
 }
 
 export type CacheListener = (events: readonly CacheEvent[]) => void;
 
-/** History younger than this is kept while there are no more than `maxHistory` events; `minHistory` are kept always. */
+/** History younger than this is kept while there are no more than `maxHistory` events; `minHistory` are kept however old. */
 const freshMs = 75_000;
 const minHistory = 1024;
 const maxHistory = 50_000;
+/** Whatever their number: one large object that is written again and again would fill any heap. */
+export const maxHistoryBytes = 64 * 2 ** 20;
 
 /**
  * Every object of one stored resource in memory, in key order, with the recent changes: what reads, lists and watches
@@ -27,7 +31,9 @@ export class ResourceCache {
   readonly row: ResourceRow;
   readonly #byKey = new Map<string, StoredObject>();
   readonly #sorted = new SortedObjects();
-  #history: CacheEvent[] = [];
+  /** Undefined before `#historyStart`. */
+  #history: (CacheEvent | undefined)[] = [];
+  #historyBytes = 0;
   #historyStart = 0;
   /** Every change after this revision is in the history. */
   #historyFloor = 0;
@@ -60,6 +66,8 @@ export class ResourceCache {
 
   /** Objects in key order, all or of one namespace. The array is a copy for the caller. */
   list(namespace: string): StoredObject[] {
+    // Admission asks for webhooks, policies and quotas at every write, and there are often none.
+    if (this.size === 0) return [];
     // '0' follows '/'
     return namespace === '' ? this.#sorted.all() : this.#sorted.between(`${namespace}/`, `${namespace}0`);
   }
@@ -74,7 +82,7 @@ export class ResourceCache {
       if (this.#history[middle]!.revision <= revision) low = middle + 1;
       else high = middle;
     }
-    return this.#history.slice(low);
+    return this.#history.slice(low) as CacheEvent[];
   }
 
   subscribe(listener: CacheListener): () => void {
@@ -100,6 +108,7 @@ export class ResourceCache {
     }
     this.#sorted.load(objects);
     this.#history = [];
+    this.#historyBytes = 0;
     this.#historyStart = 0;
     this.#historyFloor = revision;
     this.generation++;
@@ -111,14 +120,23 @@ export class ResourceCache {
     const events: CacheEvent[] = [];
     for (const { key, revision, object } of changes) {
       const previous = this.#byKey.get(key);
+      const bytes = previous?.size ?? 0;
+      this.#historyBytes += bytes;
       if (object !== undefined) {
         this.#byKey.set(key, object);
         this.#sorted.put(object);
-        events.push({ type: previous === undefined ? 'ADDED' : 'MODIFIED', object, previous, revision, time: now });
+        events.push({
+          type: previous === undefined ? 'ADDED' : 'MODIFIED',
+          object,
+          previous,
+          revision,
+          time: now,
+          bytes,
+        });
       } else if (previous !== undefined) {
         this.#byKey.delete(key);
         this.#sorted.remove(key);
-        events.push({ type: 'DELETED', object: previous.withRevision(revision), previous, revision, time: now });
+        events.push({ type: 'DELETED', object: previous.withRevision(revision), previous, revision, time: now, bytes });
       }
     }
     if (events.length === 0) return;
@@ -131,12 +149,16 @@ export class ResourceCache {
   #trim(now: number): void {
     for (;;) {
       const length = this.#history.length - this.#historyStart;
-      if (length <= minHistory) break;
-      const oldest = this.#history[this.#historyStart]!;
-      if (length <= maxHistory && oldest.time > now - freshMs) break;
+      const oldest = this.#history[this.#historyStart];
+      if (oldest === undefined) break;
+      const isWanted = length <= minHistory || (length <= maxHistory && oldest.time > now - freshMs);
+      if (isWanted && this.#historyBytes <= maxHistoryBytes) break;
       // Never between two changes of one revision.
       const revision = oldest.revision;
-      while (this.#history[this.#historyStart]?.revision === revision) this.#historyStart++;
+      while (this.#history[this.#historyStart]?.revision === revision) {
+        this.#historyBytes -= this.#history[this.#historyStart]!.bytes;
+        this.#history[this.#historyStart++] = undefined;
+      }
       this.#historyFloor = revision;
     }
     if (this.#historyStart > 4096 && this.#historyStart * 2 > this.#history.length) {

@@ -93,7 +93,10 @@ export interface SelectedEvent {
 }
 
 /** An object that begins to match was ADDED for this watcher, one that ceases to match DELETED. */
-export function selectEvent(selection: Selection, event: Omit<CacheEvent, 'time'>): SelectedEvent | undefined {
+export function selectEvent(
+  selection: Selection,
+  event: Omit<CacheEvent, 'time' | 'bytes'>,
+): SelectedEvent | undefined {
   const { row } = selection;
   if (selection.labels === undefined && selection.fields === undefined) {
     if (selection.namespace !== '' && event.object.namespace !== selection.namespace) return undefined;

@@ -3,7 +3,7 @@ import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource
 import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { inPresentForm } from '../codec/present-form.ts';
-import { copyJson } from '../patch/json-value.ts';
+import { copyJson, type JsonObject } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 
 /**
@@ -52,17 +52,19 @@ function endOfObject(json: ByteText, from: number): number {
 
 /** The JSON text under which `object` is stored: type and metadata first, without its resource version. */
 export function encodeForStore(row: ResourceRow, object: KubernetesObject): ByteText {
-  const { kind: _kind, apiVersion: _apiVersion, metadata, ...rest } = object;
-  const { resourceVersion: _revision, ...meta } = metadata ?? {};
-  return byteText(
-    stringifyExact({ kind: row.handle.kind, apiVersion: apiVersionOf(row.handle), metadata: meta, ...rest }),
-  );
+  const ordered = typeFirst(row, object);
+  if (ordered.metadata?.resourceVersion !== undefined)
+    ordered.metadata = { ...ordered.metadata, resourceVersion: undefined };
+  return byteText(stringifyExact(ordered));
 }
 
 /** `namespace/name`, or `name` of a cluster-scoped object. */
 export function cacheKey(namespace: string, name: string): string {
   return namespace === '' ? name : `${namespace}/${name}`;
 }
+
+const freshMs = 10;
+const recent: StoredObject[] = [];
 
 /** What selectors look at. */
 interface Selectable {
@@ -90,6 +92,11 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   #spliced = false;
   /** An object takes several times the memory of its text: it is kept for as long as someone uses it. */
   #object: WeakRef<T> | undefined;
+  /**
+   * What the text was made of, for those who hear of the write. Not weakly held unless one of them asks for it: V8 moves all that a `WeakRef`
+   * holds into its old heap, which it takes long pauses to collect.
+   */
+  #fresh: T | undefined;
   /** This process has made the text. */
   readonly #isOwn: boolean;
   #selectable: Selectable | undefined;
@@ -102,7 +109,12 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.revision = revision;
     this.#text = text;
     this.#isOwn = object !== undefined;
-    if (object !== undefined) this.#object = new WeakRef(object);
+    this.#fresh = object;
+    if (object !== undefined && recent.push(this) === 1) setTimeout(StoredObject.#forgetFresh, freshMs).unref();
+  }
+
+  static #forgetFresh(): void {
+    for (const stored of recent.splice(0)) stored.#fresh = undefined;
   }
 
   get namespace(): string {
@@ -123,15 +135,21 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   get object(): T {
     let object = this.#object?.deref();
     if (object === undefined) {
-      object = this.#isOwn ? this.#decode() : inPresentForm(this.row.handle.definition, this.#decode());
+      object = this.borrow();
       this.#object = new WeakRef(object);
     }
     return object;
   }
 
-  /** As `object`, for a reader that passes once over many: what it decodes is not shared. */
+  /** As `object`, for one who will not keep it: what it decodes is not shared. */
+  borrow(): T {
+    if (this.#isOwn) return this.peek();
+    return this.#object?.deref() ?? inPresentForm(this.row.handle.definition, this.#decode());
+  }
+
+  /** As `borrow`, for a reader that passes once over many, and takes them in the form that they were stored in. */
   peek(): T {
-    return this.#object?.deref() ?? this.#decode();
+    return this.#fresh ?? this.#object?.deref() ?? this.#decode();
   }
 
   #decode(): T {
@@ -190,7 +208,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
 
   /** The same object at another revision: what a watcher is told of a deletion. */
   withRevision(revision: number): StoredObject<T> {
-    const object = this.object;
+    const object = this.borrow();
     const copy = { ...object, metadata: { ...object.metadata, resourceVersion: String(revision) } };
     return new StoredObject<T>(this.row, this.key, revision, encodeForStore(this.row, copy), copy);
   }
@@ -249,9 +267,12 @@ export function viewOf(stored: StoredObject, row: ResourceRow): StoredObject | P
   return row.convert === undefined ? stored.viewAs(row) : viewsOf([stored], row).then(([view]) => view!);
 }
 
-function typeFirst(row: ResourceRow, object: KubernetesObject): KubernetesObject {
-  const { kind: _kind, apiVersion: _apiVersion, metadata, ...rest } = object;
-  return { kind: row.handle.kind, apiVersion: apiVersionOf(row.handle), metadata: metadata ?? {}, ...rest };
+function typeFirst({ handle }: ResourceRow, object: KubernetesObject): KubernetesObject {
+  const ordered: JsonObject = { kind: handle.kind, apiVersion: apiVersionOf(handle), metadata: object.metadata ?? {} };
+  for (const name in object) {
+    if (name !== 'kind' && name !== 'apiVersion' && name !== 'metadata') ordered[name] = (object as JsonObject)[name];
+  }
+  return ordered;
 }
 
 function parseObject(row: ResourceRow, text: string): KubernetesObject | undefined {

@@ -1,5 +1,5 @@
-/** How long one request may keep a turn of the event loop: everybody else waits for that long. */
-export const turnMs = 2;
+/** How long one request may keep a turn of the event loop: everybody else waits for that long, and a write takes several turns. */
+export const turnMs = 0.5;
 /** How many items are looked at between two looks at the clock. */
 const glanceEvery = 16;
 

@@ -54,7 +54,8 @@ export class Update {
       const view = await viewOf(current, row);
       let prepared: { next: KubernetesObject; held: Reservation | undefined } | undefined;
       try {
-        prepared = await this.#prepareUpdate(target, view.object, await compute(view.object), write);
+        const old = view.borrow();
+        prepared = await this.#prepareUpdate(target, old, await compute(old), write);
       } catch (error) {
         // A refusal counts only if it was about the newest state.
         if (fresh) throw error;

@@ -97,7 +97,7 @@ export function admissionOf(
     identity,
     dryRun,
     warn,
-    ...(notes && { notes }),
+    notes,
     options,
   };
 }

@@ -1,9 +1,11 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
 import { decodeBody, invalidPatch, type RequestBody } from '../codec/decode-body.ts';
 import { inFieldOrder } from '../codec/field-order.ts';
 import { cloneWithFractions } from '../customresources/fractions.ts';
+import { withManagedFields } from '../patch/managers.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { conflict } from '../status-errors.ts';
 import { registryPrefix } from './cache-hub.ts';
@@ -12,6 +14,19 @@ import { dropRepeatedOwners, nameMismatch, setNamespace } from './object-metadat
 import { cacheKey, type StoredObject } from './stored-object.ts';
 import { Update } from './update.ts';
 import type { ComputeUpdate, UpdateTarget, WriteParts, WriteRequest } from './write-request.ts';
+
+/** What a patch has made of an object. */
+interface Patched extends RequestBody {
+  /** What a refusal shows, if not the object. */
+  readonly shown?: unknown;
+  /** Apart from the value when they are the server's own work, which needs no decoding. */
+  readonly managedFields?: ManagedFieldsEntry[] | undefined;
+}
+
+function patchedText({ handle }: ResourceRow, { value, managedFields }: Patched): string {
+  const whole = managedFields === undefined ? value : withManagedFields(value as KubernetesObject, managedFields);
+  return stringifyWritten(inFieldOrder(handle.definition, whole));
+}
 
 /** Writes as clients send them: decoded, then created or updated. */
 export class Writes {
@@ -76,28 +91,27 @@ export class Writes {
   /** A patch: `patch` makes the JSON of the next object from that of the current one. */
   async patch(
     target: UpdateTarget,
-    patch: (current: KubernetesObject) => RequestBody & { readonly shown?: unknown },
+    patch: (current: KubernetesObject) => Patched,
     write: WriteRequest,
   ): Promise<StoredObject> {
     const { row, name } = target;
     return this.update(
       target,
       (current) => {
-        // A retry must not warn twice.
-        const warnings = new Set<string>();
         const patched = patch(current);
         const next = decodeBody<KubernetesObject>(
           row.handle,
           patched,
           write.fieldValidation,
-          (text) => warnings.add(text),
+          write.warn,
           (why, _label, converted) =>
             patched.shown === undefined
-              ? invalidPatch(stringifyWritten(inFieldOrder(row.handle.definition, patched.value)), why)
+              ? invalidPatch(patchedText(row, patched), why)
               : invalidPatch(patched.shown, converted),
         );
-        for (const warning of warnings) write.warn(warning);
+
         next.metadata ??= {};
+        if (patched.managedFields !== undefined) next.metadata.managedFields = patched.managedFields;
         if ((next.metadata.name ?? '') !== name) {
           throw nameMismatch(next.metadata.name ?? '', name);
         }

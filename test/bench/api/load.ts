@@ -1,10 +1,12 @@
 import { once } from 'node:events';
-import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { connect, type TLSSocket } from 'node:tls';
+import { Http2Connection } from '../../../daemon/http2/connection.ts';
+import { encodeHeaders } from '../../../daemon/http2/hpack.ts';
+import { ignoring } from '../../../daemon/http2/stream.ts';
 
 /**
  * The load generator of the API bench, in a process of its own: it takes a task from its parent, keeps so many requests
- * under way for so long, and answers with the count and the latencies. HTTP/1.1 is spoken on bare TLS sockets, so that
+ * under way for so long, and answers with the count and the latencies. HTTP/1.1 is spoken on bare TLS sockets and HTTP/2 without Node's streams, so that
  * the generator costs as little as may be of the machine that both share.
  */
 export interface LoadTask {
@@ -161,20 +163,35 @@ function loopHttp1(socket: TLSSocket, task: LoadTask, until: number): Promise<vo
 const streamsPerSession = 8;
 
 async function runHttp2(task: LoadTask, begin: () => number): Promise<void> {
-  const url = `https://${task.host}:${task.port}`;
-  const { ca, cert, key, clients } = task;
-  const sessions = Array.from({ length: Math.ceil(clients / streamsPerSession) }, () =>
-    connectHttp2(url, { ca, cert, key, settings: { initialWindowSize: 1 << 22 } }),
+  const { clients } = task;
+  const sockets = Array.from({ length: Math.ceil(clients / streamsPerSession) }, () => dial(task, 'h2'));
+  await Promise.all(sockets.map((socket) => once(socket, 'secureConnect')));
+  const sessions = sockets.map(
+    (socket) =>
+      new Http2Connection(socket, {
+        side: 'client',
+        streamWindow: 1 << 22,
+        connectionWindow: 1 << 24,
+        maxStreams: 0,
+        onClose(error) {
+          if (error !== undefined) errors++;
+        },
+      }),
   );
-  await Promise.all(sessions.map((session) => once(session, 'connect')));
-  for (const session of sessions) session.setLocalWindowSize(1 << 24);
   const until = begin();
-  const sessionOf = (client: number) => sessions[Math.floor(client / streamsPerSession)] as ClientHttp2Session;
+  const sessionOf = (client: number) => sessions[Math.floor(client / streamsPerSession)]!;
   await Promise.all(Array.from({ length: clients }, (_, client) => loopHttp2(sessionOf(client), task, until)));
-  for (const session of sessions) session.destroy();
+  for (const session of sessions) session.close();
 }
 
-function loopHttp2(session: ClientHttp2Session, task: LoadTask, until: number): Promise<void> {
+function loopHttp2(session: Http2Connection, task: LoadTask, until: number): Promise<void> {
+  const sameHeaders = encodeHeaders({
+    ':method': task.method,
+    ':scheme': 'https',
+    ':authority': 'bench',
+    accept: task.accept ?? 'application/json',
+    ...(task.body === undefined ? {} : { 'content-type': task.contentType ?? 'application/json' }),
+  });
   return new Promise((resolve) => {
     const whenDue = pace(task);
     const send = (started: number): void => {
@@ -184,25 +201,25 @@ function loopHttp2(session: ClientHttp2Session, task: LoadTask, until: number): 
       }
       const number = String(next++);
       const wrapped = String(next % (task.wrap ?? Number.MAX_SAFE_INTEGER));
-      const stream = session.request(
-        {
-          ':method': task.method,
-          ':path': task.path.replaceAll('{n}', wrapped),
-          accept: task.accept ?? 'application/json',
-          ...(task.body === undefined ? {} : { 'content-type': task.contentType ?? 'application/json' }),
+      const body = Buffer.from(task.body?.replaceAll('{n}', number).replaceAll('{w}', wrapped) ?? '');
+      const headers = [
+        encodeHeaders({ ':path': task.path.replaceAll('{n}', wrapped) }),
+        sameHeaders,
+        encodeHeaders({ 'content-length': String(body.length) }),
+      ];
+      const stream = session.request(Buffer.concat(headers), {
+        ...ignoring,
+        onHeaders(answer) {
+          if (Number(answer[':status']) >= 300) errors++;
         },
-        { endStream: task.body === undefined },
-      );
-      stream.on('response', (headers) => {
-        if ((headers[':status'] ?? 0) >= 300) errors++;
+        onClose(error) {
+          if (error !== undefined) errors++;
+          answered(started);
+          whenDue(send);
+        },
       });
-      stream.on('error', () => errors++);
-      stream.on('data', () => undefined);
-      stream.on('close', () => {
-        answered(started);
-        whenDue(send);
-      });
-      if (task.body !== undefined) stream.end(task.body.replaceAll('{n}', number).replaceAll('{w}', wrapped));
+      if (body.length > 0) stream.write(body);
+      stream.end();
     };
     whenDue(send);
   });

@@ -1,0 +1,17 @@
+import { nextTurn } from '../registry/turns.ts';
+
+/**
+ * The code of one write is larger than a processor's caches: a request that runs through it alone finds nothing where the one before left it.
+ * So requests that arrive in one turn of the event loop begin together at its end. Each `await` then lets the next one take the same step
+ * (cohort scheduling: Larus and Parkes, 2002). A request that comes alone waits for nobody.
+ */
+
+let gathering: Promise<void> | undefined;
+
+/** Resolves when the caller may begin; callers do so in their order. */
+export function joinCohort(): Promise<void> {
+  gathering ??= nextTurn().then(() => {
+    gathering = undefined;
+  });
+  return gathering;
+}
