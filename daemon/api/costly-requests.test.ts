@@ -1,3 +1,5 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { gunzipSync } from 'node:zlib';
 import t from 'tap';
 import { TestingHttp } from './testing-http.ts';
 import { startTestingServer } from './testing-server.ts';
@@ -110,4 +112,28 @@ t.test('long YAML', async (t) => {
     Object.values(plain.body.data),
     many(2000, () => 'ü'),
   );
+});
+
+t.test('a long list of large and small objects reaches slow readers whole', async (t) => {
+  const values = many(300, (index) => `${index}ü`.repeat(index % 10 === 0 ? 100_000 : index + 1));
+  for (const [index, a] of values.entries())
+    await http.post(maps, { metadata: { name: `n${1000 + index}`, labels: { a: 'a' } }, data: { a } });
+  for (const http2 of [false, true]) {
+    const { agent } = new TestingHttp(server, server.admin, { http2 });
+    t.teardown(() => agent.destroy());
+    for (const coding of ['identity', 'gzip']) {
+      const { body } = await agent.request({
+        origin: server.api.url,
+        method: 'GET',
+        path: `${maps}?labelSelector=a`,
+        headers: { 'accept-encoding': coding },
+      });
+      await delay(200);
+      const bytes = Buffer.from(await body.arrayBuffer());
+      const { items }: { items: { data: { a: string } }[] } = JSON.parse(
+        String(coding === 'gzip' ? gunzipSync(bytes) : bytes),
+      );
+      t.ok(items.map(({ data }) => data.a).join() === values.join(), `${coding}, HTTP/${http2 ? 2 : 1.1}`);
+    }
+  }
 });

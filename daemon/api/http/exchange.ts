@@ -8,7 +8,6 @@ import {
 } from 'node:http2';
 import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import type { ByteText } from '../codec/byte-text.ts';
 import { entityTooLarge } from '../status-errors.ts';
 
 export type ResponseHeaders = Record<string, string | number | readonly string[]>;
@@ -16,7 +15,7 @@ export type ResponseHeaders = Record<string, string | number | readonly string[]
 /** A response that is written piece by piece. */
 export interface ResponseStream {
   /** False: the client is behind. */
-  write(chunk: Buffer | ByteText): boolean;
+  write(chunk: Buffer | string): boolean;
   end(): void;
   /** Resolves when what was written has been taken, or the client is gone. */
   drained(): Promise<void>;
@@ -170,7 +169,7 @@ export class Http1Exchange implements Exchange {
     return {
       write: (chunk) => {
         this.sentBytes += chunk.length;
-        return response.write(chunk, 'latin1');
+        return response.write(chunk);
       },
       end: () => response.end(),
       drained: () => drained(response),
@@ -260,7 +259,7 @@ export class Http2Exchange implements Exchange {
       write: (chunk) => {
         if (stream.destroyed || stream.closed || stream.writableEnded) return true;
         this.sentBytes += chunk.length;
-        return stream.write(chunk, 'latin1');
+        return stream.write(chunk);
       },
       end: () => {
         if (!stream.writableEnded) stream.end();

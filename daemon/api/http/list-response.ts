@@ -1,16 +1,16 @@
 import { apiVersionOf } from '../../apimachinery/resource.ts';
-import { type ByteText, byteText, byteTextOf } from '../codec/byte-text.ts';
+import { type ByteText, bytesOf, byteText, byteTextOf } from '../codec/byte-text.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
 import { listHead } from '../protobuf/envelope.ts';
 import type { ListPage } from '../registry/reads.ts';
 import { type StoredObject, typeLength } from '../registry/stored-object.ts';
-import { inTurns, nextTurn, turnMs } from '../registry/turns.ts';
+import { inTurns, Turns } from '../registry/turns.ts';
 import { columnDefinitions, type IncludeObject, needsWholeList, tableRow } from '../table/table.ts';
 import { listMeta, listObject, listTable, ownListMeta, partialList, protobufPayload, saysItemTypes } from './encode.ts';
 import type { Exchange } from './exchange.ts';
 import type { Representation } from './negotiate.ts';
 import { inBeta } from './object-forms.ts';
-import { acceptsGzip, commonHeaders, openBody, sendBytes, sendValue } from './response.ts';
+import { acceptsGzip, commonHeaders, openBody, type ResponseBody, sendBytes, sendValue } from './response.ts';
 
 /** A list as it is sent: what comes first, then each object, then the end. */
 interface ListForm {
@@ -26,9 +26,8 @@ interface ListForm {
 }
 
 /** What is made at a time, in bytes: joining many small texts costs less than sending them. */
-const pieceBytes = 64 * 1024;
-/** How many items are made between two looks at the clock. */
-const glanceEvery = 16;
+const pieceBytes = 256 * 1024;
+
 /** Lists of up to so many objects are made at once. */
 const shortList = 250;
 /** Of whole objects up to so many the length is told beforehand. */
@@ -82,24 +81,37 @@ function formOfList(page: ListPage, representation: Representation, include: Inc
   );
 }
 
-/** The items of a list joined in pieces, none of which takes long to make. Not in buffers: each 64 MiB of those make V8 mark its whole heap. */
-function* piecesOf<T>(items: readonly T[], textOf: (item: T) => ByteText, separator: string): Generator<ByteText> {
-  let parts: ByteText[] = [];
+/**
+ * Writes `count` texts in pieces, none of which takes long to make. One buffer serves for all of them where it can: each 64 MiB of new
+ * ones make V8 mark its whole heap.
+ */
+async function writeInPieces(
+  body: ResponseBody,
+  count: number,
+  textAt: (index: number) => ByteText,
+  separator: string,
+  isClosed: () => boolean,
+): Promise<void> {
+  let piece = Buffer.allocUnsafeSlow(pieceBytes);
   let size = 0;
-  let began = performance.now();
-  for (let i = 0; i < items.length; i++) {
-    const text = textOf(items[i]!);
-    parts.push(text);
-    size += text.length;
-    if (size >= pieceBytes || (parts.length % glanceEvery === 0 && performance.now() - began >= turnMs)) {
-      yield parts.join(separator);
-      // The next piece begins with a separator, if anything follows.
-      parts = [''];
+  const turns = new Turns();
+  for (let i = 0; i < count; i++) {
+    const text = textAt(i);
+    const needed = separator.length + text.length;
+    const isFull = size + needed > piece.length;
+    if (isFull) {
+      const isFree = size === 0 || (await body.write(piece.subarray(0, size)));
+      if (!isFree || needed > piece.length) piece = Buffer.allocUnsafeSlow(Math.max(pieceBytes, needed));
       size = 0;
-      began = performance.now();
     }
+    if (isFull || turns.isOver()) {
+      await turns.giveWay();
+      if (isClosed()) return;
+    }
+    if (i > 0) for (let at = 0; at < separator.length; at++) piece[size++] = separator.charCodeAt(at);
+    size += piece.write(text, size, text.length, 'latin1');
   }
-  yield parts.join(separator);
+  await body.write(piece.subarray(0, size));
 }
 
 /**
@@ -140,7 +152,7 @@ export async function sendList(
   exchange.onClose(() => {
     closed = true;
   });
-  let pieces = piecesOf(page.items, form.item, form.separator);
+  let textAt = (index: number) => form.item(page.items[index]!);
   let itemBytes = form.knownLength;
   if (form.sized === true) {
     const made: ByteText[] = [];
@@ -149,19 +161,16 @@ export async function sendList(
     });
     if (closed) return;
     itemBytes = made.reduce((sum, text) => sum + text.length, 0);
-    pieces = piecesOf(made, (text) => text, form.separator);
+    textAt = (index) => made[index]!;
   }
   const head = form.head(itemBytes ?? 0);
   const compress = acceptsGzip(exchange);
   if (itemBytes !== undefined && !compress) headers['Content-Length'] = head.length + itemBytes + form.end.length;
   headers['Content-Type'] = contentType;
   const body = openBody(exchange, 200, headers, compress);
-  await body.write(head);
-  for (const piece of pieces) {
-    if (closed) return;
-    await body.write(piece);
-    await nextTurn();
-  }
-  await body.write(form.end);
+  await body.write(bytesOf(head));
+  await writeInPieces(body, page.items.length, textAt, form.separator, () => closed);
+  if (closed) return;
+  await body.write(bytesOf(form.end));
   body.end();
 }

@@ -4,7 +4,6 @@ import type { ApiError } from '../../apimachinery/api-error.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
-import type { ByteText } from '../codec/byte-text.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import type { Exchange, ResponseHeaders, ResponseStream } from './exchange.ts';
 import { errorFormat, type Representation } from './negotiate.ts';
@@ -130,18 +129,25 @@ export function sendError(exchange: Exchange, error: ApiError, warnings: readonl
 
 const noQuery = new URLSearchParams();
 
-/** A stream of response bytes, compressed or not; `write` waits while the client is behind. */
+export interface ResponseBody {
+  /** Waits while the client is behind; yields whether `chunk` may be written over. */
+  write(chunk: Buffer): Promise<boolean>;
+  end(): void;
+}
+
+/** A stream of response bytes, compressed or not. */
 export function openBody(
   exchange: Exchange,
   status: number,
   headers: ResponseHeaders,
   compress: boolean,
-): { write(chunk: ByteText): Promise<void>; end(): void } {
+): ResponseBody {
   if (!compress) {
     const stream = exchange.stream(status, headers);
     return {
       async write(chunk) {
         if (!stream.write(chunk)) await stream.drained();
+        return stream.backlog === 0;
       },
       end: () => stream.end(),
     };
@@ -161,10 +167,11 @@ export function openBody(
   return {
     write: (chunk) =>
       new Promise((resolve) => {
-        compressor.once('close', resolve);
-        compressor.write(chunk, 'latin1', () => {
-          compressor.off('close', resolve);
-          resolve();
+        const lost = () => resolve(false);
+        compressor.once('close', lost);
+        compressor.write(chunk, () => {
+          compressor.off('close', lost);
+          resolve(true);
         });
       }),
     end: () => {

@@ -1,19 +1,42 @@
-/** How long one request may keep a turn of the event loop: everybody else waits for that long, and a write takes several turns. */
-export const turnMs = 0.5;
+/** The longest that one request may keep a turn of the event loop: everybody else waits for that long. */
+export const turnMs = 2;
+/** The same while others have little to do: a write takes several turns, and waits in each. */
+const shortTurnMs = 0.5;
 /** How many items are looked at between two looks at the clock. */
 const glanceEvery = 16;
 
 export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+/** The share of the thread that one long piece of work has: all that is left over, and about a third of a busy one. */
+export class Turns {
+  #until = performance.now() + turnMs;
+  #items = 0;
+
+  /** To be asked before each item. */
+  isOver(): boolean {
+    return ++this.#items % glanceEvery === 0 && performance.now() >= this.#until;
+  }
+
+  /** Lets turns pass until one had little to do, or the others have had their share. */
+  async giveWay(): Promise<void> {
+    const began = performance.now();
+    let now = began;
+    let before: number;
+    do {
+      before = now;
+      await nextTurn();
+      now = performance.now();
+    } while (now - before > shortTurnMs / 4 && now - began < turnMs);
+    this.#until = now + Math.min(turnMs, Math.max(shortTurnMs, (now - began) / 2));
+  }
+}
+
 /** Visits all items, however many they are, while others are served in between. A few are visited at once. */
 export async function inTurns<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
-  let began = performance.now();
-  for (let i = 0; i < items.length; i++) {
-    if (i % glanceEvery === glanceEvery - 1 && performance.now() - began >= turnMs) {
-      await nextTurn();
-      began = performance.now();
-    }
-    visit(items[i]!);
+  const turns = new Turns();
+  for (const item of items) {
+    if (turns.isOver()) await turns.giveWay();
+    visit(item);
   }
 }
 
