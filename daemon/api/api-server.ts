@@ -252,6 +252,11 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       endpoints: ['healthz', 'livez', 'readyz'],
       failure: () => (registry.hub.ready ? undefined : 'the caches are not loaded'),
     },
+    {
+      name: 'etcd-readiness',
+      endpoints: ['readyz'],
+      failure: () => (registry.hub.ready ? undefined : 'the caches are not loaded'),
+    },
     { name: 'informer-sync', endpoints: ['readyz'], failure: () => (registry.hub.ready ? undefined : 'not synced') },
     {
       name: 'poststarthook/rbac/bootstrap-roles',

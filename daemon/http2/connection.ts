@@ -30,6 +30,8 @@ export interface ConnectionOptions {
 
 /** Bytes all header blocks of one stream may have together. */
 const maxHeaderBytes = 64 * 1024;
+/** Pings, settings and calls that the other side may send while it reads nothing: their answers wait here, whatever the windows say (RFC 9113, 10.5). */
+const maxUnreadAnswers = 100_000;
 
 /**
  * HTTP/2 (RFC 9113) on a socket, as gRPC needs it: no server push, no priorities. Node's own HTTP/2 makes a stream with events and
@@ -53,6 +55,7 @@ export class Http2Connection {
   /** A header block that goes on in the next frame. */
   #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[]; bytes: number } | undefined;
   #pings: (() => void)[] = [];
+  #unreadAnswers = 0;
   #closed = false;
 
   constructor(socket: Socket, options: ConnectionOptions) {
@@ -77,6 +80,7 @@ export class Http2Connection {
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('drain', () => {
       this.writer.congested = false;
+      this.#unreadAnswers = 0;
       this.#flushWaiting();
     });
     socket.on('error', (error) => this.#over(error));
@@ -244,6 +248,13 @@ export class Http2Connection {
   #take(type: number, flags: number, id: number, bytes: Buffer, start: number, end: number): void {
     if (this.#block !== undefined && (type !== frameType.continuation || id !== this.#block.stream)) {
       throw new Http2Error(errorCode.protocol, 'a header block is interrupted');
+    }
+    const isAnswered =
+      type === frameType.ping ||
+      type === frameType.settings ||
+      (type === frameType.headers && this.#options.side === 'server');
+    if (isAnswered && this.writer.congested && ++this.#unreadAnswers > maxUnreadAnswers) {
+      throw new Http2Error(errorCode.enhanceYourCalm, 'too many answers are not read');
     }
     switch (type) {
       case frameType.data:

@@ -94,6 +94,11 @@ const meant: readonly KnownDifference[] = [
     title: /^(update|apply) ReplicationController/,
     line: /^extra warning 299 - "spec\.template/,
   },
+  {
+    why: 'no cell without a column',
+    title: / IPAddress#.* as a table/,
+    line: /^\.rows\[0\]\.cells is (\[.*)\], not \1,"<age>"\]$/,
+  },
   { why: 'a list that the schema requires is empty, not null', line: /\.(limits|rules|drivers) is \[\], not null/ },
   {
     why: 'more is served: tables of subresources, selectors of ReplicaSets and nodes',
@@ -107,12 +112,12 @@ const left: readonly KnownDifference[] = [
   {
     why: 'an empty list or map counts as none, where Go tells them apart',
     title:
-      /(overhead|supplementalGroups|[pP]olicies|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
+      /(overhead|supplementalGroups|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
     line: any,
   },
   {
     why: 'managers of empty lists, of fields that are dropped, and of what is never stored',
-    title: /=\[\]|secrets|clusterTrustBundle|podCertificate|Lease#|reviews|^pods: POST \$t|^webhooks: .*scale/,
+    title: /=\[\]|secrets|clusterTrustBundle|podCertificate|Lease#|^pods: POST \$t|^webhooks: .*scale/,
     line: managers,
   },
   {
@@ -120,11 +125,10 @@ const left: readonly KnownDifference[] = [
     title: / NetworkPolicy#.*=(\[\]|\{\})/,
     line: /^\.metadata\.generation/,
   },
-  { why: 'the manager of the status of flow schemas', title: / FlowSchema#/, line: /managedFields\S*\/status/ },
+
   {
-    why: 'odd metadata in updates, and a generateName beside a name that is prescribed',
-    title:
-      /^(update|apply).* metadata\.(generateName|selfLink|deletion|name=)|^update\/status CronJob.*finalizers|(APIService|Definition)#\d metadata\.generateName/,
+    why: 'odd metadata in updates',
+    title: /^(update|apply).* metadata\.(generateName|selfLink|deletion|name=)|^update\/status CronJob.*finalizers/,
     line: any,
   },
   {
@@ -133,9 +137,9 @@ const left: readonly KnownDifference[] = [
     line: /^\.(object\.metadata\.|name )/,
   },
   {
-    why: 'rare rules: the second family of a headless Service, paths of type warnings, zeros in a load balancer IP',
-    title: /Service#3 .*ipFamil|fieldRef=|loadBalancerIP=/,
-    line: /secondary IP family|invalid JSONPath|non-standard IP/,
+    why: 'rare rules: the second family of a headless Service, paths of type warnings',
+    title: /Service#3 .*ipFamil|fieldRef=/,
+    line: /secondary IP family|invalid JSONPath/,
   },
   {
     why: 'a dry run of autoscaling/v1 does not show current metrics as an annotation',
@@ -143,33 +147,33 @@ const left: readonly KnownDifference[] = [
     line: /^\.metadata/,
   },
   {
-    why: 'OpenAPI lacks unions and types that no kind has',
+    why: 'OpenAPI lacks types that no kind has',
     title: /^\/openapi/,
-    line: /(unions|DeleteOptions\S+kind|APIResource(List)?|WatchEvent|RawExtension) is undefined/,
+    line: /(DeleteOptions\S+kind|APIResource(List)?|WatchEvent|RawExtension) is undefined/,
   },
   {
     why: 'objects and permissions for features that Balsa lacks',
-    line: /legacy-service-account-token-tracking|^missing permission \S+ \S*(devicetaintrules|\/services|leases kube-scheduler|leasecandidates {2}deletecollection)/,
+    line: /legacy-service-account-token-tracking|^missing permission \S+ \S*devicetaintrules/,
   },
   {
     why: 'both refuse, with more causes or other words',
     title: new RegExp(
       [
-        'Pod#.* spec.(serviceAccount|schedulingGates=|containers=|\\S+metadata.uid)',
+        'Pod#.* spec.(schedulingGates=|containers=|\\S+metadata.uid)',
         'Service#.*ipFamilies',
         'Job#.* (metadata.name|spec=|spec.template)',
         'allocatedResources=',
         'requestMappings=',
         'PersistentVolume#.*nodeAffinity',
         'update ControllerRevision',
-        '(update|apply) VolumeAttachment',
+
         'clientConfig.service',
         'spec.variables',
-        'APIService#.*metadata.name',
+
         'spec.request=',
         'CustomResourceDefinition#',
         'update EndpointSlice.*addressType',
-        'GET .*(proxy/|/log|jobs\\?fieldSelector=a=a)$',
+        'GET .*(proxy/|/log)$',
       ].join('|'),
     ),
     line: otherWords,

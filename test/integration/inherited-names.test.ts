@@ -24,13 +24,14 @@ const shared = Reflect.ownKeys(Object.prototype);
 const variants = new Variants((await http.get('/openapi/v2')).body.definitions);
 await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
 
-/** Sends `text` with each name in the place of `NAME`. */
-async function differences(method: string, path: string, type: string, text: string): Promise<string[]> {
+/** Sends a request with each name in the place of `NAME`. */
+async function differences(method: string, path: string, type: string, text?: string, headers = {}): Promise<string[]> {
   const found = twins.map(async ([inherited, plain]) => {
     const answerTo = async (name: string) => {
-      const answer = await http.send(method, `${path}?dryRun=All&fieldManager=test`, text.replaceAll('NAME', name), {
-        'content-type': `application/${type}`,
-      });
+      const url = `${path}${path.includes('?') ? '' : '?dryRun=All&fieldManager=test'}`;
+      const request = { url, text, headers: { 'content-type': `application/${type}`, ...headers } };
+      const named: typeof request = JSON.parse(JSON.stringify(request).replaceAll('NAME', name));
+      const answer = await http.send(method, named.url, named.text, named.headers);
       return comparable(JSON.parse(JSON.stringify(answer).replaceAll(name, 'NAME').replaceAll(btoa(name), 'NAME')));
     };
     for (;;) {
@@ -74,3 +75,45 @@ for (const { title, handle, collection, object, enters } of samples()) {
     t.same(Reflect.ownKeys(Object.prototype), shared);
   });
 }
+
+t.test('in paths, queries and headers', async (t) => {
+  const account = '/api/v1/namespaces/default/serviceaccounts/default';
+  const parameters = [
+    'labelSelector=NAME',
+    'fieldSelector=NAME=a',
+    'resourceVersionMatch=NAME',
+    'includeObject=NAME',
+    'NAME=a',
+  ];
+  const paths = [
+    ...[
+      '',
+      '/api',
+      '/api/v1',
+      '/apis',
+      '/apis/apps',
+      '/apis/apps/v1',
+      '/openapi',
+      '/openapi/v3',
+      '/readyz',
+      '/debug/pprof',
+      '/debug/api_priority_and_fairness',
+      account,
+    ].map((path) => `${path}/NAME`),
+    '/apis/NAME/v1/NAME',
+    ...parameters.map((parameter) => `/api/v1/pods?${parameter}`),
+  ];
+  for (const path of paths) t.same(await differences('GET', path, 'json'), [], path);
+  t.same(await differences('DELETE', `${account}?propagationPolicy=NAME`, 'json'), []);
+  for (const body of ['{"kind":"NAME"}', '{"apiVersion":"NAME/NAME"}', '{"kind":{"NAME":1}}'])
+    t.same(await differences('PUT', account, 'json', body), [], body);
+  const review = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
+  for (const headers of [
+    { accept: 'NAME' },
+    { 'content-type': 'NAME' },
+    { NAME: 'a' },
+    { authorization: 'Bearer NAME' },
+    { 'impersonate-user': 'NAME', 'impersonate-group': 'NAME', 'impersonate-extra-NAME': 'a' },
+  ])
+    t.same(await differences('POST', review, 'json', '{}', headers), [], Object.keys(headers).join());
+});

@@ -1,8 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Pod, ServiceAccount, Volume } from '../../apimachinery/types/core-v1.ts';
+import { goQuoted } from '../codec/go-value.ts';
 import { randomSuffix } from '../registry/generated-name.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden } from '../status-errors.ts';
+import { pathSegment } from '../validation/names.ts';
 import type { AdmissionPlugin } from './admission.ts';
 import { refusal } from './admission.ts';
 
@@ -61,9 +63,15 @@ export function serviceAccountAdmission(registry: () => Registry): AdmissionPlug
         found = await find();
       }
       if (found === undefined) {
+        const problems = pathSegment(spec.serviceAccountName!);
+        const shown = goQuoted(spec.serviceAccountName!);
+        const why =
+          problems.length > 0
+            ? `invalid resource name ${shown}: [${problems.join(' ')}]`
+            : `serviceaccount ${shown} not found`;
         throw refusal(
           { row, name, object },
-          `error looking up service account ${namespace}/${spec.serviceAccountName}: serviceaccount "${spec.serviceAccountName}" not found`,
+          `error looking up service account ${namespace}/${spec.serviceAccountName}: ${why}`,
         );
       }
       const account = found.object as ServiceAccount;

@@ -113,6 +113,7 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
   {
     name: 'expand-controller',
     rules: [
+      rule('', ['services'], ['get']),
       rule('', ['persistentvolumes'], [...read, 'patch', 'update']),
       rule('', ['persistentvolumeclaims/status'], ['patch', 'update']),
       rule('', ['persistentvolumeclaims'], read),
@@ -168,6 +169,7 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
   {
     name: 'persistent-volume-binder',
     rules: [
+      rule('', ['services'], ['get']),
       rule('', ['persistentvolumes'], ['create', 'delete', ...read, 'update']),
       rule('', ['persistentvolumes/status'], ['update']),
       rule('', ['persistentvolumeclaims'], [...read, 'update']),

@@ -308,8 +308,12 @@ export const clusterRoles: readonly DefaultRole[] = [
     rules: [
       ...events,
       rule('coordination.k8s.io', ['leases'], ['create', 'list', 'watch']),
-      rule('coordination.k8s.io', ['leases'], ['get', 'update'], ['kube-scheduler']),
-      rule('coordination.k8s.io', ['leasecandidates'], ['create', 'delete', 'get', 'list', 'patch', 'update', 'watch']),
+      rule('coordination.k8s.io', ['leases'], ['get', 'list', 'update', 'watch'], ['kube-scheduler']),
+      rule(
+        'coordination.k8s.io',
+        ['leasecandidates'],
+        ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update', 'watch'],
+      ),
       rule('', ['nodes'], read),
       rule('', ['pods'], ['delete', ...read]),
       rule('', ['bindings', 'pods/binding'], ['create']),

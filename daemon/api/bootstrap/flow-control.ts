@@ -1,12 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { apiVersionOf } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
 import type { Logger } from '../../log/logger.ts';
 import { autoUpdateAnnotation, mandatory, suggested } from '../flowcontrol/default-objects.ts';
 import { changesSpec } from '../flowcontrol/priority-and-fairness.ts';
+import { applyServerSide } from '../patch/apply.ts';
 import { copyJson } from '../patch/json-value.ts';
+import { resetFieldsOf } from '../patch/reset-fields.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
 
@@ -123,14 +126,23 @@ async function markDangling(registry: Registry): Promise<void> {
       );
       const known = status?.conditions?.find(({ type }) => type === wanted.type);
       if (known?.status === wanted.status && known.message === wanted.message) return;
-      const change = (stored: KubernetesObject): KubernetesObject => {
-        const next = copyJson(stored) as FlowSchema;
-        const others = next.status?.conditions?.filter(({ type }) => type !== wanted.type) ?? [];
-        next.status = { conditions: [...others, { ...wanted, lastTransitionTime: formatTime() }] };
-        return next;
-      };
+      const conditions = [{ ...wanted, lastTransitionTime: formatTime() }];
+      const apiVersion = apiVersionOf(row.handle);
+      const config = { apiVersion, kind: row.handle.kind, metadata: { name }, status: { conditions } };
+      const change = (live: KubernetesObject) =>
+        applyServerSide<KubernetesObject>({
+          live,
+          config,
+          apiVersion,
+          definition: row.handle.definition,
+          manager: 'api-priority-and-fairness-config-consumer-v1',
+          subresource: 'status',
+          reset: resetFieldsOf(row, 'status'),
+          force: true,
+          now: new Date(),
+        });
       const target = { row, namespace: '', name, subresource: 'status' };
-      await registry.writes.update(target, change, selfWrite).catch(ignoreOthers);
+      await registry.writes.update(target, change, { ...selfWrite, operation: 'Apply' }).catch(ignoreOthers);
     }),
   );
 }

@@ -249,6 +249,9 @@ function compileMap(element: FieldType, goType: string): Decoder {
   };
 }
 
+/** Empty lists that say something else than none: no managers resets them, and no policies is refused, not filled in. */
+const meantEmpty: ReadonlySet<string> = new Set(['ObjectMeta.managedFields', 'HPAScalingRules.policies']);
+
 interface CompiledField {
   readonly decode: Decoder;
   /** Empty or zero, it is the same as left out. */
@@ -268,8 +271,8 @@ function compileStruct(name: string, definition: Definition): Decoder {
       const isMessage = typeof schema.t === 'string' && schema.t.startsWith('@');
       compiled.set(field, {
         decode: compileType(schema.t),
-        // No managers, said outright, is how they are reset.
-        omitEmpty: !isPointer && !isMessage && field !== 'managedFields',
+
+        omitEmpty: !isPointer && !isMessage && !meantEmpty.has(`${struct}.${field}`),
       });
     }
     return compiled;

@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
@@ -9,6 +10,7 @@ import { decodeBody, duplicateFields, type RequestBody } from '../codec/decode-b
 import { countKeys } from '../codec/duplicate-keys.ts';
 import { goQuoted } from '../codec/go-value.ts';
 import { builtInGroups, resourceFacts } from '../codec/schema.ts';
+import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
 import { selectionOf } from '../registry/selection.ts';
@@ -99,7 +101,7 @@ export class ResourceHandler {
     if (!isCustom && !isConnection(info)) checkMethod(context);
     const unsupported = () => (isCustom ? methodNotSupported(row.handle, info.verb) : methodNotAllowed());
     if (subresource !== '') {
-      const known = resourceFacts(group, version, resource)?.sub?.[subresource];
+      const known = own(resourceFacts(group, version, resource)?.sub, subresource);
       if (known === undefined && !row.handle.subresources.includes(subresource)) {
         throw isCustom ? notFound(row.handle, request.name) : noSuchResource();
       }
@@ -338,6 +340,7 @@ export class ResourceHandler {
       body: value,
       write,
     });
+    trackUnstored(result, handler.kind, write.fieldManager);
     this.#sendPlain(context, 201, result, representation);
   }
 

@@ -96,6 +96,22 @@ function scalarDefinition(definition: Definition, name: string, flavour: Flavour
   return { ...scalars[definition.t ?? 'any'] };
 }
 
+/** Structs in which one field says which of some others is set: that field first. */
+const unions: Readonly<Record<string, readonly string[]>> = {
+  'io.k8s.api.core.v1.AppArmorProfile': ['type', 'localhostProfile'],
+  'io.k8s.api.core.v1.SeccompProfile': ['type', 'localhostProfile'],
+  'io.k8s.api.flowcontrol.v1.LimitResponse': ['type', 'queuing'],
+  'io.k8s.api.flowcontrol.v1.PriorityLevelConfigurationSpec': ['type', 'exempt', 'limited'],
+  'io.k8s.api.flowcontrol.v1.Subject': ['kind', 'group', 'serviceAccount', 'user'],
+};
+
+function unionOf(definition: string): Json {
+  const [discriminator, ...members] = unions[definition] ?? [];
+  if (discriminator === undefined) return {};
+  const values = Object.fromEntries(members.map((name) => [name, name[0]!.toUpperCase() + name.slice(1)]));
+  return { 'x-kubernetes-unions': [{ discriminator, 'fields-to-discriminateBy': values }] };
+}
+
 /** The schema of one definition; what it refers to is added to `set.wanted`. */
 export function definitionSchema(name: string, set: SchemaSet): Json {
   const definition = apiFacts.definitions[name];
@@ -113,6 +129,7 @@ export function definitionSchema(name: string, set: SchemaSet): Json {
     type: 'object',
     ...(definition.required === undefined ? {} : { required: definition.required }),
     properties,
+    ...unionOf(name),
     ...(isAtomicStruct(name) ? { 'x-kubernetes-map-type': 'atomic' } : {}),
     ...(kind === undefined ? {} : { 'x-kubernetes-group-version-kind': [{ group, kind, version }] }),
   };

@@ -1,5 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { apiVersionOf } from '../../apimachinery/resource.ts';
+import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
+import { formatTime } from '../../apimachinery/time.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { difference, emptySet, type FieldSet, intersection, isEmptySet, union } from './field-set.ts';
@@ -110,6 +111,26 @@ export function trackUpdate(
   capUpdaters(managers);
   if (managers.size === 0) delete metadata.managedFields;
   else metadata.managedFields = encodeManagers(managers);
+}
+
+/** In place: the writer of what is answered and never stored, such as a review, owns its spec all the same. */
+export function trackUnstored(
+  object: KubernetesObject,
+  kind: Pick<Resource, 'group' | 'version' | 'definition'>,
+  manager: string,
+  subresource = '',
+): void {
+  const fields = addedFields({ spec: (object as JsonObject)['spec'] }, shapeOfDefinition(kind.definition));
+  if (isEmptySet(fields)) return;
+  const entry = encodeEntry({
+    name: manager,
+    operation: 'Update',
+    apiVersion: apiVersionOf(kind),
+    subresource,
+    time: formatTime(),
+    fields,
+  });
+  object.metadata = { ...object.metadata, managedFields: [entry] };
 }
 
 /** An object without the large parts that need no comparing: a status write does not look at the spec. */

@@ -70,9 +70,10 @@ export class Deletion {
         throw notFound(row.handle, name);
       }
       const view = await viewOf(current, row);
+      const old = view.borrow();
       // The mark has changed the version that was asked for.
-      if (marked === undefined) checkPreconditions(row, name, view.object, options.preconditions);
-      const plan = planDeletion(row, view.object, options);
+      if (marked === undefined) checkPreconditions(row, name, old, options.preconditions);
+      const plan = planDeletion(row, old, options);
       if (plan === 'pending') return { object: view, gone: false };
       const admission = {
         operation: 'DELETE' as const,
@@ -80,7 +81,7 @@ export class Deletion {
         namespace,
         name,
         subresource: '',
-        old: view.object,
+        old,
         identity: write.identity,
         dryRun: write.dryRun,
         warn: write.warn,

@@ -53,7 +53,9 @@ export function selectionOf(
       throw badRequest(
         row.selectableFields === undefined
           ? `"${requirement.field}" is not a known field selector: only "metadata.name", "metadata.namespace"`
-          : `field label not supported: ${requirement.field}`,
+          : row.storage === 'jobs'
+            ? `field label "${requirement.field}" not supported for Job`
+            : `field label not supported: ${requirement.field}`,
       );
     }
   }

@@ -7,6 +7,7 @@ import {
   runValidateUpdate,
 } from '../validation/builtin-validation.ts';
 import type { Errors } from '../validation/field-error.ts';
+import { pathSegment } from '../validation/names.ts';
 import { validateObjectMeta } from '../validation/object-meta.ts';
 import type { FieldError, UpdateStrategy } from './resource-row.ts';
 
@@ -32,9 +33,15 @@ const looseGroups = new Set([
 export function validationOf(handle: Resource): RowValidation {
   const kind: KindRules = rulesOf(handle);
   const name = kind.name ?? defaultNameCheck;
-  const withMeta = (object: KubernetesObject, rest: (errors: Errors) => void): Errors => {
+  const withMeta = (object: KubernetesObject, rest: (errors: Errors) => void, checkName = name): Errors => {
     const errors: Errors = [];
-    validateObjectMeta(object, handle.namespaced, name, errors, kind.anyFinalizer ?? looseGroups.has(handle.group));
+    validateObjectMeta(
+      object,
+      handle.namespaced,
+      checkName,
+      errors,
+      kind.anyFinalizer ?? looseGroups.has(handle.group),
+    );
     rest(errors);
     return errors;
   };
@@ -46,7 +53,7 @@ export function validationOf(handle: Resource): RowValidation {
         else runValidateUpdate(kind.validateUpdate, object, old, errors, identity.name);
       }),
     validateStatusUpdate: (object, old) =>
-      withMeta(object, (errors) => runValidateUpdate(kind.validateStatusUpdate, object, old, errors)),
+      withMeta(object, (errors) => runValidateUpdate(kind.validateStatusUpdate, object, old, errors), pathSegment),
     subresource: (subresource) => (object, old) =>
       withMeta(object, (errors) => runValidateUpdate(kind.subresources?.[subresource], object, old, errors)),
   };

@@ -11,8 +11,14 @@ export function warnOfRange(range: string, at: string): string[] {
   return [`${at}: IPv6 CIDR value "${range}" should be in RFC 5952 canonical format ("${canonical}")`];
 }
 
-/** Of an IPv6 address that has a shorter text. */
+/** Of an address that has a shorter text. */
 export function warnOfAddress(address: string | undefined, at: string): string[] {
+  const plain = address?.replace(/\b0+(?=\d)/g, '');
+  if (plain !== address && parseIp(plain!)?.family === 4) {
+    return [
+      `${at}: non-standard IP address "${address}" will be considered invalid in a future Kubernetes release: use "${plain}"`,
+    ];
+  }
   const parsed = parseIp(address ?? '');
   if (parsed?.family !== 6) return [];
   const canonical = formatIp(parsed);

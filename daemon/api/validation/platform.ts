@@ -27,6 +27,7 @@ import {
   dns1123Label,
   dns1123Subdomain,
   notNegative,
+  pathSegment,
   portMessage,
   positive,
   validPort,
@@ -124,8 +125,10 @@ export function validateApiService({ metadata, spec }: APIService, errors: Error
   const group = spec?.group ?? '';
   const version = spec?.version ?? '';
   const expected = `${version}.${group}`;
-  if (metadata.name !== expected && metadata.name !== undefined) {
-    invalid(errors, 'metadata.name', metadata.name, `must be \`spec.version+"."+spec.group\`: "${expected}"`);
+  for (const field of ['generateName', 'name'] as const) {
+    const name = metadata[field];
+    if (!name || name === expected || pathSegment(name).length > 0) continue;
+    invalid(errors, `metadata.${field}`, name, `must be \`spec.version+"."+spec.group\`: "${expected}"`);
   }
   if (group !== '') invalidAll(errors, 'spec.group', group, dns1123Subdomain(group));
   else if (version !== 'v1')
@@ -184,8 +187,9 @@ export function validateCustomResourceDefinition(
   }
   const { group, names, scope, versions = [] } = spec;
   const expected = `${names?.plural ?? ''}.${group ?? ''}`;
-  if (old === undefined && metadata.name && metadata.name !== expected) {
-    invalid(errors, 'metadata.name', metadata.name, 'must be spec.names.plural+"."+spec.group');
+  for (const field of ['generateName', 'name'] as const) {
+    if (old !== undefined || !metadata[field] || metadata[field] === expected) continue;
+    invalid(errors, `metadata.${field}`, metadata[field], 'must be spec.names.plural+"."+spec.group');
   }
   if (!group) required(errors, 'spec.group');
   else {

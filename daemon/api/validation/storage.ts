@@ -20,6 +20,7 @@ import {
   repeatedAt,
   required,
   tooLong,
+  validateOptional,
 } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
 import { dns1123Subdomain, inclusiveRange, notNegative, qualifiedName } from './names.ts';
@@ -203,9 +204,17 @@ export function validateStorageCapacityUpdate(now: CSIStorageCapacity, old: CSIS
   }
 }
 
-export function validateVolumeAttachment({ spec }: VolumeAttachment, errors: Errors): void {
+export function validateVolumeAttachment(attachment: VolumeAttachment, errors: Errors): void {
+  validateAttachedVolume(attachment, errors);
+  // Of new ones alone.
+  const { attacher, source } = attachment.spec;
+  if (attacher) validateDriverName(attacher, 'spec.attacher', errors);
+  validateOptional(source?.persistentVolumeName, dns1123Subdomain, 'spec.source.persistentVolumeName', errors);
+}
+
+function validateAttachedVolume({ spec }: VolumeAttachment, errors: Errors): void {
   const { attacher, source, nodeName = '' } = spec;
-  validateDriverName(attacher, 'spec.attacher', errors);
+  if (!attacher) required(errors, 'spec.attacher');
   const exactlyOne = 'must specify exactly one of inlineVolumeSpec and persistentVolumeName';
   const { inlineVolumeSpec, persistentVolumeName: volume } = source ?? {};
   if (inlineVolumeSpec === undefined && volume === undefined) required(errors, 'spec.source', exactlyOne);
@@ -213,13 +222,12 @@ export function validateVolumeAttachment({ spec }: VolumeAttachment, errors: Err
   else if (volume === '') {
     required(errors, 'spec.source.persistentVolumeName', 'must specify non empty persistentVolumeName');
   }
-  if (volume !== undefined) {
-    invalidAll(errors, 'spec.source.persistentVolumeName', volume, dns1123Subdomain(volume));
-  }
+
   invalidAll(errors, 'spec.nodeName', nodeName, dns1123Subdomain(nodeName));
 }
 
 export function validateVolumeAttachmentUpdate(now: VolumeAttachment, old: VolumeAttachment, errors: Errors): void {
+  validateAttachedVolume(now, errors);
   if (!equalJson(now.spec, old.spec)) invalid(errors, 'spec', now.spec, immutableMessage);
 }
 
