@@ -88,9 +88,10 @@ async function run(): Promise<void> {
     );
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
-  // A bug in one reconcile must not pass unseen, but must not take the node's pods and store down either.
+
   // All is loaded by now. Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
   Object.preventExtensions(Object.prototype);
+  // A bug in one reconcile must not pass unseen, but must not take the node's pods and store down either.
   process.on('unhandledRejection', (error) => logger.error({ err: error }, 'unhandled rejection'));
 }
 

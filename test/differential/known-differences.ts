@@ -102,7 +102,8 @@ const meant: readonly KnownDifference[] = [
   { why: 'a list that the schema requires is empty, not null', line: /\.(limits|rules|drivers) is \[\], not null/ },
   {
     why: 'more is served: tables of subresources, selectors of ReplicaSets and nodes',
-    title: /^update\/(finalize|approval|status APIService).* table|(replicasets|nodes)\?fieldSelector/,
+    title:
+      /^update\/(finalize|approval|status (APIService|CustomResourceDefinition|ResourceClaim)).* table|(replicasets|nodes)\?fieldSelector/,
     line: /^verdict: missing cause 40[06]/,
   },
 ];
@@ -121,8 +122,8 @@ const left: readonly KnownDifference[] = [
     line: managers,
   },
   {
-    why: 'an empty list or map in the place of none makes no new generation of a NetworkPolicy',
-    title: / NetworkPolicy#.*=(\[\]|\{\})/,
+    why: 'no new generation comes of an empty value in the place of none, or of a field that is dropped',
+    title: / NetworkPolicy#.*=(\[\]|\{\})|caBundle=""|ValidatingWebhookConfiguration#1|deprecatedTopology/,
     line: /^\.metadata\.generation/,
   },
 

@@ -27,9 +27,9 @@ export class Report {
     for (const reason of new Set(reasons)) if (reason) this.#known.set(reason, (this.#known.get(reason) ?? 0) + 1);
     const unknown = lines.filter((_, index) => reasons[index] === undefined);
     this.#counts[lines.length === 0 ? 'same' : unknown.length === 0 ? 'known' : 'unknown']++;
-    const news = unknown.filter(
-      (line) => !this.isBrief || (!this.#seen.has(signature(line)) && this.#seen.add(signature(line))),
-    );
+    // Once for each kind: tables and generations differ in the same words for other reasons.
+    const mark = (line: string) => `${/\w+#/.exec(title)} ${signature(line)}`;
+    const news = unknown.filter((line) => !this.isBrief || (!this.#seen.has(mark(line)) && this.#seen.add(mark(line))));
     if (news.length > 0) console.log([title, ...news.map((line) => `  ${line.replaceAll('\n', '\\n')}`)].join('\n'));
   }
 

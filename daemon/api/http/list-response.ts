@@ -26,7 +26,7 @@ interface ListForm {
 }
 
 /** What is made at a time, in bytes: joining many small texts costs less than sending them. */
-const pieceBytes = 256 * 1024;
+const pieceBytes = 128 * 1024;
 
 /** Lists of up to so many objects are made at once. */
 const shortList = 250;

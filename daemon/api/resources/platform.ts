@@ -120,7 +120,12 @@ export const platformRows: readonly ResourceRow[] = [
       initialStatus: () => ({ currentHealthy: 0, desiredHealthy: 0, disruptionsAllowed: 0, expectedPods: 0 }),
     }),
   }),
-  defineRow(priorityclasses, { shortNames: ['pc'], hasGeneration: true, defaults: defaultPriorityClass }),
+  defineRow(priorityclasses, {
+    shortNames: ['pc'],
+    hasGeneration: true,
+    generationIgnores: new Set(['metadata', 'description', 'globalDefault']),
+    defaults: defaultPriorityClass,
+  }),
   defineRow(deviceclasses, { hasGeneration: true }),
   defineRow(resourceclaims, { defaults: defaultResourceClaim, ...separateStatus(emptyStatus) }),
   defineRow(resourceclaimtemplates, { defaults: defaultResourceClaimTemplate }),

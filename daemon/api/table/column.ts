@@ -48,9 +48,8 @@ export function orNone(value: string | undefined): string {
 
 /** `a,b,c + 2 more...` */
 export function listWithMore(items: readonly string[], most: number, empty: string): string {
-  if (items.length === 0) return empty;
   const shown = items.slice(0, most).join(',');
-  return items.length > most ? `${shown} + ${items.length - most} more...` : shown;
+  return items.length > most ? `${shown} + ${items.length - most} more...` : shown || empty;
 }
 
 /** `a=1,b=2`, sorted; `<none>` when empty. */

@@ -156,7 +156,10 @@ export const flowSchemaColumns: readonly Column<FlowSchema>[] = [
   text('MatchingPrecedence', ({ spec }) => spec.matchingPrecedence ?? 0),
   text('DistinguisherMethod', ({ spec }) => orNone(spec.distinguisherMethod?.type)),
   ageColumn,
-  text('MissingPL', ({ status }) => status?.conditions?.find(({ type }) => type === 'Dangling')?.status ?? '?'),
+  text('MissingPL', ({ status }) => {
+    const dangling = status?.conditions?.find(({ type }) => type === 'Dangling');
+    return dangling === undefined ? '?' : (dangling.status ?? '');
+  }),
 ];
 
 export const priorityLevelColumns: readonly Column<PriorityLevelConfiguration>[] = [
