@@ -1,3 +1,4 @@
+import { ReceivedBytes } from '../http2/received-bytes.ts';
 import { GrpcError, grpcStatus } from './status.ts';
 
 const headerBytes = 5;
@@ -15,9 +16,8 @@ export function frame(message: Uint8Array): Buffer {
 export class Unframer {
   readonly #maxBytes: number;
   readonly #onMessage: (message: Buffer) => void;
-  /** The pieces of a message that is not whole yet, and how many bytes are needed to go on. */
-  #kept: Buffer[] = [];
-  #keptBytes = 0;
+  /** A message that is not whole yet, and how many bytes are needed to go on. */
+  readonly #kept = new ReceivedBytes();
   #needed = headerBytes;
 
   constructor(maxBytes: number, onMessage: (message: Buffer) => void) {
@@ -27,16 +27,9 @@ export class Unframer {
 
   /** Throws GrpcError for a message that is too large or compressed. */
   push(chunk: Buffer): void {
-    let bytes = chunk;
-    if (this.#keptBytes > 0) {
-      this.#kept.push(chunk);
-      this.#keptBytes += chunk.length;
-      // Joined once, when there is enough: a large message comes in hundreds of pieces.
-      if (this.#keptBytes < this.#needed) return;
-      bytes = Buffer.concat(this.#kept);
-      this.#kept = [];
-      this.#keptBytes = 0;
-    }
+    this.#kept.add(chunk);
+    if (this.#kept.length < this.#needed) return;
+    let bytes = this.#kept.take();
     this.#needed = headerBytes;
     while (bytes.length >= headerBytes) {
       if (bytes[0] !== 0) throw new GrpcError(grpcStatus.unimplemented, 'compressed messages are not supported');
@@ -53,14 +46,11 @@ export class Unframer {
       this.#onMessage(bytes.subarray(headerBytes, end));
       bytes = bytes.subarray(end);
     }
-    if (bytes.length > 0) {
-      this.#kept.push(bytes);
-      this.#keptBytes = bytes.length;
-    }
+    if (bytes.length > 0) this.#kept.add(bytes);
   }
 
   /** Whether the stream may end here. */
   get atBoundary(): boolean {
-    return this.#keptBytes === 0;
+    return this.#kept.length === 0;
   }
 }

@@ -1,18 +1,10 @@
 import type { Socket } from 'node:net';
+import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import {
-  defaultWindow,
-  errorCode,
-  frameFlag,
-  frameHeaderBytes,
-  frameType,
-  Http2Error,
-  largestWindow,
-  maxFrameBytes,
-  preface,
-  setting,
-} from './frames.ts';
-import { type Headers, HpackDecoder, HpackError } from './hpack.ts';
+import { defaultWindow, errorCode, frameFlag, frameType, Http2Error, largestWindow, preface } from './frames.ts';
+import { areTrailers, type Headers, isRequest } from './headers.ts';
+import { HpackDecoder, HpackError, maxHeaderBytes } from './hpack.ts';
+import { decodeSettings, encodeSettings, type Settings } from './settings.ts';
 import { Http2Stream, type StreamHandler } from './stream.ts';
 
 export interface ConnectionOptions {
@@ -28,64 +20,63 @@ export interface ConnectionOptions {
   onClose(error: Error | undefined): void;
 }
 
-/** Bytes all header blocks of one stream may have together. */
-const maxHeaderBytes = 64 * 1024;
-/** Pings, settings and calls that the other side may send while it reads nothing: their answers wait here, whatever the windows say (RFC 9113, 10.5). */
-const maxUnreadAnswers = 100_000;
+/** Answers to pings, settings and calls wait here for one who reads nothing, whatever the windows say (RFC 9113, 10.5). */
+const maxUnreadBytes = 4 * 1024 * 1024;
+/**
+ * By how many the requests that are broken off before their answer may outnumber those that are answered, besides all that may be open
+ * at once. They cause work without counting as open (CVE-2023-44487, CVE-2025-8671).
+ */
+const maxAbandoned = 1000;
+/** How long the other side has for reading the last words. */
+const lingerMs = 1000;
 
 /**
- * HTTP/2 (RFC 9113) on a socket, as gRPC needs it: no server push, no priorities. Node's own HTTP/2 makes a stream with events and
- * buffers of its own for every call, which costs more than all else a small request takes.
+ * HTTP/2 (RFC 9113) on a socket: no server push, no priorities. Node's own HTTP/2 makes a stream with events and buffers of its own for
+ * every call, which costs more than all else a small request takes, and leaves handles behind that V8 stops everybody to collect.
  */
 export class Http2Connection {
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly writer: FrameWriter;
+  readonly #reader: FrameReader;
   readonly #decoder = new HpackDecoder();
   readonly #streams = new Map<number, Http2Stream>();
-  /** Streams with something to say that the windows do not allow yet. */
-  #waiting = new Set<Http2Stream>();
+  /** Streams with data for which the connection has no room yet, in the order of their turns. */
+  readonly #waiting = new Set<Http2Stream>();
+  #isSending = false;
   #sendWindow = defaultWindow;
   #receiveWindow: number;
   #peerStreamWindow = defaultWindow;
   #nextStream = 1;
   #lastStream = 0;
-  #kept: Buffer | undefined;
-  #awaitsPreface: boolean;
-  /** A header block that goes on in the next frame. */
-  #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[]; bytes: number } | undefined;
+  /** The last stream that is served, once the other side has been told to go away. */
+  #lastServed: number | undefined;
   #pings: (() => void)[] = [];
-  #unreadAnswers = 0;
+  #abandoned = 0;
   #closed = false;
 
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
-    this.writer = new FrameWriter(socket);
-    this.#receiveWindow = options.connectionWindow;
-    this.#awaitsPreface = options.side === 'server';
-    if (options.side === 'client') this.writer.raw(preface);
-    const settings: (readonly [number, number])[] = [
-      [setting.initialWindowSize, options.streamWindow],
-      [setting.maxHeaderListSize, maxHeaderBytes],
-      options.side === 'client' ? [setting.enablePush, 0] : [setting.maxConcurrentStreams, options.maxStreams],
-    ];
-    const payload = Buffer.alloc(settings.length * 6);
-    for (const [position, [id, value]] of settings.entries()) {
-      payload.writeUInt16BE(id, position * 6);
-      payload.writeUInt32BE(value, position * 6 + 2);
-    }
-    this.writer.write(frameType.settings, 0, 0, payload);
-    this.#openWindow(0, options.connectionWindow - defaultWindow);
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
-    socket.on('drain', () => {
-      this.writer.congested = false;
-      this.#unreadAnswers = 0;
-      this.#flushWaiting();
+    this.writer = new FrameWriter(socket, () => this.#sendWaiting());
+    this.#reader = new FrameReader(options.side, (type, flags, id, payload, length) => {
+      this.#take(type, flags, id, payload, length);
+      return !this.#closed;
     });
+    this.#receiveWindow = options.connectionWindow;
+    if (options.side === 'client') this.writer.raw(preface);
+    const settings = encodeSettings({
+      initialWindowSize: options.streamWindow,
+      maxHeaderListSize: maxHeaderBytes,
+      ...(options.side === 'client' ? { enablePush: 0 } : { maxConcurrentStreams: options.maxStreams }),
+    });
+    this.writer.write(frameType.settings, 0, 0, settings);
+    this.writer.number(frameType.windowUpdate, 0, options.connectionWindow - defaultWindow);
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('error', (error) => this.#over(error));
     socket.on('close', () => this.#over(new Error('the connection is lost')));
-    socket.on('end', () => socket.end());
+    // Who says no more opens no window either.
+    socket.on('end', () => this.#hangUp(new Error('the connection is lost')));
   }
 
   get closed(): boolean {
@@ -107,7 +98,7 @@ export class Http2Connection {
       return stream;
     }
     this.#streams.set(id, stream);
-    this.writer.write(frameType.headers, frameFlag.endHeaders, id, block);
+    this.writer.headers(id, block, false);
     return stream;
   }
 
@@ -120,38 +111,42 @@ export class Http2Connection {
   /** Ends the connection and whatever is open on it. */
   close(code: number = errorCode.none, reason = ''): void {
     if (this.#closed) return;
-    const payload = Buffer.alloc(8 + Buffer.byteLength(reason));
-    payload.writeUInt32BE(this.#lastStream, 0);
-    payload.writeUInt32BE(code, 4);
-    payload.write(reason, 8);
-    this.writer.write(frameType.goAway, 0, 0, payload);
-    this.writer.flush();
-    this.#socket.end(() => this.#socket.destroy());
-    // Whoever does not read its last words does without.
-    setTimeout(() => this.#socket.destroy(), 1000).unref();
-    this.#over(code === errorCode.none ? undefined : new Http2Error(code, reason));
+    this.#goAway(code, reason);
+    this.#hangUp(code === errorCode.none ? undefined : new Http2Error(code, reason));
+  }
+
+  /** Of a server: takes no more streams, and ends the connection when those that are open are over. */
+  drain(): void {
+    if (this.#closed) return;
+    if (this.#lastServed === undefined) this.#goAway(errorCode.none, '');
+    if (this.#streams.size > 0) return;
+    // Closing the socket while the client still writes to it would take the end of the last answer with it.
+    this.writer.end(() => this.#destroySoon());
+    this.#over(undefined);
   }
 
   // --- For the streams
 
-  windowFor(stream: Http2Stream): number {
-    return this.writer.congested ? 0 : Math.min(stream.sendWindow, this.#sendWindow);
+  /** Bytes of data that may be sent now. */
+  get room(): number {
+    return this.writer.congested ? 0 : this.#sendWindow;
   }
 
-  /** False, and nothing is taken, when the windows are too small. */
-  takeWindow(stream: Http2Stream, bytes: number): boolean {
-    if (this.windowFor(stream) < bytes) return false;
-    stream.sendWindow -= bytes;
-    this.#sendWindow -= bytes;
-    return true;
+  sendData(id: number, flags: number, bytes: Uint8Array): void {
+    this.#sendWindow -= bytes.length;
+    this.writer.write(frameType.data, flags, id, bytes);
   }
 
-  wait(stream: Http2Stream): void {
-    this.#waiting.add(stream);
+  /** Sends what waits in the stream, as far and as soon as there is room. */
+  schedule(stream: Http2Stream): void {
+    if (stream.isReady) this.#waiting.add(stream);
+    this.#sendWaiting();
   }
 
   /** This side has said all it had to say. */
   ended(stream: Http2Stream): void {
+    stream.localEnded = true;
+    if (this.#abandoned > 0) this.#abandoned--;
     if (stream.remoteEnded) this.#forget(stream, undefined);
     else if (this.#options.side === 'server') {
       // The answer is complete: what the client still has to say is of no use.
@@ -159,42 +154,67 @@ export class Http2Connection {
     }
   }
 
-  reset(stream: Http2Stream, code: number): void {
+  reset(stream: Http2Stream, code: number, reason = 'the call was cancelled'): void {
     if (!this.#streams.has(stream.id)) return;
-    const payload = Buffer.alloc(4);
-    payload.writeUInt32BE(code);
-    this.writer.write(frameType.reset, 0, stream.id, payload);
-    this.#forget(stream, code === errorCode.none ? undefined : new Http2Error(code, 'the call was cancelled'));
+    this.writer.number(frameType.reset, stream.id, code);
+    this.#forget(stream, code === errorCode.none ? undefined : new Http2Error(code, reason));
   }
 
   /** Lets the other side send again what it has sent. */
   reopen(stream: Http2Stream): void {
     const { streamWindow } = this.#options;
     if (stream.paused || stream.remoteEnded || stream.receiveWindow > streamWindow / 2) return;
-    this.#openWindow(stream.id, streamWindow - stream.receiveWindow);
+    this.writer.number(frameType.windowUpdate, stream.id, streamWindow - stream.receiveWindow);
     stream.receiveWindow = streamWindow;
   }
 
   // ---
 
-  #openWindow(stream: number, increment: number): void {
-    const payload = Buffer.allocUnsafe(4);
-    payload.writeUInt32BE(increment);
-    this.writer.write(frameType.windowUpdate, 0, stream, payload);
+  #goAway(code: number, reason: string): void {
+    this.#lastServed ??= this.#lastStream;
+    const payload = Buffer.alloc(8 + Buffer.byteLength(reason));
+    payload.writeUInt32BE(this.#lastServed, 0);
+    payload.writeUInt32BE(code, 4);
+    payload.write(reason, 8);
+    this.writer.write(frameType.goAway, 0, 0, payload);
   }
 
-  #flushWaiting(): void {
-    const waiting = this.#waiting;
-    if (waiting.size === 0) return;
-    this.#waiting = new Set();
-    for (const stream of waiting) stream.flush();
+  #hangUp(error: Error | undefined): void {
+    if (this.#closed) return;
+    this.writer.end(() => this.#socket.destroy());
+    this.#destroySoon();
+    this.#over(error);
+  }
+
+  #destroySoon(): void {
+    setTimeout(() => this.#socket.destroy(), lingerMs).unref();
+  }
+
+  /** A frame for each in turn, so that a long answer keeps no short one waiting. */
+  #sendWaiting(): void {
+    if (this.#isSending || this.#waiting.size === 0) return;
+    this.#isSending = true;
+    try {
+      for (const stream of this.#waiting) {
+        if (this.room === 0) return;
+        while (stream.isReady && this.room > 0) {
+          stream.sendFrame();
+          if (this.#waiting.size > 1) break;
+        }
+        this.#waiting.delete(stream);
+        if (stream.isReady) this.#waiting.add(stream);
+      }
+    } finally {
+      this.#isSending = false;
+    }
   }
 
   #forget(stream: Http2Stream, error: Error | undefined): void {
     if (!this.#streams.delete(stream.id)) return;
-    this.#waiting.delete(stream);
-    stream.localEnded = true;
-    stream.handler.onClose(error);
+    if (this.#waiting.size > 0) this.#waiting.delete(stream);
+    if (error !== undefined && !stream.isAnswered) this.#abandoned++;
+    stream.closed(error);
+    if (this.#lastServed !== undefined) this.drain();
   }
 
   #over(error: Error | undefined): void {
@@ -208,7 +228,10 @@ export class Http2Connection {
   #receive(chunk: Buffer): void {
     if (this.#closed) return;
     try {
-      this.#read(this.#kept === undefined ? chunk : Buffer.concat([this.#kept, chunk]));
+      if (this.writer.gathered > maxUnreadBytes) {
+        throw new Http2Error(errorCode.enhanceYourCalm, 'too many answers are not read');
+      }
+      this.#reader.read(chunk);
     } catch (error) {
       const code =
         error instanceof Http2Error
@@ -220,83 +243,35 @@ export class Http2Connection {
     }
   }
 
-  #read(bytes: Buffer): void {
-    let at = 0;
-    if (this.#awaitsPreface) {
-      if (bytes.length < preface.length) {
-        this.#kept = bytes;
-        return;
-      }
-      if (!bytes.subarray(0, preface.length).equals(preface)) {
-        throw new Http2Error(errorCode.protocol, 'this is not HTTP/2');
-      }
-      this.#awaitsPreface = false;
-      at = preface.length;
-    }
-    while (bytes.length - at >= frameHeaderBytes && !this.#closed) {
-      const length = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
-      if (length > maxFrameBytes) throw new Http2Error(errorCode.frameSize, `a frame of ${length} bytes`);
-      const end = at + frameHeaderBytes + length;
-      if (end > bytes.length) break;
-      const stream = bytes.readUInt32BE(at + 5) & 0x7fff_ffff;
-      this.#take(bytes[at + 3]!, bytes[at + 4]!, stream, bytes, at + frameHeaderBytes, end);
-      at = end;
-    }
-    this.#kept = at === bytes.length ? undefined : bytes.subarray(at);
-  }
-
-  #take(type: number, flags: number, id: number, bytes: Buffer, start: number, end: number): void {
-    if (this.#block !== undefined && (type !== frameType.continuation || id !== this.#block.stream)) {
-      throw new Http2Error(errorCode.protocol, 'a header block is interrupted');
-    }
-    const isAnswered =
-      type === frameType.ping ||
-      type === frameType.settings ||
-      (type === frameType.headers && this.#options.side === 'server');
-    if (isAnswered && this.writer.congested && ++this.#unreadAnswers > maxUnreadAnswers) {
-      throw new Http2Error(errorCode.enhanceYourCalm, 'too many answers are not read');
-    }
+  #take(type: number, flags: number, id: number, payload: Buffer, length: number): void {
     switch (type) {
       case frameType.data:
-        this.#data(flags, id, bytes, start, end);
+        this.#data(id, payload, length, (flags & frameFlag.endStream) !== 0);
         return;
-      case frameType.headers: {
-        const [from, to] = unpadded(flags, bytes, start, end);
-        // Priorities are advice that we do not take.
-        const skipped = (flags & frameFlag.priority) === 0 ? 0 : 5;
-        if (to - from < skipped) throw new Http2Error(errorCode.frameSize, 'a frame is too short');
-        this.#headers(id, flags, bytes.subarray(from + skipped, to));
-        return;
-      }
-      case frameType.continuation:
-        if (this.#block === undefined) throw new Http2Error(errorCode.protocol, 'there is nothing to continue');
-        this.#headers(
-          id,
-          (this.#block.flags & ~frameFlag.endHeaders) | (flags & frameFlag.endHeaders),
-          bytes.subarray(start, end),
-        );
+      case frameType.headers:
+        // Read in any case: what follows depends on it.
+        this.#headers(id, this.#decoder.decode(payload), (flags & frameFlag.endStream) !== 0);
         return;
       case frameType.windowUpdate:
-        this.#windowUpdate(id, bytes, start, end);
+        this.#windowUpdate(id, payload.readInt32BE() & 0x7fff_ffff);
         return;
       case frameType.reset: {
-        expectLength(end - start, 4);
-        const stream = this.#streams.get(id);
-        const code = bytes.readUInt32BE(start);
-        if (stream !== undefined) this.#forget(stream, new Http2Error(code, 'the other side has ended the call'));
+        const stream = this.#streamOf(id);
+        if (stream === undefined) return;
+        this.#forget(stream, new Http2Error(payload.readUInt32BE(), 'the other side has ended the call'));
         return;
       }
       case frameType.settings:
-        this.#settings(flags, bytes, start, end);
+        if ((flags & frameFlag.ack) === 0) this.#settings(decodeSettings(payload));
         return;
       case frameType.ping:
-        expectLength(end - start, 8);
         if ((flags & frameFlag.ack) !== 0) this.#pings.shift()?.();
-        else this.writer.write(frameType.ping, frameFlag.ack, 0, bytes.subarray(start, end));
+        else this.writer.write(frameType.ping, frameFlag.ack, 0, payload);
         return;
       case frameType.goAway:
-        // What is under way would be finished; our streams are asked for again by whoever needs them.
-        this.close();
+        // A client's streams are asked for again by whoever needs them.
+        if (this.#options.side === 'client' || payload.readUInt32BE(4) !== errorCode.none) this.close();
+        else this.drain();
         return;
       case frameType.pushPromise:
         throw new Http2Error(errorCode.protocol, 'nothing may be pushed');
@@ -306,30 +281,41 @@ export class Http2Connection {
     }
   }
 
-  #data(flags: number, id: number, bytes: Buffer, start: number, end: number): void {
-    const length = end - start;
+  /** Undefined: it is over, which the other side may not have known yet. */
+  #streamOf(id: number): Http2Stream | undefined {
+    if (id % 2 === 0 || (this.#options.side === 'server' ? id > this.#lastStream : id >= this.#nextStream)) {
+      throw new Http2Error(errorCode.protocol, `the client has opened no stream ${id}`);
+    }
+    return this.#streams.get(id);
+  }
+
+  #data(id: number, bytes: Buffer, length: number, ends: boolean): void {
     const { connectionWindow } = this.#options;
     this.#receiveWindow -= length;
-    if (this.#receiveWindow < 0) throw new Http2Error(errorCode.flowControl, 'more data than the window allows');
     if (this.#receiveWindow < connectionWindow / 2) {
-      this.#openWindow(0, connectionWindow - this.#receiveWindow);
+      this.writer.number(frameType.windowUpdate, 0, connectionWindow - this.#receiveWindow);
       this.#receiveWindow = connectionWindow;
     }
-    const stream = this.#streams.get(id);
-    if (stream === undefined || stream.remoteEnded) {
-      if (id === 0 || this.#isIdle(id)) throw new Http2Error(errorCode.protocol, 'data for no stream');
-      return;
-    }
+    const stream = this.#streamOf(id);
+    if (stream === undefined || !this.#accepts(stream, bytes.length, ends)) return;
     stream.receiveWindow -= length;
     if (stream.receiveWindow < 0) throw new Http2Error(errorCode.flowControl, 'more data than the window allows');
-    const [from, to] = unpadded(flags, bytes, start, end);
-    if (to > from) stream.handler.onData(bytes.subarray(from, to));
-    if ((flags & frameFlag.endStream) !== 0) this.#remoteEnd(stream);
+    if (bytes.length > 0) stream.handler.onData(bytes);
+    if (ends) this.#remoteEnd(stream);
     else this.reopen(stream);
   }
 
-  #isIdle(id: number): boolean {
-    return this.#options.side === 'server' ? id > this.#lastStream : id >= this.#nextStream;
+  /** Counts so many more bytes; resets the stream when they, or its end, may not come. */
+  #accepts(stream: Http2Stream, bytes: number, ends: boolean): boolean {
+    if (stream.remoteEnded) {
+      this.reset(stream, errorCode.streamClosed, 'a stream goes on after its end');
+      return false;
+    }
+    if (stream.unsentBytes === undefined) return true;
+    stream.unsentBytes -= bytes;
+    if (ends ? stream.unsentBytes === 0 : stream.unsentBytes >= 0) return true;
+    this.reset(stream, errorCode.protocol, 'a body is not as long as announced');
+    return false;
   }
 
   #remoteEnd(stream: Http2Stream): void {
@@ -338,84 +324,74 @@ export class Http2Connection {
     if (stream.localEnded) this.#forget(stream, undefined);
   }
 
-  #headers(id: number, flags: number, part: Buffer): void {
-    let whole = part;
-    if (this.#block !== undefined || (flags & frameFlag.endHeaders) === 0) {
-      this.#block ??= { stream: id, flags, parts: [], bytes: 0 };
-      this.#block.parts.push(part);
-      this.#block.bytes += part.length + 1;
-      if (this.#block.bytes > maxHeaderBytes) throw new Http2Error(errorCode.enhanceYourCalm, 'too many headers');
-      if ((flags & frameFlag.endHeaders) === 0) return;
-      whole = Buffer.concat(this.#block.parts);
-      this.#block = undefined;
-    }
-    // Read in any case: what follows depends on it.
-    const headers = this.#decoder.decode(whole);
-    const ends = (flags & frameFlag.endStream) !== 0;
-    const known = this.#streams.get(id);
-    if (known !== undefined) {
-      known.handler.onHeaders(headers);
-      if (ends) this.#remoteEnd(known);
+  #headers(id: number, headers: Headers | undefined, ends: boolean): void {
+    const isServer = this.#options.side === 'server';
+    if (isServer && id > this.#lastStream && id % 2 === 1) {
+      this.#open(id, headers, ends);
       return;
     }
-    const { side, maxStreams, onStream, streamWindow } = this.#options;
-    if (side === 'client') return;
-    // Trailers of a call that is over may still come.
-    if (id <= this.#lastStream) return;
-    if (id % 2 === 0) throw new Http2Error(errorCode.protocol, 'a client opens odd streams');
+    const stream = this.#streamOf(id);
+    if (stream === undefined || !this.#accepts(stream, 0, ends)) return;
+    if (headers === undefined || (isServer && !(ends && areTrailers(headers)))) {
+      this.reset(stream, errorCode.protocol, 'headers are malformed');
+      return;
+    }
+    stream.handler.onHeaders(headers);
+    if (ends) this.#remoteEnd(stream);
+  }
+
+  #open(id: number, headers: Headers | undefined, ends: boolean): void {
+    const { maxStreams, onStream, streamWindow } = this.#options;
+    if (this.#abandoned > maxAbandoned + maxStreams) {
+      throw new Http2Error(errorCode.enhanceYourCalm, 'too many requests are broken off');
+    }
     this.#lastStream = id;
+    if (this.#streams.size >= maxStreams || onStream === undefined || this.#lastServed !== undefined) {
+      this.writer.number(frameType.reset, id, errorCode.refusedStream);
+      return;
+    }
     const stream = new Http2Stream(this, id, this.#peerStreamWindow, streamWindow);
     this.#streams.set(id, stream);
-    if (this.#streams.size > maxStreams || onStream === undefined) {
-      this.reset(stream, errorCode.refusedStream);
+    if (headers === undefined || !isRequest(headers)) {
+      this.reset(stream, errorCode.protocol, 'headers are malformed');
       return;
     }
+    const announced = headers['content-length'];
+    if (announced !== undefined) stream.unsentBytes = Number(announced);
+    if (!this.#accepts(stream, 0, ends)) return;
+    stream.remoteEnded = ends;
     stream.handler = onStream(stream, headers);
     if (ends) this.#remoteEnd(stream);
   }
 
-  #windowUpdate(id: number, bytes: Buffer, start: number, end: number): void {
-    expectLength(end - start, 4);
-    const increment = bytes.readUInt32BE(start) & 0x7fff_ffff;
+  #windowUpdate(id: number, increment: number): void {
     if (increment === 0) throw new Http2Error(errorCode.protocol, 'a window is opened by nothing');
     if (id === 0) {
-      this.#sendWindow += increment;
-      if (this.#sendWindow > largestWindow) throw new Http2Error(errorCode.flowControl, 'a window is too large');
-      this.#flushWaiting();
+      this.#sendWindow = widened(this.#sendWindow, increment);
+      this.#sendWaiting();
       return;
     }
-    const stream = this.#streams.get(id);
+    const stream = this.#streamOf(id);
     if (stream === undefined) return;
-    stream.sendWindow += increment;
-    if (stream.sendWindow > largestWindow) throw new Http2Error(errorCode.flowControl, 'a window is too large');
-    if (this.#waiting.delete(stream)) stream.flush();
+    stream.sendWindow = widened(stream.sendWindow, increment);
+    this.schedule(stream);
   }
 
-  #settings(flags: number, bytes: Buffer, start: number, end: number): void {
-    if ((flags & frameFlag.ack) !== 0) return;
-    if ((end - start) % 6 !== 0) throw new Http2Error(errorCode.frameSize, 'settings are cut off');
-    for (let at = start; at < end; at += 6) {
-      if (bytes.readUInt16BE(at) !== setting.initialWindowSize) continue;
-      const size = bytes.readUInt32BE(at + 2);
-      if (size > largestWindow) throw new Http2Error(errorCode.flowControl, 'a window is too large');
-      const change = size - this.#peerStreamWindow;
-      this.#peerStreamWindow = size;
-      for (const stream of this.#streams.values()) stream.sendWindow += change;
+  #settings({ headerTableSize, initialWindowSize = this.#peerStreamWindow }: Settings): void {
+    this.writer.write(frameType.settings, frameFlag.ack, 0);
+    if (headerTableSize !== undefined) this.writer.owesTableSize = true;
+    const change = initialWindowSize - this.#peerStreamWindow;
+    if (change === 0) return;
+    this.#peerStreamWindow = initialWindowSize;
+    for (const stream of this.#streams.values()) {
+      stream.sendWindow = widened(stream.sendWindow, change);
+      if (stream.isReady) this.#waiting.add(stream);
     }
-    this.writer.write(frameType.settings, frameFlag.ack, 0, Buffer.alloc(0));
-    this.#flushWaiting();
+    this.#sendWaiting();
   }
 }
 
-function expectLength(length: number, wanted: number): void {
-  if (length !== wanted) throw new Http2Error(errorCode.frameSize, `a frame of ${length} bytes instead of ${wanted}`);
-}
-
-/** Where the payload lies without its padding. */
-function unpadded(flags: number, bytes: Buffer, start: number, end: number): [from: number, to: number] {
-  if ((flags & frameFlag.padded) === 0) return [start, end];
-  const from = start + 1;
-  const to = end - (bytes[start] ?? 0);
-  if (from > to) throw new Http2Error(errorCode.protocol, 'a frame is all padding');
-  return [from, to];
+function widened(window: number, by: number): number {
+  if (window + by > largestWindow) throw new Http2Error(errorCode.flowControl, 'a window is too large');
+  return window + by;
 }

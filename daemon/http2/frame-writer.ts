@@ -1,82 +1,141 @@
 import type { Socket } from 'node:net';
-import { frameHeaderBytes } from './frames.ts';
+import { frameFlag, frameHeaderBytes, frameType, maxFrameBytes } from './frames.ts';
 
-const chunkBytes = 32 * 1024;
-/** Bytes the socket may hold that the system has not taken yet. */
-const maxUnsentBytes = 1024 * 1024;
+const smallestBuffer = 2048;
+const largestKeptBuffer = 512 * 1024;
+const keptOfEachSize = 16;
+/** Bytes that may wait for the socket before data has to wait in its streams. */
+const maxGatheredBytes = largestKeptBuffer - 2 * maxFrameBytes;
+const nothing = Buffer.alloc(0);
+/** HPACK: the table of what this side sends has the size 0. */
+const noHeaderTable = Buffer.of(0x20);
+
+/** Buffers that sockets are done with, by size. An idle connection holds none, and a busy one makes no garbage. */
+const spare = new Map<number, Buffer[]>();
+for (let size = smallestBuffer; size <= largestKeptBuffer; size *= 4) spare.set(size, []);
+
+function borrow(bytes: number): Buffer {
+  let size = smallestBuffer;
+  while (size < bytes) size *= 4;
+  return spare.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size);
+}
+
+function giveBack(buffer: Buffer): void {
+  const kept = spare.get(buffer.length);
+  if (kept !== undefined && kept.length < keptOfEachSize) kept.push(buffer);
+}
 
 /**
  * What a connection writes in one turn of the event loop, gathered in order and handed to the socket in one piece: one system
- * call (and one TLS record) for the answers to many calls.
+ * call for the answers to many calls. Payloads are copied at once.
  */
 export class FrameWriter {
   readonly #socket: Socket;
-  #chunk = Buffer.alloc(0);
-  #start = 0;
-  #end = 0;
-  #full: Buffer[] = [];
+  readonly #onWritten: () => void;
+  #buffer: Buffer = nothing;
+  #length = 0;
   #scheduled = false;
-  /** The other side reads slower than it is written to: the socket says `drain` when it has caught up. */
-  congested = false;
+  /** The other side has limited the table of headers, and waits to hear that this side keeps to it (RFC 7541, 4.2). */
+  owesTableSize = false;
 
-  constructor(socket: Socket) {
+  /** `onWritten`: the system has taken a piece, so there may be room again. */
+  constructor(socket: Socket, onWritten: () => void) {
     this.#socket = socket;
+    this.#onWritten = onWritten;
   }
 
-  /** A frame with one payload, or with one made of parts. */
-  write(type: number, flags: number, stream: number, payload: Uint8Array, more?: Uint8Array): void {
-    const length = payload.length + (more?.length ?? 0);
-    this.#reserve(frameHeaderBytes + length);
-    const chunk = this.#chunk;
-    const at = this.#end;
-    chunk[at] = length >>> 16;
-    chunk[at + 1] = length >>> 8;
-    chunk[at + 2] = length;
-    chunk[at + 3] = type;
-    chunk[at + 4] = flags;
-    chunk[at + 5] = stream >>> 24;
-    chunk[at + 6] = stream >>> 16;
-    chunk[at + 7] = stream >>> 8;
-    chunk[at + 8] = stream;
-    chunk.set(payload, at + frameHeaderBytes);
-    if (more !== undefined) chunk.set(more, at + frameHeaderBytes + payload.length);
-    this.#end = at + frameHeaderBytes + length;
+  /** Bytes that the socket has not been given yet. */
+  get gathered(): number {
+    return this.#length;
+  }
+
+  get congested(): boolean {
+    return this.#length > maxGatheredBytes;
+  }
+
+  write(type: number, flags: number, stream: number, payload: Uint8Array = nothing): void {
+    const { length } = payload;
+    const at = this.#reserve(frameHeaderBytes + length);
+    const buffer = this.#buffer;
+    buffer[at] = length >>> 16;
+    buffer[at + 1] = length >>> 8;
+    buffer[at + 2] = length;
+    buffer[at + 3] = type;
+    buffer[at + 4] = flags;
+    buffer.writeInt32BE(stream, at + 5);
+    buffer.set(payload, at + frameHeaderBytes);
+  }
+
+  /** A frame whose payload is one number. */
+  number(type: number, stream: number, value: number): void {
+    const payload = Buffer.allocUnsafe(4);
+    payload.writeUInt32BE(value);
+    this.write(type, 0, stream, payload);
+  }
+
+  /** A header block, in as many frames as it needs. */
+  headers(stream: number, block: Uint8Array, ends: boolean): void {
+    let rest = this.owesTableSize ? Buffer.concat([noHeaderTable, block]) : block;
+    this.owesTableSize = false;
+    let type: number = frameType.headers;
+    let flags = ends ? frameFlag.endStream : 0;
+    for (; rest.length > maxFrameBytes; rest = rest.subarray(maxFrameBytes)) {
+      this.write(type, flags, stream, rest.subarray(0, maxFrameBytes));
+      type = frameType.continuation;
+      flags = 0;
+    }
+    this.write(type, flags | frameFlag.endHeaders, stream, rest);
   }
 
   raw(bytes: Uint8Array): void {
-    this.#reserve(bytes.length);
-    this.#chunk.set(bytes, this.#end);
-    this.#end += bytes.length;
+    const at = this.#reserve(bytes.length);
+    this.#buffer.set(bytes, at);
   }
 
-  #reserve(bytes: number): void {
+  /** Hands over what is gathered, unless the socket is busy with the piece before: then that is done when it is through. */
+  flush(): void {
+    if (this.#socket.writableLength === 0) this.#handOver();
+  }
+
+  /** Nothing follows what is gathered. `done`: the system has taken it all. */
+  end(done: () => void): void {
+    this.#handOver();
+    this.#socket.end(done);
+  }
+
+  /** Where so many more bytes go. */
+  #reserve(bytes: number): number {
     if (!this.#scheduled) {
       this.#scheduled = true;
-      setImmediate(() => this.flush());
+      setImmediate(() => {
+        this.#scheduled = false;
+        this.flush();
+      });
     }
-    if (this.#end + bytes <= this.#chunk.length) return;
-    this.#take();
-    this.#chunk = Buffer.allocUnsafeSlow(Math.max(chunkBytes, bytes));
-    this.#start = 0;
-    this.#end = 0;
+    const at = this.#length;
+    this.#length += bytes;
+    if (this.#length > this.#buffer.length) {
+      const larger = borrow(this.#length);
+      this.#buffer.copy(larger, 0, 0, at);
+      giveBack(this.#buffer);
+      this.#buffer = larger;
+    }
+    return at;
   }
 
-  /** What is written is never written over: the socket may still hold it. */
-  #take(): void {
-    if (this.#end > this.#start) this.#full.push(this.#chunk.subarray(this.#start, this.#end));
-    this.#start = this.#end;
-  }
-
-  flush(): void {
-    this.#scheduled = false;
-    this.#take();
-    const full = this.#full;
-    if (full.length === 0) return;
-    this.#full = [];
-    if (this.#socket.destroyed) return;
-    if (full.length > 1) this.#socket.cork();
-    for (const chunk of full) this.#socket.write(chunk);
-    if (full.length > 1) this.#socket.uncork();
-    this.congested = this.#socket.writableLength > maxUnsentBytes;
+  #handOver(): void {
+    if (this.#length === 0) return;
+    const buffer = this.#buffer;
+    const piece = buffer.subarray(0, this.#length);
+    this.#buffer = nothing;
+    this.#length = 0;
+    if (!this.#socket.writable) return;
+    this.#socket.write(piece, (error) => {
+      // The connection hears of it from the socket, which may still hold the buffer.
+      if (error || this.#socket.destroyed) return;
+      giveBack(buffer);
+      if (!this.#scheduled) this.flush();
+      this.#onWritten();
+    });
   }
 }

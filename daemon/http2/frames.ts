@@ -17,19 +17,12 @@ export const frameType = {
 
 export const frameFlag = { ack: 0x1, endStream: 0x1, endHeaders: 0x4, padded: 0x8, priority: 0x20 } as const;
 
-export const setting = {
-  enablePush: 2,
-  maxConcurrentStreams: 3,
-  initialWindowSize: 4,
-  maxFrameSize: 5,
-  maxHeaderListSize: 6,
-} as const;
-
 export const errorCode = {
   none: 0x0,
   protocol: 0x1,
   internal: 0x2,
   flowControl: 0x3,
+  streamClosed: 0x5,
   frameSize: 0x6,
   refusedStream: 0x7,
   cancel: 0x8,

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
+import { field } from './headers.ts';
 import { decodeHuffman, encodeHeaders, HpackDecoder, HpackError } from './hpack.ts';
 
 const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex');
@@ -18,7 +19,7 @@ t.test('the examples of RFC 7541: requests on one connection, in Huffman’s cod
 });
 
 t.test('what is encoded is decoded, again and again', async () => {
-  const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,40}$/);
+  const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,40}$/).filter((text) => field(text, '').isAllowed);
   const value = fc.stringMatching(/^[ -~]{0,300}$/);
   const decoder = new HpackDecoder();
   fc.assert(
@@ -26,9 +27,9 @@ t.test('what is encoded is decoded, again and again', async () => {
       const block = encodeHeaders({ ':status': '200', ...headers });
       for (let again = 0; again < 2; again++) {
         const decoded = decoder.decode(block);
-        for (const [key, text] of Object.entries(headers)) if (decoded[key] !== text) return false;
+        for (const [key, text] of Object.entries(headers)) if (decoded?.[key] !== text) return false;
       }
-      return decoder.decode(block)[':status'] === '200';
+      return decoder.decode(block)?.[':status'] === '200';
     }),
   );
 });

@@ -1,7 +1,5 @@
+import { type Field, field, type Headers, headersOf } from './headers.ts';
 import { huffmanLengths, staticTable } from './hpack-tables.ts';
-
-/** Header fields by lower-case name; those that came several times are joined by a comma. */
-export type Headers = Readonly<Record<string, string | undefined>>;
 
 /** The other side's headers cannot be read; nothing that follows on the connection can be, either. */
 export class HpackError extends Error {
@@ -46,92 +44,85 @@ export function decodeHuffman(bytes: Uint8Array): string {
 }
 
 /** Bytes an entry of the table counts for, as RFC 7541 says. */
-const entryBytes = (name: string, value: string) => name.length + value.length + 32;
+const entryBytes = ({ name, value }: Field) => name.length + value.length + 32;
 
 const maxTableBytes = 4096;
 /** Bytes the fields of one block may have when they are read: a few bytes can name a long entry of the table again and again. */
-const maxDecodedBytes = 64 * 1024;
-/** Blocks remembered: a client repeats itself, call after call. */
-const maxKnown = 64;
+export const maxHeaderBytes = 64 * 1024;
+
+const staticFields = staticTable.map(([name, value]) => field(name, value));
 
 /** Reads the header blocks of one side of one connection, in their order. */
 export class HpackDecoder {
-  readonly #dynamic: (readonly [string, string])[] = [];
+  readonly #dynamic: Field[] = [];
   #bytes = 0;
   #limit = maxTableBytes;
-  /** What blocks mean while the table is as it is. */
-  readonly #known = new Map<string, Headers>();
-
   #block: Buffer = Buffer.alloc(0);
   #at = 0;
-  #changed = false;
+  /** What the last block meant, and means again unless it has changed the table: a client repeats itself, call after call. */
+  #fields: Field[] = [];
+  #changed = true;
 
-  /** Throws HpackError. */
-  decode(block: Buffer): Headers {
-    const text = block.toString('latin1');
-    const known = this.#known.get(text);
-    if (known !== undefined) return known;
+  /** Undefined: the fields make no message, which is the matter of one stream. Throws HpackError. */
+  decode(block: Buffer): Headers | undefined {
+    if (this.#changed || !block.equals(this.#block)) this.#fields = this.#read(block);
+    return headersOf(this.#fields);
+  }
+
+  #read(block: Buffer): Field[] {
     this.#block = block;
     this.#at = 0;
     this.#changed = false;
-    const headers: Record<string, string> = Object.create(null);
+    while (((block[this.#at] ?? 0) & 0xe0) === 0x20) this.#resize();
+    const fields: Field[] = [];
     let bytes = 0;
     while (this.#at < block.length) {
-      const field = this.#field();
-      if (field === undefined) continue;
-      const [name, value] = field;
-      bytes += entryBytes(name, value);
-      if (bytes > maxDecodedBytes) throw new HpackError('too many headers');
-      const before = headers[name];
-      headers[name] = before === undefined ? value : `${before}, ${value}`;
+      const next = this.#field();
+      bytes += entryBytes(next);
+      if (bytes > maxHeaderBytes) throw new HpackError('too many headers');
+      fields.push(next);
     }
-    if (this.#changed || this.#known.size >= maxKnown) this.#known.clear();
-    if (!this.#changed) this.#known.set(text, headers);
-    return headers;
+    return fields;
   }
 
-  /** Undefined: the field only changed the table. */
-  #field(): readonly [string, string] | undefined {
+  #resize(): void {
+    this.#limit = this.#integer(5);
+    if (this.#limit > maxTableBytes) throw new HpackError('the table is made larger than allowed');
+    this.#evict();
+  }
+
+  #field(): Field {
     const first = this.#block[this.#at]!;
     if (first >= 0x80) return this.#entry(this.#integer(7));
-    if (first >= 0x40) {
-      const field = this.#literal(6);
-      this.#add(field);
-      return field;
-    }
     if (first < 0x20) return this.#literal(4);
-    const limit = this.#integer(5);
-    if (limit > maxTableBytes) throw new HpackError('the table is made larger than allowed');
-    this.#limit = limit;
+    if (first < 0x40) throw new HpackError('the table is resized after a field');
+    const added = this.#literal(6);
+    this.#dynamic.unshift(added);
+    this.#bytes += entryBytes(added);
     this.#evict();
-    return undefined;
+    return added;
   }
 
-  #literal(prefix: number): readonly [string, string] {
+  #literal(prefix: number): Field {
     const index = this.#integer(prefix);
-    const name = index === 0 ? this.#string() : this.#entry(index)[0];
-    return [name, this.#string()];
+    const name = index === 0 ? this.#string() : this.#entry(index).name;
+    return field(name, this.#string());
   }
 
-  #entry(index: number): readonly [string, string] {
-    const entry = index <= staticTable.length ? staticTable[index - 1] : this.#dynamic[index - staticTable.length - 1];
+  #entry(index: number): Field {
+    const entry =
+      index <= staticFields.length ? staticFields[index - 1] : this.#dynamic[index - staticFields.length - 1];
     if (entry === undefined) throw new HpackError(`there is no header ${index}`);
     return entry;
   }
 
-  #add(field: readonly [string, string]): void {
-    this.#dynamic.unshift(field);
-    this.#bytes += entryBytes(...field);
-    this.#evict();
-  }
-
   #evict(): void {
     this.#changed = true;
-    while (this.#bytes > this.#limit) this.#bytes -= entryBytes(...this.#dynamic.pop()!);
+    while (this.#bytes > this.#limit) this.#bytes -= entryBytes(this.#dynamic.pop()!);
   }
 
   #integer(prefix: number): number {
-    const most = 2 ** prefix - 1;
+    const most = (1 << prefix) - 1;
     let value = this.#byte() & most;
     if (value < most) return value;
     for (let shift = 0; ; shift += 7) {
@@ -153,41 +144,53 @@ export class HpackDecoder {
     const length = this.#integer(7);
     const end = this.#at + length;
     if (end > this.#block.length) throw new HpackError('a block ends inside a string');
-    const bytes = this.#block.subarray(this.#at, end);
+    const start = this.#at;
     this.#at = end;
-    return huffman ? decodeHuffman(bytes) : bytes.toString('latin1');
+    return huffman ? decodeHuffman(this.#block.subarray(start, end)) : this.#block.toString('latin1', start, end);
   }
 }
 
-function writeInteger(out: number[], first: number, prefix: number, value: number): void {
-  const most = 2 ** prefix - 1;
-  if (value < most) {
-    out.push(first | value);
-    return;
-  }
-  out.push(first | most);
+// What is encoded is put together as text of one character for each byte.
+
+function integer(prefix: number, value: number): string {
+  const most = (1 << prefix) - 1;
+  if (value < most) return String.fromCharCode(value);
+  let text = String.fromCharCode(most);
   let rest = value - most;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) out.push((rest & 0x7f) | 0x80);
-  out.push(rest);
+  for (; rest >= 0x80; rest >>>= 7) text += String.fromCharCode((rest & 0x7f) | 0x80);
+  return text + String.fromCharCode(rest);
 }
+
+const literal = (text: string): string => integer(7, text.length) + text;
+
+const encodedNames = new Map<string, string>();
+/** Servers whose answers are passed on choose names, too. */
+const maxEncodedNames = 256;
+
+function encodedName(name: string): string {
+  let encoded = encodedNames.get(name);
+  if (encoded === undefined) {
+    const lower = name.toLowerCase();
+    const index = staticTable.findIndex((entry) => entry[0] === lower) + 1;
+    encoded = integer(4, index) + (index === 0 ? literal(lower) : '');
+    if (encodedNames.size === maxEncodedNames) encodedNames.clear();
+    encodedNames.set(name, encoded);
+  }
+  return encoded;
+}
+
+/** Names in any case; a list makes a field of each value. */
+export type OutgoingHeaders = Readonly<Record<string, string | number | readonly string[]>>;
 
 /** A header block that leaves the other side's table as it is, so that it means the same every time it is sent. */
-export function encodeHeaders(headers: Readonly<Record<string, string>>): Buffer {
-  const out: number[] = [];
-  const text = (value: string) => {
-    writeInteger(out, 0, 7, value.length);
-    for (const byte of Buffer.from(value, 'latin1')) out.push(byte);
-  };
-  for (const [name, value] of Object.entries(headers)) {
-    const whole = staticTable.findIndex((entry) => entry[0] === name && entry[1] === value);
-    if (whole >= 0) {
-      writeInteger(out, 0x80, 7, whole + 1);
-      continue;
+export function encodeHeaders(...parts: readonly OutgoingHeaders[]): Buffer {
+  let text = '';
+  for (const headers of parts) {
+    for (const name in headers) {
+      const value = headers[name]!;
+      if (typeof value !== 'object') text += encodedName(name) + literal(String(value));
+      else for (const each of value) text += encodedName(name) + literal(each);
     }
-    const named = staticTable.findIndex((entry) => entry[0] === name);
-    writeInteger(out, 0, 4, named + 1);
-    if (named < 0) text(name);
-    text(value);
   }
-  return Buffer.from(out);
+  return Buffer.from(text, 'latin1');
 }

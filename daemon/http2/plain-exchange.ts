@@ -1,6 +1,7 @@
 import { Readable, Writable } from 'node:stream';
 import { errorCode } from './frames.ts';
-import { encodeHeaders, type Headers } from './hpack.ts';
+import type { Headers } from './headers.ts';
+import { encodeHeaders } from './hpack.ts';
 import type { Http2Stream, StreamHandler } from './stream.ts';
 
 /** A request that is no gRPC, as Node's HTTP servers give theirs to handlers. */

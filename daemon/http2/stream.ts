@@ -1,6 +1,6 @@
 import type { Http2Connection } from './connection.ts';
-import { frameFlag, frameType, maxFrameBytes } from './frames.ts';
-import type { Headers } from './hpack.ts';
+import { frameFlag, maxFrameBytes } from './frames.ts';
+import type { Headers } from './headers.ts';
 
 /** What comes from the other side of a stream. */
 export interface StreamHandler {
@@ -21,7 +21,7 @@ export const ignoring: StreamHandler = { onHeaders() {}, onData() {}, onEnd() {}
 
 const nothing = Buffer.alloc(0);
 /** Bytes that wait in a stream beyond which its writer is asked to wait, too. */
-const enough = 256 * 1024;
+const usuallyEnough = 256 * 1024;
 
 /** One call. Whatever does not fit the other side's window waits here, in order. */
 export class Http2Stream {
@@ -34,6 +34,10 @@ export class Http2Stream {
   remoteEnded = false;
   localEnded = false;
   paused = false;
+  /** Bytes that a request has announced and not sent yet. */
+  unsentBytes: number | undefined;
+  /** This side has begun its response. */
+  isAnswered = false;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   /** Trailers to follow what waits; an empty block: only the end of the data. */
@@ -47,66 +51,96 @@ export class Http2Stream {
     this.receiveWindow = receiveWindow;
   }
 
-  /** The headers of a response, before its data. */
-  headers(block: Uint8Array): void {
-    if (!this.localEnded) this.#connection.writer.write(frameType.headers, frameFlag.endHeaders, this.id, block);
+  /** Bytes that wait for a window. They are not copied until then. */
+  get backlog(): number {
+    return this.#waitingBytes;
   }
 
-  /** False when enough waits already: then `onDrain` tells when to go on. */
-  write(bytes: Uint8Array): boolean {
-    if (this.localEnded || this.#ending !== undefined) return true;
-    if (
-      this.#waiting.length === 0 &&
-      bytes.length <= maxFrameBytes &&
-      this.#connection.takeWindow(this, bytes.length)
-    ) {
-      this.#connection.writer.write(frameType.data, 0, this.id, bytes);
+  /** The headers of a response, before its data. */
+  headers(block: Uint8Array): void {
+    if (this.localEnded) return;
+    this.isAnswered = true;
+    this.#connection.writer.headers(this.id, block, false);
+  }
+
+  /** False when more than `enough` bytes wait: then `onDrain` tells when none do. */
+  write(bytes: Uint8Array, enough: number = usuallyEnough): boolean {
+    if (this.localEnded || this.#ending !== undefined || bytes.length === 0) return true;
+    if (this.#waitingBytes === 0 && bytes.length <= this.#allowed()) {
+      this.#send(bytes, 0);
       return true;
     }
     this.#waiting.push(bytes);
     this.#waitingBytes += bytes.length;
-    this.flush();
+    this.#connection.schedule(this);
     if (this.#waitingBytes <= enough) return true;
     this.#askedToWait = true;
     return false;
   }
 
-  /** Says no more: with trailers, or without. */
+  /** Says no more: with trailers, or without. A response that has no data ends so with its headers. */
   end(trailers: Uint8Array = nothing): void {
     if (this.localEnded || this.#ending !== undefined) return;
     this.#ending = trailers;
-    this.flush();
+    if (this.#waitingBytes === 0) this.#sendEnd(trailers);
   }
 
-  /** Sends what the windows allow. */
-  flush(): void {
-    while (this.#waiting.length > 0) {
-      const next = this.#waiting[0]!;
-      const allowed = Math.min(next.length, maxFrameBytes, this.#connection.windowFor(this));
-      if (allowed <= 0 && next.length > 0) {
-        this.#connection.wait(this);
-        return;
-      }
-      this.#connection.takeWindow(this, allowed);
-      this.#connection.writer.write(frameType.data, 0, this.id, next.subarray(0, allowed));
-      this.#waitingBytes -= allowed;
-      if (allowed === next.length) this.#waiting.shift();
-      else this.#waiting[0] = next.subarray(allowed);
+  /** As `write` and `end`, in one frame where that can be. */
+  endWith(bytes: Uint8Array): void {
+    if (this.localEnded || this.#waitingBytes > 0 || bytes.length > this.#allowed()) {
+      this.write(bytes);
+      this.end();
+      return;
     }
-    if (this.#ending !== undefined) {
-      const block = this.#ending;
-      this.#ending = undefined;
-      this.localEnded = true;
-      if (block.length === 0) this.#connection.writer.write(frameType.data, frameFlag.endStream, this.id, nothing);
-      else {
-        const flags = frameFlag.endStream | frameFlag.endHeaders;
-        this.#connection.writer.write(frameType.headers, flags, this.id, block);
-      }
-      this.#connection.ended(this);
-    } else if (this.#askedToWait) {
+    this.#send(bytes, frameFlag.endStream);
+    this.#connection.ended(this);
+  }
+
+  /** Whether it has data that its own window allows. */
+  get isReady(): boolean {
+    return this.#waitingBytes > 0 && this.sendWindow > 0;
+  }
+
+  /** For the connection, when that has room and the stream is ready. */
+  sendFrame(): void {
+    const next = this.#waiting[0]!;
+    const allowed = Math.min(next.length, this.#allowed());
+    this.#send(next.subarray(0, allowed), 0);
+    this.#waitingBytes -= allowed;
+    if (allowed === next.length) this.#waiting.shift();
+    else this.#waiting[0] = next.subarray(allowed);
+    if (this.#waitingBytes > 0) return;
+    if (this.#ending !== undefined) this.#sendEnd(this.#ending);
+    else if (this.#askedToWait) {
       this.#askedToWait = false;
       this.handler.onDrain();
     }
+  }
+
+  /** For the connection: the stream is over, and lets go of all it holds. */
+  closed(error: Error | undefined): void {
+    const { handler } = this;
+    this.handler = ignoring;
+    this.localEnded = true;
+    this.remoteEnded = true;
+    if (this.#waitingBytes > 0) this.#waiting = [];
+    this.#waitingBytes = 0;
+    handler.onClose(error);
+  }
+
+  #allowed(): number {
+    return Math.min(maxFrameBytes, this.sendWindow, this.#connection.room);
+  }
+
+  #send(bytes: Uint8Array, flags: number): void {
+    this.sendWindow -= bytes.length;
+    this.#connection.sendData(this.id, flags, bytes);
+  }
+
+  #sendEnd(trailers: Uint8Array): void {
+    if (trailers.length === 0) this.#send(nothing, frameFlag.endStream);
+    else this.#connection.writer.headers(this.id, trailers, true);
+    this.#connection.ended(this);
   }
 
   /** Breaks the call off. */

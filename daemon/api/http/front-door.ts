@@ -195,30 +195,15 @@ function attributesOf(identity: Identity, info: RequestInfo): Attributes {
   return { identity, verb: info.verb, resource: selecting(resource, info.query.get('fieldSelector') ?? undefined) };
 }
 
-/** Browsers cannot set headers on a WebSocket: the token comes as a subprotocol. */
-function tokenOfWebSocket(exchange: Exchange): string | undefined {
-  if (exchange.headers['sec-websocket-protocol'] === undefined) return undefined;
-  const token = takeBearerProtocol(exchange);
-  if (token === undefined) return undefined;
-  exchange.headers.authorization = `Bearer ${token}`;
-  return exchange.headers.authorization;
-}
-
 export function credentialsOf(exchange: Exchange): Credentials {
-  const values = (name: string): readonly string[] => {
-    const { http1, headers } = exchange;
-    if (http1 !== undefined) return http1.request.headersDistinct[name] ?? [];
-    const value = headers[name];
-    return value === undefined ? [] : typeof value === 'string' ? value.split(', ') : value;
-  };
   return {
     socket: exchange.socket,
     header: (name) => {
       const value = exchange.headers[name];
-      if (name === 'authorization' && value === undefined) return tokenOfWebSocket(exchange);
+      if (name === 'authorization' && value === undefined) return takeBearerProtocol(exchange);
       return typeof value === 'string' ? value : value?.[0];
     },
-    headers: values,
+    headers: (name) => exchange.valuesOf(name),
     headerNames: () => Object.keys(exchange.headers),
   };
 }

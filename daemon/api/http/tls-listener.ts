@@ -1,12 +1,14 @@
 import { createServer as createHttp1Server, type IncomingMessage, ServerResponse } from 'node:http';
-import { createServer as createHttp2Server, type ServerHttp2Session } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { Counter } from 'prom-client';
+import { Http2Connection } from '../../http2/connection.ts';
 import type { Logger } from '../../log/logger.ts';
 import { metrics } from '../../metrics/metrics.ts';
 import { followRenewals, type Renewals } from '../../tls/renewals.ts';
-import { type Exchange, Http1Exchange, Http2Exchange } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
+import { Http1Exchange } from './http1-exchange.ts';
+import { Http2Exchange } from './http2-exchange.ts';
 
 const handshakeErrors = new Counter({
   name: 'apiserver_tls_handshake_errors_total',
@@ -39,7 +41,8 @@ export interface Listener {
   close(graceMs: number): Promise<void>;
 }
 
-const maxConcurrentStreams = 250;
+/** A request that waits for its turn holds up to one window of its body. */
+const http2Limits = { maxStreams: 250, streamWindow: 256 * 1024, connectionWindow: 4 * 1024 * 1024 };
 const idleCheckMs = 20;
 /**
  * Connections that may wait to be taken in; the kernel lowers it to its own limit. After a restart all clients of a cluster
@@ -47,10 +50,7 @@ const idleCheckMs = 20;
  */
 const backlog = 0xffff;
 
-/**
- * One TLS port for HTTP/1.1 and HTTP/2. The HTTP/2 side is the plain stream API: Node's compatibility layer, which makes
- * request and response objects of streams, costs more than everything else that a GET does.
- */
+/** One TLS port for HTTP/1.1 and HTTP/2, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { logger } = options;
   const http1 = createHttp1Server({
@@ -79,25 +79,23 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     );
   });
 
-  const http2 = createHttp2Server({
-    settings: { maxConcurrentStreams, initialWindowSize: 1 << 20 },
-    maxSessionMemory: 64,
-    unknownProtocolTimeout: 10_000,
-  });
-  const sessions = new Set<ServerHttp2Session>();
-  http2.on('session', (session) => {
-    sessions.add(session);
-    session.on('close', () => sessions.delete(session));
-    session.on('error', (error) => logger.debug({ err: error }, 'http/2 session'));
-    // Streams share the connection's window: without this a few large lists starve every other stream.
-    session.setLocalWindowSize(4 << 20);
-  });
-  http2.on('stream', (stream, headers) => {
-    const socket = tlsSockets.get(stream.session as ServerHttp2Session);
-    if (socket === undefined) stream.close();
-    else options.onExchange(new Http2Exchange(stream, headers, socket));
-  });
-  const tlsSockets = new WeakMap<ServerHttp2Session, TLSSocket>();
+  const http2 = new Set<Http2Connection>();
+  const serveHttp2 = (socket: TLSSocket): void => {
+    const connection = new Http2Connection(socket, {
+      side: 'server',
+      ...http2Limits,
+      onStream(stream, headers) {
+        options.onExchange(new Http2Exchange(stream, headers, socket));
+        return stream.handler;
+      },
+      onClose(error) {
+        http2.delete(connection);
+        if (error !== undefined) logger.debug({ err: error }, 'HTTP/2 connection');
+      },
+    });
+    http2.add(connection);
+    if (!tls.listening) connection.drain();
+  };
 
   const context = (): SecureContextOptions => ({
     cert: options.tls.cert,
@@ -124,12 +122,8 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   });
   tls.on('secureConnection', (socket) => {
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
-    if (socket.alpnProtocol === 'h2') {
-      http2.once('session', (session) => tlsSockets.set(session, socket));
-      http2.emit('connection', socket);
-    } else {
-      http1.emit('connection', socket);
-    }
+    if (socket.alpnProtocol === 'h2') serveHttp2(socket);
+    else http1.emit('connection', socket);
   });
   tls.on('tlsClientError', (error) => {
     handshakeErrors.inc();
@@ -152,11 +146,11 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     },
     async close(graceMs) {
       const closed = new Promise<void>((resolve) => tls.close(() => resolve()));
-      for (const session of sessions) session.close();
+      for (const connection of http2) connection.drain();
       // A client that asked a moment ago keeps its connection for the next question.
       const idle = setInterval(() => http1.closeIdleConnections(), idleCheckMs);
       const timer = setTimeout(() => {
-        for (const session of sessions) session.destroy();
+        for (const connection of http2) connection.close();
         for (const socket of connections) socket.destroy();
       }, graceMs);
       await closed;

@@ -34,16 +34,19 @@ export function offeredProtocols(exchange: Exchange): string[] {
 }
 
 /**
- * The token of a client that can set no headers, such as a browser: it comes as a subprotocol, and is taken out so that nobody
+ * The `Authorization` of a client that can set no headers, such as a browser: it comes as a subprotocol, and is taken out so that nobody
  * further on sees it.
  */
 export function takeBearerProtocol(exchange: Exchange): string | undefined {
+  if (!isWebSocketRequest(exchange)) return undefined;
+  const { headers } = exchange;
   const offered = offeredProtocols(exchange);
   const carrier = offered.find((name) => name.startsWith(bearerPrefix));
   // Some other subprotocol must be left to answer with.
   if (carrier === undefined || offered.length < 2) return undefined;
-  exchange.headers['sec-websocket-protocol'] = offered.filter((name) => name !== carrier).join(', ');
-  return Buffer.from(carrier.slice(bearerPrefix.length), 'base64url').toString();
+  headers['sec-websocket-protocol'] = offered.filter((name) => name !== carrier).join(', ');
+  headers.authorization = `Bearer ${Buffer.from(carrier.slice(bearerPrefix.length), 'base64url')}`;
+  return headers.authorization;
 }
 
 /** Accepts a WebSocket with one of `supported`, or with none when the client offers none. Fails with 400. */

@@ -169,7 +169,7 @@ export class GrpcConnection {
     if ((!ends && type !== frameType.reset) || !this.#streams.delete(id)) return;
     // No table is kept, so each block can be read by itself: only those that say what went wrong are.
     const refused = type === frameType.headers && !stream!.answered;
-    stream!.handler.onEnd(refused ? new HpackDecoder().decode(payload)['grpc-message'] : undefined);
+    stream!.handler.onEnd(refused ? new HpackDecoder().decode(payload)?.['grpc-message'] : undefined);
   }
 
   #data(stream: Stream, payload: Buffer): void {
