@@ -14,6 +14,8 @@ export interface ConnectionOptions {
   readonly connectionWindow: number;
   /** Streams the other side may have open. */
   readonly maxStreams: number;
+  /** Until when frames are gathered for one write; by default the end of this turn of the event loop. */
+  readonly defer?: (flush: () => void) => void;
   /** A stream the other side has opened; whoever takes it says who handles it. */
   onStream?(stream: Http2Stream, headers: Headers): StreamHandler;
   /** The connection is over, and all its streams are; `error` when not by agreement. */
@@ -58,7 +60,7 @@ export class Http2Connection {
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
-    this.writer = new FrameWriter(socket, () => this.#sendWaiting());
+    this.writer = new FrameWriter(socket, options.defer ?? setImmediate, () => this.#sendWaiting());
     this.#reader = new FrameReader(options.side, (type, flags, id, payload, length) => {
       this.#take(type, flags, id, payload, length);
       return !this.#closed;

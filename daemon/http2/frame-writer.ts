@@ -31,6 +31,7 @@ function giveBack(buffer: Buffer): void {
  */
 export class FrameWriter {
   readonly #socket: Socket;
+  readonly #defer: (flush: () => void) => void;
   readonly #onWritten: () => void;
   #buffer: Buffer = nothing;
   #length = 0;
@@ -39,7 +40,8 @@ export class FrameWriter {
   owesTableSize = false;
 
   /** `onWritten`: the system has taken a piece, so there may be room again. */
-  constructor(socket: Socket, onWritten: () => void) {
+  constructor(socket: Socket, defer: (flush: () => void) => void, onWritten: () => void) {
+    this.#defer = defer;
     this.#socket = socket;
     this.#onWritten = onWritten;
   }
@@ -107,7 +109,7 @@ export class FrameWriter {
   #reserve(bytes: number): number {
     if (!this.#scheduled) {
       this.#scheduled = true;
-      setImmediate(() => {
+      this.#defer(() => {
         this.#scheduled = false;
         this.flush();
       });

@@ -93,6 +93,7 @@ export class EmbeddedStore implements Store {
 
   async txn(request: TxnRequest): Promise<TxnResult> {
     checkTxn(request);
+    this.thread.hurry();
     return decodeTxn(await this.write('txn', encodeTxn(request)));
   }
 

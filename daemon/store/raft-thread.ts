@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import type { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
+import { afterMicrotasks } from '../after-microtasks.ts';
 import { InFlight } from '../in-flight.ts';
 import type { Logger } from '../log/logger.ts';
 import { recentLines } from '../log/recent-lines.ts';
@@ -50,6 +51,7 @@ export class RaftThread {
   #batch: Uint8Array[] = [];
   #readBatch: number[] = [];
   #flushing = false;
+  #hurrying = false;
   readonly #proposals = new InFlight<number, Pending<AppliedCommand>>();
   readonly #reads = new InFlight<number, Pending<void>>();
   readonly #requests = new InFlight<number, Pending<number>>();
@@ -112,6 +114,16 @@ export class RaftThread {
       this.#proposals.set(proposal, { since: performance.now(), resolve, reject });
       this.#batch.push(encodeCommand(kind, request, { proposal, proposer: this.#memberId }));
       this.#flushSoon();
+    });
+  }
+
+  /** Lets what has been proposed cross over before the end of this turn: for callers that come in batches of their own. */
+  hurry(): void {
+    if (this.#hurrying) return;
+    this.#hurrying = true;
+    afterMicrotasks(() => {
+      this.#hurrying = false;
+      this.#flush();
     });
   }
 

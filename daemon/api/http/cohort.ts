@@ -6,12 +6,20 @@ import { nextTurn } from '../registry/turns.ts';
  * (cohort scheduling: Larus and Parkes, 2002). A request that comes alone waits for nobody.
  */
 
+/** More make several cohorts, so that the store works on one while this thread works on the next. */
+const largest = 16;
+
 let gathering: Promise<void> | undefined;
+let size = 0;
 
 /** Resolves when the caller may begin; callers do so in their order. */
 export function joinCohort(): Promise<void> {
-  gathering ??= nextTurn().then(() => {
-    gathering = undefined;
-  });
+  if (gathering === undefined || size === largest) {
+    size = 0;
+    gathering = nextTurn().then(() => {
+      gathering = undefined;
+    });
+  }
+  size++;
   return gathering;
 }

@@ -4,13 +4,14 @@ import { encodeMessage } from '../protobuf/encode.ts';
 import { listHead } from '../protobuf/envelope.ts';
 import type { ListPage } from '../registry/reads.ts';
 import { type StoredObject, typeLength } from '../registry/stored-object.ts';
-import { inTurns, Turns } from '../registry/turns.ts';
+import { inTurns } from '../registry/turns.ts';
 import { columnDefinitions, type IncludeObject, needsWholeList, tableRow } from '../table/table.ts';
 import { listMeta, listObject, listTable, ownListMeta, partialList, protobufPayload, saysItemTypes } from './encode.ts';
 import type { Exchange } from './exchange.ts';
+import { writeInPieces } from './list-pieces.ts';
 import type { Representation } from './negotiate.ts';
 import { inBeta } from './object-forms.ts';
-import { acceptsGzip, commonHeaders, openBody, type ResponseBody, sendBytes, sendValue } from './response.ts';
+import { acceptsGzip, commonHeaders, openBody, sendBytes, sendValue } from './response.ts';
 
 /** A list as it is sent: what comes first, then each object, then the end. */
 interface ListForm {
@@ -25,12 +26,9 @@ interface ListForm {
   readonly knownLength?: number;
 }
 
-/** What is made at a time, in bytes: joining many small texts costs less than sending them. */
-const pieceBytes = 128 * 1024;
-
 /** Lists of up to so many objects are made at once. */
 const shortList = 250;
-/** Of whole objects up to so many the length is told beforehand. */
+/** Of whole objects up to so many the length is told beforehand, and the pieces are kept. */
 const countedUpTo = 5000;
 
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
@@ -79,39 +77,6 @@ function formOfList(page: ListPage, representation: Representation, include: Inc
   return jsonForm({ ...head, columnDefinitions: columnDefinitions(row) }, 'rows', (stored) =>
     byteText(JSON.stringify(tableRow(row, stored.peek(), now, include))),
   );
-}
-
-/**
- * Writes `count` texts in pieces, none of which takes long to make. One buffer serves for all of them where it can: each 64 MiB of new
- * ones make V8 mark its whole heap.
- */
-async function writeInPieces(
-  body: ResponseBody,
-  count: number,
-  textAt: (index: number) => ByteText,
-  separator: string,
-  isClosed: () => boolean,
-): Promise<void> {
-  let piece = Buffer.allocUnsafeSlow(pieceBytes);
-  let size = 0;
-  const turns = new Turns();
-  for (let i = 0; i < count; i++) {
-    const text = textAt(i);
-    const needed = separator.length + text.length;
-    const isFull = size + needed > piece.length;
-    if (isFull) {
-      const isFree = size === 0 || (await body.write(piece.subarray(0, size)));
-      if (!isFree || needed > piece.length) piece = Buffer.allocUnsafeSlow(Math.max(pieceBytes, needed));
-      size = 0;
-    }
-    if (isFull || turns.isOver()) {
-      await turns.giveWay();
-      if (isClosed()) return;
-    }
-    if (i > 0) for (let at = 0; at < separator.length; at++) piece[size++] = separator.charCodeAt(at);
-    size += piece.write(text, size, text.length, 'latin1');
-  }
-  await body.write(piece.subarray(0, size));
 }
 
 /**
@@ -169,7 +134,10 @@ export async function sendList(
   headers['Content-Type'] = contentType;
   const body = openBody(exchange, 200, headers, compress);
   await body.write(bytesOf(head));
-  await writeInPieces(body, page.items.length, textAt, form.separator, () => closed);
+  const { separator } = form;
+  const isKept = representation.as === '' && page.items.length <= countedUpTo;
+  const keptAs = isKept ? `${representation.format} ${separator}` : undefined;
+  await writeInPieces(body, { objects: page.items, textAt, separator, form: keptAs }, () => closed);
   if (closed) return;
   await body.write(bytesOf(form.end));
   body.end();

@@ -2,6 +2,7 @@ import { createServer as createHttp1Server, type IncomingMessage, ServerResponse
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { Counter } from 'prom-client';
+import { afterMicrotasks } from '../../after-microtasks.ts';
 import { Http2Connection } from '../../http2/connection.ts';
 import type { Logger } from '../../log/logger.ts';
 import { metrics } from '../../metrics/metrics.ts';
@@ -84,6 +85,8 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     const connection = new Http2Connection(socket, {
       side: 'server',
       ...http2Limits,
+      // The answers of one cohort do not wait for the next to be served.
+      defer: afterMicrotasks,
       onStream(stream, headers) {
         options.onExchange(new Http2Exchange(stream, headers, socket));
         return stream.handler;

@@ -19,6 +19,21 @@ import { isWebSocketRequest, linesAsText, offeredProtocols, respondInMessages } 
 /** A watcher this far behind is cut off: it comes back from where it was. */
 const maxBacklogBytes = 32 * 1024 * 1024;
 
+/** By the first of the frames. */
+const joins = new WeakMap<Buffer, { readonly frames: readonly Buffer[]; readonly bytes: Buffer }>();
+
+/** Watchers of one selection have mostly gathered the same frames: those are joined once for all of them. */
+function joined(frames: readonly Buffer[]): Buffer {
+  const first = frames[0]!;
+  if (frames.length === 1) return first;
+  const known = joins.get(first);
+  if (known?.frames.length === frames.length && known.frames.every((frame, index) => frame === frames[index]))
+    return known.bytes;
+  const bytes = Buffer.concat(frames);
+  joins.set(first, { frames, bytes });
+  return bytes;
+}
+
 /** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. */
 export async function serveWatch(api: ResourceApi, context: HandlerContext, row: ResourceRow): Promise<void> {
   const { exchange, info, request } = context;
@@ -57,7 +72,7 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
     pending = [];
     if (closed || frames.length === 0) return;
     const target = open();
-    target.write(frames.length === 1 ? frames[0]! : Buffer.concat(frames));
+    target.write(joined(frames));
     if (target.backlog > maxBacklogBytes) {
       stop?.();
       target.end();
