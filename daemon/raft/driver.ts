@@ -36,6 +36,8 @@ export interface DriverOptions extends ApplierEvents {
   /** Linearizable reads asked for with these numbers may be answered from the local state now. */
   onReadable(reads: readonly number[]): void;
   onState(state: MemberState): void;
+  /** A write to the log has taken so long until it was on disk. */
+  onSynced?(milliseconds: number): void;
   /** Nothing can be done any more: the disk failed, or an invariant is broken. */
   onFatal(error: unknown): void;
 }
@@ -320,11 +322,13 @@ export class RaftDriver implements PeerHandler {
 
   #write(ready: Ready): void {
     this.#busy = true;
+    const began = performance.now();
     const written = ready.snapshot === undefined ? this.#append(ready) : this.#install(ready);
     this.#writing = written.then(
       () => {
         this.#busy = false;
         this.#guarded(() => {
+          if (ready.snapshot === undefined) this.#options.onSynced?.(performance.now() - began);
           this.#finish(ready);
           this.#proposeWaiting(performance.now());
           this.#pump();

@@ -24,8 +24,13 @@ export interface RaftThreadSetup {
   readonly knownPeers: readonly MemberRecord[];
   /** One word, 1 while this member is the only voter and leads. */
   readonly alone: SharedArrayBuffer;
+  /** Of `Buckets` with `fsyncBounds`. */
+  readonly fsyncs: SharedArrayBuffer;
   readonly logLevel: string;
 }
+
+/** In seconds, as etcd has them. */
+export const fsyncBounds: readonly number[] = Array.from({ length: 14 }, (_, index) => 0.001 * 2 ** index);
 
 export interface PeerSetup {
   readonly listen: { readonly host: string; readonly port: number };

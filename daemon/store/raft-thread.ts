@@ -4,12 +4,14 @@ import { afterMicrotasks } from '../after-microtasks.ts';
 import { InFlight } from '../in-flight.ts';
 import type { Logger } from '../log/logger.ts';
 import { recentLines } from '../log/recent-lines.ts';
+import { Buckets } from '../metrics/buckets.ts';
 import type { MemberState } from '../raft/driver.ts';
 import { startWorker } from '../worker-thread.ts';
 import type { AppliedCommand, NativeStore, RequestKind } from './native.ts';
 import { encodeCommand } from './native.ts';
 import {
   type FromRaftThread,
+  fsyncBounds,
   type PeerSetup,
   packBatch,
   type RaftThreadSetup,
@@ -45,6 +47,8 @@ export class RaftThread {
   readonly #logger: Logger;
   /** The worker's word that this member is the only voter and leads: then what it has applied is all there is. */
   readonly #alone: Int32Array;
+  /** Seconds that writes to the log have taken until they were on disk. */
+  readonly fsyncs: Buckets;
   #state: MemberState | undefined;
   #failed: StoreError | undefined;
   #next = 1;
@@ -59,17 +63,24 @@ export class RaftThread {
   readonly started: Promise<{ readonly host: string; readonly port: number } | undefined>;
   readonly #stopped: Promise<void>;
 
-  constructor(store: NativeStore, setup: Omit<RaftThreadSetup, 'alone'>, events: RaftThreadEvents, logger: Logger) {
+  constructor(
+    store: NativeStore,
+    setup: Omit<RaftThreadSetup, 'alone' | 'fsyncs'>,
+    events: RaftThreadEvents,
+    logger: Logger,
+  ) {
     this.#store = store;
     this.#memberId = BigInt(setup.memberId);
     this.#events = events;
     this.#logger = logger;
     const alone = new SharedArrayBuffer(4);
     this.#alone = new Int32Array(alone);
+    const fsyncs = Buckets.sharedMemory(fsyncBounds);
+    this.fsyncs = new Buckets(fsyncBounds, fsyncs);
     // A restarted member must not answer to what its former life has proposed.
     this.#next = Math.floor(Date.now() * 1000) % 2 ** 50;
     this.#worker = startWorker('raft-worker', import.meta.url, {
-      workerData: { ...setup, alone } satisfies RaftThreadSetup,
+      workerData: { ...setup, alone, fsyncs } satisfies RaftThreadSetup,
     });
     let started!: (address: { host: string; port: number } | undefined) => void;
     let failed!: (error: Error) => void;

@@ -3,6 +3,7 @@ import { AlarmRequest } from '../../proto/generated/etcd/messages.ts';
 import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
 import { createLogger } from '../log/logger.ts';
 import { recentLines } from '../log/recent-lines.ts';
+import { Buckets } from '../metrics/buckets.ts';
 import { bootstrapEntries } from '../raft/bootstrap.ts';
 import type { ConfigChange } from '../raft/config-change.ts';
 import { RaftDriver } from '../raft/driver.ts';
@@ -14,6 +15,7 @@ import { encodeCommand, openStore } from './native.ts';
 import { anyMine } from './native-packing.ts';
 import {
   type FromRaftThread,
+  fsyncBounds,
   type MemberRecord,
   memberKeyPrefix,
   type RaftThreadSetup,
@@ -47,6 +49,7 @@ async function run(): Promise<void> {
   const life = new AbortController();
   let belonged = setup.knownPeers.length === 0;
   const aloneFlag = new Int32Array(setup.alone);
+  const fsyncs = new Buckets(fsyncBounds, setup.fsyncs);
 
   const answerAsLeader = ({ kind, id }: LeaderQuestion): number => {
     if (driver === undefined || duties === undefined || driver.node.raft.role !== 'leader') return notLeading;
@@ -104,6 +107,7 @@ async function run(): Promise<void> {
   driver = new RaftDriver({
     id: setup.memberId,
     disk: store,
+    onSynced: (milliseconds) => fsyncs.observe(milliseconds / 1000),
     ...(peers === undefined ? {} : { transport: peers }),
     heartbeatInterval: setup.heartbeatInterval,
     electionTimeout: setup.electionTimeout,

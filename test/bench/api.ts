@@ -9,6 +9,7 @@ import {
   Rows,
   startBenchServer,
 } from './api/bench-server.ts';
+import { floorOfGoals, startFloor } from './api/floor.ts';
 import { measureOriginal } from './api/original.ts';
 
 /**
@@ -103,6 +104,11 @@ const measurements = rows
 const originals = await measureOriginal(bench, measurements);
 
 console.log(`${clients} clients, ${bench.seconds} s each`);
+console.log('slow sync: times that the disk took more than 32 ms during the run at half the rate');
+console.log(
+  `floor: what Node answers with nothing behind it, just after the row; the goals are for ${floorOfGoals.toLocaleString('en')}`,
+);
+const floor = await startFloor(bench);
 printHead('request');
 const printed = new Rows();
 for (const { title, goal, load, empties } of measurements) {
@@ -110,7 +116,14 @@ for (const { title, goal, load, empties } of measurements) {
   const result = await bench.run(load, () => printed.begin());
   const perSecond = result.count / result.seconds / 2;
   await printed.print(title, goal, result, {
-    half: () => bench.run({ ...load, perSecond, from: result.next }),
+    floor,
+    async half() {
+      let before = 0;
+      const paced = await bench.run({ ...load, perSecond, from: result.next }, () => {
+        before = bench.slowSyncs();
+      });
+      return { ...paced, slowSyncs: bench.slowSyncs() - before };
+    },
     original: originals.get(title),
   });
 }

@@ -1,6 +1,7 @@
 import { Counter, Histogram } from 'prom-client';
+import { Buckets } from '../../metrics/buckets.ts';
 import { metrics } from '../../metrics/metrics.ts';
-import { Buckets, publishHistogram } from '../../metrics/read-histogram.ts';
+import { publishHistogram } from '../../metrics/read-histogram.ts';
 
 /** Changing objects, or looking at the final ones. */
 export type AdmissionStep = 'admit' | 'validate';

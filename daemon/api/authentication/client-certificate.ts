@@ -1,9 +1,12 @@
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { Identity } from '../../client/api-client.ts';
-import { Buckets, publishHistogram } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../metrics/buckets.ts';
+import { publishHistogram } from '../../metrics/read-histogram.ts';
 import { certificatesOf } from '../../tls/bundle.ts';
 import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
+
+import { chainValidity, isWithin, type Validity } from './certificate-chain.ts';
 
 const lifetimes = 'apiserver_client_certificate_expiration_seconds';
 const [hour, day] = [3600, 86_400];
@@ -35,6 +38,7 @@ export interface HeldCertificate {
 interface ShownCertificate extends HeldCertificate {
   readonly identity: Identity | 'invalid' | undefined;
   readonly validTo: number;
+  readonly chain: Validity;
 }
 
 /** The values of a subject attribute: Node gives one as a string, several as an array. */
@@ -65,51 +69,28 @@ export class ClientCertificateAuthenticator implements Authenticator {
       this.#shown.set(socket, known);
     }
     if (typeof known.identity !== 'object') return known.identity;
-    const leftMs = known.validTo - Date.now();
-    remaining.observe(leftMs / 1000);
-    return leftMs < 0 || this.#trust.isRevoked?.(known) === true ? 'invalid' : known.identity;
+    const now = Date.now();
+    remaining.observe((known.validTo - now) / 1000);
+    return !isWithin(known.chain, now) || this.#trust.isRevoked?.(known) === true ? 'invalid' : known.identity;
   }
 
   #read(socket: TLSSocket): ShownCertificate {
-    const none = { node: undefined, validFrom: 0, validTo: 0 };
+    const none = { node: undefined, validFrom: 0, validTo: 0, chain: { from: 0, to: 0 } };
     const peer = socket.getPeerCertificate(true) as DetailedPeerCertificate | Record<string, never>;
     if (peer === null || peer['raw'] === undefined) return { ...none, identity: undefined };
     const certificate = peer as DetailedPeerCertificate;
     const { clientCa } = this.#trust;
     if (clientCa !== this.#authorities.pem)
       this.#authorities = { pem: clientCa, certificates: certificatesOf(clientCa) };
-    if (!isSignedBy(certificate, this.#authorities.certificates)) return { ...none, identity: 'invalid' };
+    const chain = chainValidity(certificate, this.#authorities.certificates);
+    if (chain === undefined) return { ...none, identity: 'invalid' };
     const name = values(certificate.subject.CN)[0];
     const validFrom = Date.parse(certificate.valid_from);
     const validTo = Date.parse(certificate.valid_to);
-    if (name === undefined || name === '' || Date.now() < validFrom || Date.now() > validTo)
-      return { ...none, identity: 'invalid' };
+    if (name === undefined || name === '') return { ...none, identity: 'invalid' };
     const fingerprint = certificate.fingerprint256.replaceAll(':', '').toLowerCase();
     const extra = { 'authentication.kubernetes.io/credential-id': [`X509SHA256=${fingerprint}`] };
     const identity = authenticated({ name, groups: [...values(certificate.subject.O)], extra });
-    return { identity, node: values(certificate.subject.OU)[0], validFrom, validTo };
+    return { identity, node: values(certificate.subject.OU)[0], validFrom, validTo, chain };
   }
-}
-
-/** Whether a chain of the certificates that the peer sent leads to one of the authorities, and is for client use. */
-export function isSignedBy(peer: DetailedPeerCertificate, authorities: readonly X509Certificate[]): boolean {
-  const leaf = new X509Certificate(peer.raw);
-  // Extended key usage, when there, must allow client authentication.
-  const usages = leaf.keyUsage;
-  if (usages !== undefined && !usages.includes('1.3.6.1.5.5.7.3.2') && !usages.includes('2.5.29.37.0')) return false;
-  let certificate = leaf;
-  let current = peer;
-  for (let depth = 0; depth < 8; depth++) {
-    for (const authority of authorities) {
-      if (certificate.checkIssued(authority) && certificate.verify(authority.publicKey)) return true;
-    }
-    const issuer = current.issuerCertificate;
-    if (issuer === undefined || issuer === current || issuer.raw === undefined || issuer.raw.equals(current.raw))
-      return false;
-    const next = new X509Certificate(issuer.raw);
-    if (!next.ca || !certificate.checkIssued(next) || !certificate.verify(next.publicKey)) return false;
-    certificate = next;
-    current = issuer;
-  }
-  return false;
 }

@@ -21,7 +21,7 @@ export async function impersonate(
   const extra: Record<string, string[]> = {};
   for (const headerName of headerNames()) {
     if (!headerName.startsWith(extraPrefix)) continue;
-    extra[decodeKey(headerName.slice(extraPrefix.length))] = [...headers(headerName)];
+    extra[extraKey(headerName.slice(extraPrefix.length))] = [...headers(headerName)];
   }
   if (name === '') {
     if (groups.length === 0 && uid === '' && Object.keys(extra).length === 0) return caller;
@@ -68,7 +68,8 @@ export async function impersonate(
   };
 }
 
-function decodeKey(text: string): string {
+/** The key of an extra, from the name of its header. */
+export function extraKey(text: string): string {
   try {
     return decodeURIComponent(text).toLowerCase();
   } catch {

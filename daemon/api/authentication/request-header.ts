@@ -1,7 +1,8 @@
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { certificatesOf } from '../../tls/bundle.ts';
 import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
-import { isSignedBy } from './client-certificate.ts';
+import { chainValidity, isWithin, type Validity } from './certificate-chain.ts';
+import { extraKey } from './impersonation.ts';
 
 const extraPrefix = 'x-remote-extra-';
 
@@ -15,7 +16,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
   readonly name = 'request-header';
   readonly #trust: ProxyTrust;
   readonly #names: readonly string[];
-  readonly #trusted = new WeakMap<TLSSocket, boolean>();
+  readonly #trusted = new WeakMap<TLSSocket, Validity | undefined>();
 
   /** `names`: common names that may act as a front proxy. */
   constructor(trust: ProxyTrust, names: readonly string[]) {
@@ -26,15 +27,13 @@ export class RequestHeaderAuthenticator implements Authenticator {
   authenticate({ socket, header, headers, headerNames }: Credentials): Authenticated {
     const name = header('x-remote-user');
     if (name === undefined || name === '' || socket === undefined) return undefined;
-    let trusted = this.#trusted.get(socket);
-    if (trusted === undefined) {
-      trusted = this.#isProxy(socket);
-      this.#trusted.set(socket, trusted);
-    }
-    if (!trusted) return undefined;
+    if (!this.#trusted.has(socket)) this.#trusted.set(socket, this.#validityAsProxy(socket));
+    const validity = this.#trusted.get(socket);
+    if (validity === undefined || !isWithin(validity, Date.now())) return undefined;
     const extra: Record<string, string[]> = {};
     for (const headerName of headerNames()) {
-      if (headerName.startsWith(extraPrefix)) extra[headerName.slice(extraPrefix.length)] = [...headers(headerName)];
+      if (headerName.startsWith(extraPrefix))
+        extra[extraKey(headerName.slice(extraPrefix.length))] = [...headers(headerName)];
     }
     const uid = header('x-remote-uid');
     return authenticated({
@@ -45,16 +44,13 @@ export class RequestHeaderAuthenticator implements Authenticator {
     });
   }
 
-  #isProxy(socket: TLSSocket): boolean {
+  #validityAsProxy(socket: TLSSocket): Validity | undefined {
     const peer = socket.getPeerCertificate(true) as DetailedPeerCertificate | Record<string, never>;
-    if (peer === null || peer['raw'] === undefined) return false;
+    if (peer === null || peer['raw'] === undefined) return undefined;
     const certificate = peer as DetailedPeerCertificate;
     const name = certificate.subject.CN as string | string[] | undefined;
     const first = Array.isArray(name) ? name[0] : name;
-    return (
-      first !== undefined &&
-      this.#names.includes(first) &&
-      isSignedBy(certificate, certificatesOf(this.#trust.requestHeaderCa ?? ''))
-    );
+    if (first === undefined || !this.#names.includes(first)) return undefined;
+    return chainValidity(certificate, certificatesOf(this.#trust.requestHeaderCa ?? ''));
   }
 }

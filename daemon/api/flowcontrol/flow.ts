@@ -1,4 +1,4 @@
-import { Buckets } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../metrics/buckets.ts';
 import type { PriorityLevel } from './priority-level.ts';
 
 /** Why a request was not let in, in the words of Kubernetes' metrics. */

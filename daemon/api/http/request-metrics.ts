@@ -1,7 +1,8 @@
 import { Counter, Gauge } from 'prom-client';
 import { own } from '../../apimachinery/own-keys.ts';
+import { Buckets } from '../../metrics/buckets.ts';
 import { metrics } from '../../metrics/metrics.ts';
-import { Buckets, publishHistogram } from '../../metrics/read-histogram.ts';
+import { publishHistogram } from '../../metrics/read-histogram.ts';
 import type { Exchange } from './exchange.ts';
 import type { RequestInfo } from './request-info.ts';
 

@@ -1,6 +1,7 @@
 import { Gauge } from 'prom-client';
+import { Buckets } from '../../metrics/buckets.ts';
 import { metrics } from '../../metrics/metrics.ts';
-import { Buckets, publishHistogram } from '../../metrics/read-histogram.ts';
+import { publishHistogram } from '../../metrics/read-histogram.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
 import { registryPrefix } from './cache-hub.ts';

@@ -132,7 +132,8 @@ export class Update {
     } else if (version !== oldMetadata.resourceVersion) {
       throw modified(row.handle, name);
     }
-    const changed = changedSystemMetadata(next, old);
+    const ignored = row.resetFields?.[subresource]?.includes('metadata') ? 'metadata.deletionTimestamp' : undefined;
+    const changed = changedSystemMetadata(next, old).filter(({ field }) => field !== ignored);
     keepSystemMetadata(next, old);
     if (oldMetadata.managedFields !== undefined) metadata.managedFields ??= oldMetadata.managedFields;
     row.defaults?.(next);

@@ -8,7 +8,7 @@ import {
 } from '../validation/builtin-validation.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { pathSegment } from '../validation/names.ts';
-import { validateObjectMeta } from '../validation/object-meta.ts';
+import { type NameCheck, validateObjectMeta } from '../validation/object-meta.ts';
 import type { FieldError, UpdateStrategy } from './resource-row.ts';
 
 type ValidateUpdate = NonNullable<UpdateStrategy<KubernetesObject>['validateUpdate']>;
@@ -29,10 +29,34 @@ const looseGroups = new Set([
   'policy',
 ]);
 
+/** Kinds whose own rules for names hold for new objects only. */
+const namedOnce = new Set([
+  'cronjobs',
+  'csidrivers',
+  'customresourcedefinitions',
+  'daemonsets',
+  'deployments',
+  'events',
+  'horizontalpodautoscalers',
+  'leases',
+  'podtemplates',
+  'priorityclasses',
+  'replicasets',
+  'resourcequotas',
+  'resourceslices',
+  'servicecidrs',
+  'services',
+  'statefulsets',
+]);
+
 /** The metadata rules of all kinds together with those of one. */
 export function validationOf(handle: Resource): RowValidation {
   const kind: KindRules = rulesOf(handle);
   const name = kind.name ?? defaultNameCheck;
+  const nameInUpdate: NameCheck =
+    name === pathSegment || namedOnce.has(handle.resource)
+      ? pathSegment
+      : (text) => [...pathSegment(text), ...name(text)];
   const withMeta = (object: KubernetesObject, rest: (errors: Errors) => void, checkName = name): Errors => {
     const errors: Errors = [];
     validateObjectMeta(
@@ -48,10 +72,14 @@ export function validationOf(handle: Resource): RowValidation {
   return {
     validate: (object) => withMeta(object, (errors) => runValidate(kind.validate, object, errors)),
     validateUpdate: (object, old, { identity }) =>
-      withMeta(object, (errors) => {
-        if (kind.validateUpdate === undefined) runValidate(kind.validate, object, errors);
-        else runValidateUpdate(kind.validateUpdate, object, old, errors, identity.name);
-      }),
+      withMeta(
+        object,
+        (errors) => {
+          if (kind.validateUpdate === undefined) runValidate(kind.validate, object, errors);
+          else runValidateUpdate(kind.validateUpdate, object, old, errors, identity.name);
+        },
+        nameInUpdate,
+      ),
     validateStatusUpdate: (object, old) =>
       withMeta(object, (errors) => runValidateUpdate(kind.validateStatusUpdate, object, old, errors), pathSegment),
     subresource: (subresource) => (object, old) =>

@@ -1,4 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
+import { publishHistogram } from '../../metrics/read-histogram.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 
 interface Figure {
@@ -66,5 +67,12 @@ export function storeMetrics(store: EmbeddedStore): Promise<string> {
   for (const [name, { help, value }] of Object.entries(figures)) {
     new Gauge({ name, help, registers: [registry] }).set(value(store));
   }
+  const fsyncs = 'etcd_disk_wal_fsync_duration_seconds';
+  publishHistogram(
+    fsyncs,
+    'How long writes to the log take until they are on disk.',
+    () => store.thread.fsyncs.samples(fsyncs, {}),
+    registry,
+  );
   return registry.metrics();
 }

@@ -9,6 +9,7 @@ import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resou
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { createLogger } from '../../../daemon/log/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded.ts';
+import { EmbeddedStore } from '../../../daemon/store/embedded-store.ts';
 import { MemoryStore } from '../../../daemon/store/memory.ts';
 import type { LoadResult, LoadTask } from './load.ts';
 
@@ -29,6 +30,8 @@ export interface BenchServer {
   readonly seconds: number;
   /** Puts a load on the server. `onReady`: the watches are open. */
   run(load: Load, onReady?: () => void): Promise<LoadResult>;
+  /** How many writes to the store’s log have taken the disk more than 32 ms so far. */
+  slowSyncs(): number;
   stop(): Promise<void>;
 }
 
@@ -68,6 +71,12 @@ export async function startBenchServer(): Promise<BenchServer> {
         generator.kill();
       }
     },
+    slowSyncs() {
+      if (!(embedded?.store instanceof EmbeddedStore)) return 0;
+      const samples = embedded.store.thread.fsyncs.samples('', {});
+      const upTo = (bound: number | string) => samples.find(({ labels }) => labels['le'] === bound)!.value;
+      return upTo('+Inf') - upTo(0.032);
+    },
     async stop() {
       await server.stop();
       await embedded?.stop();
@@ -100,7 +109,20 @@ export async function fillConfigMaps(client: ApiClient, namespace: string, count
   );
 }
 
-const columns = ['per s', 'goal', 'p50 ms', 'p99 ms', 'half p99', 'cpu us', 'stall ms', 'errors', 'original', 'ratio'];
+const columns = [
+  'per s',
+  'goal',
+  'p50 ms',
+  'p99 ms',
+  'half p99',
+  'slow sync',
+  'cpu us',
+  'stall ms',
+  'errors',
+  'floor',
+  'original',
+  'ratio',
+];
 
 export function printHead(first: string): void {
   console.log(first.padEnd(44) + columns.map((column) => column.padStart(10)).join(''));
@@ -135,16 +157,19 @@ export class Rows {
       count = result.count,
       seconds = result.seconds,
       half,
+      floor,
       original,
     }: {
       readonly original?: number | undefined;
       readonly count?: number;
       readonly seconds?: number;
-      readonly half?: () => Promise<LoadResult>;
+      readonly half?: () => Promise<LoadResult & { readonly slowSyncs: number }>;
+      readonly floor?: () => Promise<number>;
     } = {},
   ): Promise<void> {
     const { user, system } = process.cpuUsage(this.#cpu);
     const stall = Math.max(0, this.#delay.max / 1e6 - lookEveryMs);
+    const bare = await floor?.();
     const atHalf = await half?.();
     const cells = [
       Math.round(count / seconds).toLocaleString('en'),
@@ -152,9 +177,11 @@ export class Rows {
       result.p50.toFixed(2),
       result.p99.toFixed(2),
       atHalf?.p99.toFixed(2) ?? '',
+      String(atHalf?.slowSyncs ?? ''),
       ((user + system) / count).toFixed(1),
       stall.toFixed(0),
       String(result.errors + (atHalf?.errors ?? 0)),
+      bare === undefined ? '' : Math.round(bare).toLocaleString('en'),
       ...(original === undefined
         ? []
         : [Math.round(original).toLocaleString('en'), (count / seconds / original).toFixed(1)]),

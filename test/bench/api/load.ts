@@ -30,6 +30,8 @@ export interface LoadTask {
   readonly from?: number;
   /** Requests that all clients together begin in a second, evenly spread; absent: each begins its next when it has its answer. */
   readonly perSecond?: number;
+  /** The server has nothing to compile for it. */
+  readonly isWarm?: boolean;
   /** Watchers: count frames until this many have come, rather than make requests. */
   readonly frames?: number;
 }
@@ -65,7 +67,7 @@ function answered(due: number): void {
 
 function dial(task: LoadTask, alpn: string): TLSSocket {
   const { host, port, ca, cert, key } = task;
-  const socket = connect({ host, port, ca, cert, key, ALPNProtocols: [alpn] });
+  const socket = connect({ host, port, ca, cert, key, ALPNProtocols: [alpn], ecdhCurve: 'X25519' });
   socket.setNoDelay(true);
   return socket;
 }
@@ -260,7 +262,7 @@ process.on('message', (task: LoadTask) => {
     latencies.length = 0;
     errors = 0;
     const begin = (): number => {
-      const before = task.perSecond === undefined ? warmUp : pacedWarmUp;
+      const before = task.perSecond === undefined && task.isWarm !== true ? warmUp : pacedWarmUp;
       counted = performance.now() + before;
       setTimeout(() => process.send?.({ ready: true }), before);
       return counted + task.seconds * 1000;

@@ -1,0 +1,51 @@
+import { X509Certificate } from 'node:crypto';
+import type { DetailedPeerCertificate } from 'node:tls';
+
+/** Milliseconds since 1970. */
+export interface Validity {
+  readonly from: number;
+  readonly to: number;
+}
+
+export const isWithin = ({ from, to }: Validity, time: number): boolean => from <= time && time <= to;
+
+const clientUsages = ['1.3.6.1.5.5.7.3.2', '2.5.29.37.0'];
+const longestChain = 8;
+
+/** Extended key usage, when there, must allow client authentication; that of an issuer binds all below it. */
+const isForClients = ({ keyUsage }: X509Certificate): boolean =>
+  keyUsage === undefined || clientUsages.some((usage) => keyUsage.includes(usage));
+
+const hasIssued = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
+  certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+
+function validityOf(chain: readonly X509Certificate[]): Validity {
+  return {
+    from: Math.max(...chain.map(({ validFrom }) => Date.parse(validFrom))),
+    to: Math.min(...chain.map(({ validTo }) => Date.parse(validTo))),
+  };
+}
+
+/**
+ * When all certificates are valid that lead from the peer's to one of the authorities. Undefined: none lead there, or they are
+ * not for clients.
+ */
+export function chainValidity(
+  peer: DetailedPeerCertificate,
+  authorities: readonly X509Certificate[],
+): Validity | undefined {
+  const chain = [new X509Certificate(peer.raw)];
+  for (let sent = peer; chain.length <= longestChain; sent = sent.issuerCertificate) {
+    const last = chain.at(-1)!;
+    if (!isForClients(last)) return undefined;
+    // An authority that has been renewed with its key may be there twice.
+    const ways = authorities.filter((each) => hasIssued(each, last)).map((each) => validityOf([...chain, each]));
+    if (ways.length > 0) return ways.sort((a, b) => b.to - a.to).find((way) => isWithin(way, Date.now())) ?? ways[0];
+    const raw = sent.issuerCertificate?.raw;
+    if (raw === undefined || raw.equals(sent.raw)) return undefined;
+    const issuer = new X509Certificate(raw);
+    if (!issuer.ca || !hasIssued(issuer, last)) return undefined;
+    chain.push(issuer);
+  }
+  return undefined;
+}
