@@ -122,6 +122,7 @@ async function startLeaderRoles(config: Config, pki: Pki, store: Store, api: Api
       informers: managerInformers,
       rootCa: pki.authorities.ca.cert,
       signingCa: pki.authorities.ca,
+      signToken: api.signToken,
       localPathDirectory: join(config.dataDir, 'local-path'),
       resources: () => [...builtInResources, ...api.customResources()],
       clusterPodCidr: config.podCidr,

@@ -158,6 +158,8 @@ t.test('ID tokens of an OpenID Connect issuer', async (t) => {
     groups: ['oidc:dev', 'system:authenticated'],
   });
   t.equal(await whoIs(await sign({}, 'other')), 401);
+  const endless = new SignJWT({ hd: 'example.com', iss: issuerUrl, sub: 'jane', aud: 'cluster' });
+  t.equal(await whoIs(await endless.setProtectedHeader({ alg: 'RS256', kid: 'k' }).sign(privateKey)), 401);
   t.equal(await whoIs(await sign({ hd: 'elsewhere' })), 401);
   const review = await admin.post('/apis/authentication.k8s.io/v1/tokenreviews', { spec: { token: await sign({}) } });
   t.match(review.body.status, { authenticated: true, user: { username: `${issuerUrl}#jane` } });
@@ -178,4 +180,42 @@ t.test('a webhook is asked after the other authorizers, and can refuse', async (
     spec: { user: 'x', resourceAttributes: { verb: 'get', resource: 'secrets', name: 's' } },
   });
   t.same(review.body.status, { allowed: false, denied: true, reason: 'no secrets' });
+});
+
+const rbac = '/apis/rbac.authorization.k8s.io/v1';
+
+t.test('a webhook is also asked what admission and connections want to know', async (t) => {
+  const headers = { authorization: 'Bearer known-elsewhere' };
+  const role = { metadata: { name: 'wide' }, rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['get'] }] };
+  t.equal((await nobody.post(`${rbac}/clusterroles`, role, headers)).code, 201, 'escalate');
+  const binding = { metadata: { name: 'wide' }, roleRef: { kind: 'ClusterRole', name: 'wide' } };
+  t.equal((await nobody.post(`${rbac}/clusterrolebindings`, binding, headers)).code, 201, 'bind');
+  t.equal((await nobody.get('/api/v1/namespaces/default/pods/none/exec', headers)).code, 404, 'create, of a WebSocket');
+});
+
+t.test('a decision that is remembered answers no other question', async (t) => {
+  await admin.post(`${rbac}/clusterroles`, {
+    metadata: { name: 'paths' },
+    rules: [{ nonResourceURLs: ['*'], verbs: ['get'] }],
+  });
+  await admin.post(`${rbac}/clusterrolebindings`, {
+    metadata: { name: 'paths' },
+    roleRef: { kind: 'ClusterRole', name: 'paths' },
+    subjects: [{ kind: 'User', name: 'prober' }],
+  });
+  await admin.post('/api/v1/namespaces/default/secrets', { metadata: { name: 'dear' } });
+  await admin.get('/api/v1/namespaces/default/secrets/dear');
+  const prober = new TestingHttp(server, server.clientCertificate('prober', []), { http2: true });
+  t.teardown(() => prober.close());
+  const review = await prober.post('/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', {
+    spec: { nonResourceAttributes: { verb: 'get', path: '/secrets/ default/dear' } },
+  });
+  t.ok(review.body.status.allowed);
+  t.equal((await prober.get('/api/v1/namespaces/default/secrets/dear')).code, 403);
+});
+
+t.test('a node watches no pod of another by naming it in the path', async (t) => {
+  const headers = { 'impersonate-user': 'system:node:n', 'impersonate-group': 'system:nodes' };
+  const path = '/api/v1/watch/namespaces/default/pods/foreign?fieldSelector=spec.nodeName=n&timeoutSeconds=1';
+  t.equal((await admin.get(path, headers)).code, 403);
 });

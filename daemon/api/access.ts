@@ -40,14 +40,14 @@ export interface AccessOptions {
 /** The kinds of bearer tokens that count, service accounts' first: they are most of them. */
 export function bearerTokens(
   options: AccessOptions,
-  serviceAccounts: TokenSource,
+  serviceAccounts: readonly TokenSource[],
   secrets: ResourceCache,
   audiences: readonly string[],
 ): BearerTokens {
   const { tokenFile, openIdConnect: issuer, tokenWebhook } = options;
   return new BearerTokens(
     [
-      serviceAccounts,
+      ...serviceAccounts,
       ...(tokenFile === undefined ? [] : [staticTokens(readFileSync(tokenFile, 'utf8'), tokenFile)]),
       bootstrapTokens((name) => secrets.get(`kube-system/${name}`)?.object as Secret | undefined),
       ...(issuer === undefined ? [] : [openIdConnect(issuer)]),

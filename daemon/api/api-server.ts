@@ -23,6 +23,7 @@ import { CustomApiServices } from './aggregation/custom-api-services.ts';
 import { openAuditLog } from './audit/audit-log.ts';
 import { parseAuditPolicy } from './audit/policy.ts';
 import { ClientCertificateAuthenticator, type ClientTrust } from './authentication/client-certificate.ts';
+import { legacyTokens } from './authentication/legacy-token.ts';
 import { RequestHeaderAuthenticator } from './authentication/request-header.ts';
 import { type LiveUid, ServiceAccountTokens, serviceAccountTokens } from './authentication/service-account-token.ts';
 import type { AuthorizerChain } from './authorization/authorizer.ts';
@@ -109,6 +110,8 @@ export interface ApiServerOptions {
 }
 
 export interface ApiServer {
+  /** Makes a token of these claims with the key of service accounts. */
+  readonly signToken: (claims: Record<string, string>) => Promise<string>;
   readonly url: string;
   /** A client in this process, as `identity`; its writes fail once another holds the fence. */
   clientFor(identity: Identity, fence?: Fence): ApiClient;
@@ -191,12 +194,19 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 
   const liveUid: LiveUid = (resource, namespace, name) => {
     const object = cacheOf('', resource).get(namespace === '' ? name : `${namespace}/${name}`)?.object;
-    return object?.metadata?.uid;
+    const { uid, deletionTimestamp } = object?.metadata ?? {};
+    // A finalizer keeps the object, but its tokens only for another minute.
+    return deletionTimestamp !== undefined && Date.now() > Date.parse(deletionTimestamp) + 60_000 ? undefined : uid;
   };
   const { issuer } = options.serviceAccount;
   const tokens = new ServiceAccountTokens({ ...options.serviceAccount, liveUid });
   const audiences = [issuer];
-  const bearers = bearerTokens(access, serviceAccountTokens(tokens), cacheOf('', 'secrets'), audiences);
+  const bearers = bearerTokens(
+    access,
+    [serviceAccountTokens(tokens), legacyTokens(tokens, registry, logger)],
+    cacheOf('', 'secrets'),
+    audiences,
+  );
   const authenticators = authenticatorsOf(
     access,
     [
@@ -378,6 +388,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 
   return {
     url,
+    signToken: (claims) => tokens.signClaims(claims),
     clientFor(identity, fence) {
       const client = new InProcessClient(api, identity, fence);
       return audit === undefined ? client : new AuditedClient(client, audit);

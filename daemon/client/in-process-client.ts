@@ -284,7 +284,7 @@ export class InProcessClient implements ApiClient {
     const { group, version } = resource;
     const { namespace = '', fieldSelector } = options;
     const wanted = { group, version, resource: resource.resource, subresource: '', namespace, name: '' };
-    this.#require(verb, selecting(wanted, fieldSelector));
+    this.#require(verb, selecting(verb, wanted, fieldSelector));
   }
 
   #require(verb: string, resource: NonNullable<Attributes['resource']>): void {

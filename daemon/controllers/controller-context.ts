@@ -1,7 +1,7 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../client/clock.ts';
-import type { Informer, InformerHandler } from '../client/informer.ts';
+import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { KeyPair } from '../cluster/pki/certificate.ts';
 import type { Logger } from '../log/logger.ts';
@@ -13,6 +13,8 @@ export interface ControllerSettings {
   readonly rootCa: string;
   /** The authority that signs certificate requests of Kubernetes' own signers; absent: they stay unsigned. */
   readonly signingCa?: KeyPair;
+  /** Makes a token of these claims with the key of service accounts; absent: Secrets get none. */
+  readonly signToken?: ((claims: Record<string, string>) => Promise<string>) | undefined;
   /** Pod networks, one per IP family, such as `10.244.0.0/16`. Empty: nodes get no pod CIDR from us. */
   readonly clusterPodCidrs: readonly string[];
   readonly nodeCidrMaskSizeIpv4: number;
@@ -46,7 +48,11 @@ export interface ControllerContext {
   /** The shared cache of a resource. It has synced by the time a reconciler runs. */
   informer<T extends KubernetesObject>(resource: Resource<T>): Informer<T>;
   /** As `informer`, with callbacks until the controller stops. */
-  watch<T extends KubernetesObject>(resource: Resource<T>, handler: InformerHandler<T>): Informer<T>;
+  watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    handler: InformerHandler<T>,
+    options?: InformerOptions,
+  ): Informer<T>;
   /** A queue whose keys are handed to `reconcile`, which is retried with back-off when it throws. */
   reconciler(name: string, workers: number, reconcile: (key: string) => Promise<void>): WorkQueue;
   event(resource: Resource, object: KubernetesObject, type: EventType, reason: string, message: string): void;

@@ -26,6 +26,7 @@ import { startReplicaSetController, startReplicationController } from './replica
 import { startServiceCidrController } from './service/service-cidr-controller.ts';
 import { startRootCaPublisher } from './serviceaccount/root-ca-publisher.ts';
 import { startServiceAccountController } from './serviceaccount/service-accounts.ts';
+import { startTokensController } from './serviceaccount/tokens.ts';
 import { startStatefulSetController } from './statefulset/statefulset-controller.ts';
 import { startAttachDetachController } from './volume/attach-detach.ts';
 import { startEphemeralVolumeController } from './volume/ephemeral-volumes.ts';
@@ -51,6 +52,7 @@ const row = (
  */
 export const controllerRows: readonly ControllerRow[] = [
   row('serviceaccount-controller', 'service-account-controller', 1, startServiceAccountController),
+  row('serviceaccount-token-controller', 'balsa-tokens-controller', 5, startTokensController),
   row('root-ca-certificate-publisher-controller', 'root-ca-cert-publisher', 1, startRootCaPublisher),
   row('replicaset-controller', 'replicaset-controller', 5, startReplicaSetController),
   row('replicationcontroller-controller', 'replication-controller', 5, startReplicationController),

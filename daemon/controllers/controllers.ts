@@ -20,6 +20,7 @@ export interface ControllersOptions {
   readonly rootCa: string;
   /** The authority, key included, that signs certificate requests; absent: they stay unsigned. */
   readonly signingCa?: KeyPair;
+  readonly signToken?: ControllerSettings['signToken'];
   /** Pod network: one CIDR, or one of each IP family separated by a comma. */
   readonly clusterPodCidr: string;
   /** Prefix length of a node's share of an IPv4 pod network; 24 unless told. */
@@ -81,6 +82,7 @@ export async function startControllers(options: ControllersOptions): Promise<Con
 function settingsOf(options: ControllersOptions): ControllerSettings {
   return {
     rootCa: options.rootCa,
+    signToken: options.signToken,
     ...(options.signingCa === undefined ? {} : { signingCa: options.signingCa }),
     clusterPodCidrs: options.clusterPodCidr.split(',').filter((cidr) => cidr !== ''),
     nodeCidrMaskSizeIpv4: options.nodeCidrMaskSize ?? 24,

@@ -3,7 +3,7 @@ import { apiVersionOf } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../client/clock.ts';
 import { createEventRecorder, type EventRecorder } from '../client/event-recorder.ts';
-import type { Informer, InformerHandler, SharedInformers } from '../client/informer.ts';
+import type { Informer, InformerHandler, InformerOptions, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../log/logger.ts';
 import type { ControllerContext, ControllerSettings, EventType } from './controller-context.ts';
@@ -59,8 +59,12 @@ export class RunningController implements ControllerContext {
     return this.#informers.informer(resource);
   }
 
-  watch<T extends KubernetesObject>(resource: Resource<T>, handler: InformerHandler<T>): Informer<T> {
-    const informer = this.#informers.informer(resource);
+  watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    handler: InformerHandler<T>,
+    options?: InformerOptions,
+  ): Informer<T> {
+    const informer = this.#informers.informer(resource, options);
     // The handler may name the informer that is being returned: hand it what is there already in the next turn.
     let unsubscribe: (() => void) | undefined;
     let stopped = false;

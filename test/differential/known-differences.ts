@@ -153,8 +153,8 @@ const left: readonly KnownDifference[] = [
     line: /(DeleteOptions\S+kind|APIResource(List)?|WatchEvent|RawExtension) is undefined/,
   },
   {
-    why: 'objects and permissions for features that Balsa lacks',
-    line: /legacy-service-account-token-tracking|^missing permission \S+ \S*devicetaintrules/,
+    why: 'permissions for features that Balsa lacks',
+    line: /^missing permission \S+ \S*devicetaintrules/,
   },
   {
     why: 'both refuse, with more causes or other words',
@@ -174,7 +174,8 @@ const left: readonly KnownDifference[] = [
         'spec.request=',
         'CustomResourceDefinition#',
         'update EndpointSlice.*addressType',
-        'GET .*(proxy/|/log)$',
+        '^(kinds|pods): GET .*(proxy/|/log)$',
+        '^escapes: .*(phase: Lost|%2F|services/new/status)',
       ].join('|'),
     ),
     line: otherWords,

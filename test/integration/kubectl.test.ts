@@ -13,6 +13,35 @@ const node = createTestNode(t);
 await node.start();
 t.ok(kubectls.length > 0, 'there is a kubectl');
 
+await t.test('a token that is kept in a Secret', async (t) => {
+  const annotations = { 'kubernetes.io/service-account.name': 'robot' };
+  const secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    type: 'kubernetes.io/service-account-token',
+    metadata: { name: 'robot', annotations },
+  };
+  await node.kubectl(['create', 'serviceaccount', 'robot']);
+  await node.kubectl(['create', '-f', '-'], { input: JSON.stringify(secret) });
+  const token = await eventually(
+    'the token',
+    async () => /^token: +(\S{200,})$/m.exec(await node.kubectl(['describe', 'secret', 'robot']))?.[1],
+  );
+  const asked = await node.tryKubectl([
+    'get',
+    'pods',
+    '--kubeconfig=/dev/null',
+    '--server=https://127.0.0.1:6443',
+    '--insecure-skip-tls-verify',
+    `--token=${token}`,
+  ]);
+  t.match(asked.stderr, 'User "system:serviceaccount:default:robot" cannot list');
+  await node.kubectl(['delete', 'serviceaccount', 'robot']);
+  await eventually('its end', async () =>
+    (await node.tryKubectl(['get', 'secret', 'robot'])).stderr.includes('NotFound'),
+  );
+});
+
 for (const { name, program } of kubectls) {
   const kubectl = (args: readonly string[], input?: string): Promise<string> =>
     node.kubectl(args, { program, ...(input === undefined ? {} : { input }) });
@@ -31,6 +60,9 @@ for (const { name, program } of kubectls) {
     t.match(await kubectl(['explain', 'deployment.spec.replicas']), /replicas\s+<integer>|FIELD: replicas <integer>/);
     t.match(await kubectl(['top', 'node']), /^NAME +CPU\(cores\) +CPU.* +MEMORY\(bytes\) +MEMORY.*\n\S+ +\d+m /);
     const [pod = ''] = (await kubectl(['get', 'pods', '-o', 'name'])).split('\n');
+    for (const target of [pod.replace('pod/', 'pods/'), 'services/web']) {
+      t.match(await kubectl(['get', '--raw', `/api/v1/namespaces/default/${target}/proxy/`]), /hello/i, target);
+    }
     t.equal(await kubectl(['exec', '-i', pod, '--', 'cat'], 'through stdin'), 'through stdin');
     t.equal((await node.tryKubectl(['exec', pod, '--', 'sh', '-c', 'exit 9'], { program })).code, 9);
     const upgraded = await node.tryKubectl(['exec', '-v=8', pod, '--', 'true'], { program });

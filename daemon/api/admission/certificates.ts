@@ -12,9 +12,14 @@ const clientSigner = 'kubernetes.io/kube-apiserver-client';
 const privilegedGroup = 'system:masters';
 
 /** Whether the user may do `verb` for a signer: by its name, or for its whole domain (`example.com/*`). */
-function maySign(authorizer: AuthorizerChain, { identity }: AdmissionRequest, verb: string, signer: string): boolean {
+async function maySign(
+  authorizer: AuthorizerChain,
+  { identity }: AdmissionRequest,
+  verb: string,
+  signer: string,
+): Promise<boolean> {
   const allowed = (name: string) =>
-    authorizer.authorize({
+    authorizer.allows({
       identity,
       verb,
       resource: {
@@ -25,8 +30,8 @@ function maySign(authorizer: AuthorizerChain, { identity }: AdmissionRequest, ve
         namespace: '',
         name,
       },
-    }).allowed;
-  return allowed(signer) || allowed(`${signer.slice(0, signer.indexOf('/'))}/*`);
+    });
+  return (await allowed(signer)) || allowed(`${signer.slice(0, signer.indexOf('/'))}/*`);
 }
 
 /** Only those who may `approve` for a signer decide about its requests. */
@@ -34,10 +39,10 @@ export const certificateApproval = (authorizer: () => AuthorizerChain): Admissio
   name: 'CertificateApproval',
   operations: ['UPDATE'],
   resources,
-  validate(request) {
+  async validate(request) {
     if (request.subresource !== 'approval') return;
     const { signerName } = (request.old as CertificateSigningRequest).spec;
-    if (maySign(authorizer(), request, 'approve', signerName)) return;
+    if (await maySign(authorizer(), request, 'approve', signerName)) return;
     throw refusal(request, `user not permitted to approve requests with signerName ${JSON.stringify(signerName)}`);
   },
 });
@@ -47,17 +52,27 @@ export const certificateSigning = (authorizer: () => AuthorizerChain): Admission
   name: 'CertificateSigning',
   operations: ['UPDATE'],
   resources,
-  validate(request) {
+  async validate(request) {
     if (request.subresource !== 'status') return;
     const before = request.old as CertificateSigningRequest;
     const { object } = request;
     const decided = (csr: CertificateSigningRequest) => [csr.status?.certificate, csr.status?.conditions ?? []];
     if (equalJson(decided(object as CertificateSigningRequest), decided(before))) return;
     const { signerName } = before.spec;
-    if (maySign(authorizer(), request, 'sign', signerName)) return;
+    if (await maySign(authorizer(), request, 'sign', signerName)) return;
     throw refusal(request, `user not permitted to sign requests with signerName ${JSON.stringify(signerName)}`);
   },
 });
+
+/** The values of one attribute of the subject that a certificate is asked for. */
+export function subjectField(request: AdmissionRequest, name: 'CN' | 'O'): readonly string[] {
+  const pem = Buffer.from((request.object as CertificateSigningRequest).spec.request, 'base64').toString('utf8');
+  try {
+    return new x509.Pkcs10CertificateRequest(pem).subjectName.getField(name);
+  } catch (error) {
+    throw refusal(request, `unable to parse csr: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
 
 /** No certificate makes anyone an administrator beyond the reach of RBAC. */
 export const certificateSubjectRestriction: AdmissionPlugin = {
@@ -67,14 +82,7 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
   validate(request) {
     const { spec } = request.object as CertificateSigningRequest;
     if (spec.signerName !== clientSigner) return;
-    let organizations: readonly string[];
-    try {
-      const parsed = new x509.Pkcs10CertificateRequest(Buffer.from(spec.request, 'base64').toString('utf8'));
-      organizations = parsed.subjectName.getField('O');
-    } catch (error) {
-      throw refusal(request, `unable to parse csr: ${error instanceof Error ? error.message : String(error)}`);
-    }
-    if (!organizations.includes(privilegedGroup)) return;
+    if (!subjectField(request, 'O').includes(privilegedGroup)) return;
     throw refusal(request, `use of ${clientSigner} signer with ${privilegedGroup} group is not allowed`);
   },
 };

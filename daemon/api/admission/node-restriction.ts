@@ -1,11 +1,13 @@
-import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
+import type { Node, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import { referencesOf } from '../authorization/node-references.ts';
 import { equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';
-import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
+import { subjectField } from './certificates.ts';
 
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
 /** Labels a kubelet may set on its own node under the reserved domains. */
@@ -35,6 +37,8 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       'leases.coordination.k8s.io',
       'csinodes.storage.k8s.io',
       'resourceslices.resource.k8s.io',
+      'persistentvolumeclaims',
+      'certificatesigningrequests.certificates.k8s.io',
     ],
     admit(request) {
       const node = nodeNameOf(request.identity);
@@ -45,8 +49,40 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       else if (resource === 'csinodes') checkCsiNode(request, node);
       else if (resource === 'resourceslices') checkResourceSlice(request, node);
       else if (resource === 'pods') checkPod(request, node, registry());
+      else if (resource === 'persistentvolumeclaims') checkClaim(request, node);
+      else if (resource === 'certificatesigningrequests') checkSigningRequest(request, node);
     },
   };
+}
+
+const ofResizing: ReadonlySet<string> = new Set([
+  'capacity',
+  'conditions',
+  'allocatedResources',
+  'allocatedResourceStatuses',
+]);
+
+function checkClaim(request: AdmissionRequest, node: string): void {
+  if (request.subresource !== 'status') throw refusal(request, 'may only update PVC status');
+  const [claim, old] = [request.object, request.old] as [PersistentVolumeClaim, PersistentVolumeClaim];
+  if (
+    equalJson(claim.metadata, old.metadata, new Set(['managedFields'])) &&
+    equalJson(claim.status ?? {}, old.status ?? {}, ofResizing)
+  )
+    return;
+  throw refusal(
+    request,
+    `node "${node}" is not allowed to update fields other than status.quantity and status.conditions`,
+  );
+}
+
+const kubeletSigners = ['kubernetes.io/kubelet-serving', 'kubernetes.io/kube-apiserver-client-kubelet'];
+
+function checkSigningRequest(request: AdmissionRequest, node: string): void {
+  if (request.operation !== 'CREATE') return;
+  if (!kubeletSigners.includes((request.object as CertificateSigningRequest).spec.signerName)) return;
+  if (equalJson(subjectField(request, 'CN'), [`system:node:${node}`])) return;
+  throw refusal(request, `can only create a node CSR with CN=system:node:${node}`);
 }
 
 function checkLease({ row, namespace, name, object, operation }: AdmissionRequest, node: string): void {
@@ -59,7 +95,11 @@ function checkLease({ row, namespace, name, object, operation }: AdmissionReques
 function checkCsiNode({ row, name, object, operation }: AdmissionRequest, node: string): void {
   const actual = operation === 'CREATE' ? (object?.metadata?.name ?? name) : name;
   if (actual === node) return;
-  throw forbidden(row.handle, actual, 'can only access CSINode with the same name as the requesting node');
+  throw forbidden(
+    row.handle,
+    actual || (object?.metadata?.generateName ?? ''),
+    'can only access CSINode with the same name as the requesting node',
+  );
 }
 
 /** Updates are the node authorizer's business. */
@@ -74,7 +114,8 @@ function checkResourceSlice({ row, name, object, old, operation }: AdmissionRequ
 
 function checkNode({ row, name, object, old, operation }: AdmissionRequest, node: string): void {
   const target = operation === 'CREATE' ? (object?.metadata?.name ?? name) : name;
-  const refuse = (why: string) => forbidden(row.handle, target, `node ${JSON.stringify(node)} ${why}`);
+  const refuse = (why: string) =>
+    forbidden(row.handle, target || (object?.metadata?.generateName ?? ''), `node ${JSON.stringify(node)} ${why}`);
   if (target !== node) throw refuse(`is not allowed to modify node ${JSON.stringify(target)}`);
   if (operation === 'DELETE') return;
   const next = object as Node;
@@ -131,6 +172,7 @@ function wrongInMirror(pod: Pod, node: string, registry: Registry): string | und
   if (uid === undefined) throw notFound(nodes.handle, node);
   if (owner.uid !== uid) return `node ${node} UID mismatch: expected ${owner.uid} got ${uid}`;
   if (spec.serviceAccountName) return `node ${quoted} can not create pods that reference a service account`;
+  if (spec.resourceClaims !== undefined) return `node ${quoted} can not create pods that reference resourceclaims`;
   const referred = referencesOf(pod).find((reference) => !reference.startsWith('pods '));
   return referred && `node ${quoted} can not create pods that reference ${referred.slice(0, referred.indexOf(' '))}`;
 }
@@ -169,5 +211,13 @@ function checkPod(
     !equalJson(pod?.metadata?.labels ?? {}, existing?.metadata?.labels ?? {})
   ) {
     throw refuse(`node ${JSON.stringify(node)} cannot update labels through pod status`);
+  }
+  if (subresource !== 'status') return;
+  // The node may read the claims that these name. The spelling is the original's.
+  if (!equalJson(pod?.status?.resourceClaimStatuses ?? [], existing?.status?.resourceClaimStatuses ?? [])) {
+    throw refuse(`node ${JSON.stringify(node)} cannot update resource claim statues`);
+  }
+  if (!equalJson(pod?.status?.extendedResourceClaimStatus, existing?.status?.extendedResourceClaimStatus)) {
+    throw refuse(`node ${JSON.stringify(node)} cannot update extended resource claim status`);
   }
 }

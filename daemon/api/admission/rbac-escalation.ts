@@ -26,13 +26,13 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
     name: 'RBACEscalation',
     operations: ['CREATE', 'UPDATE'],
     resources: ['roles', 'clusterroles', 'rolebindings', 'clusterrolebindings'].map((name) => `${name}.${group}`),
-    validate(request) {
+    async validate(request) {
       const { identity, row, namespace, object, old } = request;
       if (identity.groups.includes('system:masters')) return;
       if (old !== undefined && isOnlyCollected(object!, old)) return;
       if (row.handle.resource === 'roles' || row.handle.resource === 'clusterroles') {
         // A creation has no name in its path, so a permission for certain names does not cover it.
-        if (may(request, 'escalate', old === undefined ? '' : request.name)) return;
+        if (await may(request, 'escalate', old === undefined ? '' : request.name)) return;
         check(request, (object as ClusterRole).rules ?? [], namespace);
         // Selectors can gather the rules of any role.
         const gathers = [object, old].some((role) => (role as ClusterRole | undefined)?.aggregationRule !== undefined);
@@ -42,7 +42,7 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
         return;
       }
       const { roleRef } = object as ClusterRoleBinding;
-      if (mayBind(request, roleRef, namespace)) return;
+      if (await mayBind(request, roleRef, namespace)) return;
       const rules = rbac().rulesOf(roleRef, namespace);
       if (rules === undefined) throw notFound(row.handle, roleRef.name);
       check(request, rules, namespace);
@@ -55,22 +55,22 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
     if (missing.length > 0) refuse(request, request.identity, missing);
   }
 
-  function may({ identity, row, namespace }: AdmissionRequest, verb: string, name: string): boolean {
+  function may({ identity, row, namespace }: AdmissionRequest, verb: string, name: string): Promise<boolean> {
     const { resource } = row.handle;
-    return authorizer().authorize({
+    return authorizer().allows({
       identity,
       verb,
       resource: { group, version: 'v1', resource, subresource: '', namespace, name },
-    }).allowed;
+    });
   }
 
-  function mayBind({ identity }: AdmissionRequest, roleRef: RoleRef, namespace: string): boolean {
+  function mayBind({ identity }: AdmissionRequest, roleRef: RoleRef, namespace: string): Promise<boolean> {
     const resource = roleRef.kind === 'ClusterRole' ? 'clusterroles' : 'roles';
-    return authorizer().authorize({
+    return authorizer().allows({
       identity,
       verb: 'bind',
       resource: { group, version: 'v1', resource, subresource: '', namespace, name: roleRef.name },
-    }).allowed;
+    });
   }
 }
 

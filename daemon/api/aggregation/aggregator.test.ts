@@ -1,6 +1,9 @@
+import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { createServer } from 'node:https';
+import { connect } from 'node:http2';
+import { createServer, request } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import t from 'tap';
 import { createAuthority, issue } from '../../cluster/pki/certificate.ts';
@@ -56,7 +59,9 @@ async function startExtension(clientCa: string) {
       } else if (path.startsWith('/openapi/')) {
         const document = openApi[path];
         response.writeHead(document === undefined ? 404 : 200).end(JSON.stringify(document));
-      } else if (request.method === 'POST') {
+      } else if (path.endsWith('/moved')) {
+        response.writeHead(302, { location: 'https://elsewhere.example/' }).end();
+      } else if (request.method === 'POST' || path.endsWith('/echo')) {
         let body = '';
         request.on('data', (chunk) => {
           body += String(chunk);
@@ -137,6 +142,46 @@ t.test('aggregated APIs', async (t) => {
     t.match(seen.headers['x-remote-group'], 'system:masters');
     t.equal(seen.headers.authorization, undefined);
     t.same((await http.post(path, { a: 1 })).body, { a: 1 });
+    await t.test('a body is passed on as a body, and never becomes a request of its own', async (t) => {
+      const forged = 'GET /forged HTTP/1.1\r\nHost: a\r\nX-Remote-User: root\r\n\r\n';
+      const echo = '/apis/ext.example.com/v1/things/echo';
+      const tls = { ...server.admin, ca: server.ca };
+      const session = connect(server.api.url, tls);
+      t.teardown(() => session.close());
+      const overHttp1 = async (method: string, headers: Record<string, string | number>) =>
+        text(
+          (
+            await once(
+              request(server.api.url + echo, { ...tls, method, headers, agent: false }).end(forged),
+              'response',
+            )
+          )[0],
+        );
+      const announced = { 'content-length': forged.length };
+      for (const method of ['DELETE', 'OPTIONS', 'POST', 'GET']) {
+        const expected = method === 'GET' ? '' : forged;
+        t.equal(await overHttp1(method, { 'transfer-encoding': 'chunked' }), expected, `${method} in chunks`);
+        t.notOk(extension.seen.some((one) => one.path === '/forged'));
+        t.equal(await overHttp1(method, announced), expected, `${method} with a length`);
+        const stream = session.request({ ':method': method, ':path': echo }, { endStream: false });
+        t.equal(await text(stream.end(forged)), expected, `${method} over HTTP/2`);
+      }
+      t.equal(
+        await overHttp1('POST', { ...announced, connection: 'Upgrade', upgrade: 'other' }),
+        '',
+        'nor is one waited for',
+      );
+    });
+    t.equal((await http.get('/apis/ext.example.com/v1/things/moved')).code, 502, 'clients are sent nowhere else');
+    const foreign = Buffer.from('Zoë 李').toString('latin1');
+    await http.get(path, { 'impersonate-user': foreign, 'impersonate-group': 'system:masters' });
+    t.equal(extension.seen.findLast((one) => one.path === path)!.headers['x-remote-user'], foreign);
+    const self = await http.post(
+      '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+      {},
+      { 'impersonate-user': foreign },
+    );
+    t.equal(self.body.status.userInfo.username, 'Zoë 李', 'names in headers are UTF-8');
 
     const { paths } = (await http.get('/openapi/v3')).body;
     const url = paths['apis/ext.example.com/v1'].serverRelativeURL;

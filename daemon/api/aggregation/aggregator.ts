@@ -6,6 +6,7 @@ import type { Identity } from '../../client/api-client.ts';
 import type { Logger } from '../../log/logger.ts';
 import { liveAgent } from '../../tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
+import { byteText } from '../codec/byte-text.ts';
 import type { Discovery, ForeignVersion } from '../discovery/discovery.ts';
 import type { PathContext } from '../http/front-door.ts';
 import { getText } from '../http/get-text.ts';
@@ -38,11 +39,11 @@ const groupVersionPath = /^\/apis\/([^/]+)\/([^/]+)(?:\/|$)/;
 const checker: Identity = { name: 'system:kube-aggregator', groups: ['system:masters'] };
 
 function identityHeaders(identity: Identity): Record<string, string | string[]> {
-  const headers: Record<string, string | string[]> = { 'x-remote-user': identity.name };
-  if (identity.uid !== undefined) headers['x-remote-uid'] = identity.uid;
-  if (identity.groups.length > 0) headers['x-remote-group'] = [...identity.groups];
+  const headers: Record<string, string | string[]> = { 'x-remote-user': byteText(identity.name) };
+  if (identity.uid !== undefined) headers['x-remote-uid'] = byteText(identity.uid);
+  if (identity.groups.length > 0) headers['x-remote-group'] = identity.groups.map(byteText);
   for (const [name, values] of Object.entries(identity.extra ?? {})) {
-    headers[`x-remote-extra-${encodeURIComponent(name).toLowerCase()}`] = [...values];
+    headers[`x-remote-extra-${encodeURIComponent(name).toLowerCase()}`] = values.map(byteText);
   }
   return headers;
 }
@@ -126,6 +127,7 @@ export class Aggregator {
       host: target.host,
       port: target.port,
       path: exchange.url,
+      refusesRedirects: true,
       agent,
       headers: { ...identityHeaders(identity), host: `${target.servername}:${target.port}` },
     };

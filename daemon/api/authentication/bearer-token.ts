@@ -1,3 +1,4 @@
+import { decodeJwt } from 'jose';
 import type { Identity } from '../../client/api-client.ts';
 import { goQuoted } from '../codec/go-value.ts';
 import type { Authenticated, Authenticator, Credentials } from './authenticator.ts';
@@ -13,6 +14,16 @@ export interface TokenSource {
   readonly name: string;
   /** `audiences`: those the caller would accept. Throws when the answer cannot be had. */
   authenticate(token: string, audiences: readonly string[]): TokenUser | undefined | Promise<TokenUser | undefined>;
+}
+
+/** Whether the token says that it is of this issuer: who it is not need not look at its signature. */
+export function isFrom(issuer: string, token: string): boolean {
+  try {
+    return decodeJwt(token).iss === issuer;
+  } catch {
+    // No JWT at all: some other kind of token.
+    return false;
+  }
 }
 
 const listed = (audiences: readonly string[]) => `[${audiences.map(goQuoted).join(' ')}]`;

@@ -1,6 +1,6 @@
-import { createLocalJWKSet, decodeJwt, errors, type JSONWebKeySet, type JWTPayload, jwtVerify } from 'jose';
+import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTPayload, jwtVerify } from 'jose';
 import { authenticated } from './authenticator.ts';
-import type { TokenSource, TokenUser } from './bearer-token.ts';
+import { isFrom, type TokenSource, type TokenUser } from './bearer-token.ts';
 import { requestJson } from './https-json.ts';
 
 /** The `--oidc-*` flags of kube-apiserver. */
@@ -58,7 +58,12 @@ export function openIdConnect(options: OpenIdConnectOptions): TokenSource {
     return keys;
   };
   const verify = async (token: string, isStale: boolean): Promise<JWTPayload> => {
-    const settings = { issuer: issuerUrl, audience: clientId, algorithms: [...options.signingAlgorithms] };
+    const settings = {
+      issuer: issuerUrl,
+      audience: clientId,
+      requiredClaims: ['exp'],
+      algorithms: [...options.signingAlgorithms],
+    };
     try {
       return (await jwtVerify(token, await currentKeys(isStale), settings)).payload;
     } catch (error) {
@@ -78,7 +83,8 @@ export function openIdConnect(options: OpenIdConnectOptions): TokenSource {
     if (typeof username !== 'string' || username === '') {
       throw new Error(`oidc: parse username claims "${usernameClaim}": claim not present`);
     }
-    if (usernameClaim === 'email' && claims['email_verified'] === false) throw new Error('oidc: email not verified');
+    if (usernameClaim === 'email' && 'email_verified' in claims && claims['email_verified'] !== true)
+      throw new Error('oidc: email not verified');
     const implied = usernameClaim === 'email' ? '' : `${issuerUrl}#`;
     const prefix = usernamePrefix === '-' ? '' : usernamePrefix === '' ? implied : usernamePrefix;
     const groups = groupsClaim === '' ? [] : [claims[groupsClaim] ?? []].flat();
@@ -102,13 +108,4 @@ export function openIdConnect(options: OpenIdConnectOptions): TokenSource {
       return user;
     },
   };
-}
-
-function isFrom(issuer: string, token: string): boolean {
-  try {
-    return decodeJwt(token).iss === issuer;
-  } catch {
-    // No JWT at all: some other kind of token.
-    return false;
-  }
 }

@@ -10,7 +10,7 @@ import {
 } from 'jose';
 import type { Identity } from '../../client/api-client.ts';
 import { authenticated } from './authenticator.ts';
-import type { TokenSource } from './bearer-token.ts';
+import { isFrom, type TokenSource } from './bearer-token.ts';
 
 /** The object that a token lives and dies with. */
 export interface BoundObject {
@@ -99,18 +99,22 @@ export class ServiceAccountTokens {
       ...(bound === undefined ? {} : { [bound.kind.toLowerCase()]: { name: bound.name, uid: bound.uid } }),
       ...(node === undefined || bound?.kind === 'Node' ? {} : { node }),
     };
-    const first = [...(await this.#byId()).keys()][0]!;
-    const token = await new SignJWT({ 'kubernetes.io': claims })
-      .setProtectedHeader({ alg: algorithmOf(this.#signingKey), kid: first })
-      .setIssuer(this.issuer)
-      .setSubject(`${userPrefix}${namespace}:${name}`)
-      .setAudience([...options.audiences])
-      .setIssuedAt(now)
-      .setNotBefore(now)
-      .setExpirationTime(expiry)
-      .setJti(crypto.randomUUID())
-      .sign(this.#signingKey);
+    const token = await this.signClaims({
+      'kubernetes.io': claims,
+      iss: this.issuer,
+      sub: `${userPrefix}${namespace}:${name}`,
+      aud: [...options.audiences],
+      iat: now,
+      nbf: now,
+      exp: expiry,
+      jti: crypto.randomUUID(),
+    });
     return { token, expiresAt: new Date(expiry * 1000) };
+  }
+
+  async signClaims(claims: JWTPayload): Promise<string> {
+    const kid = [...(await this.#byId()).keys()][0]!;
+    return new SignJWT(claims).setProtectedHeader({ alg: algorithmOf(this.#signingKey), kid }).sign(this.#signingKey);
   }
 
   /** `undefined`: not a token of ours, or no longer valid. */
@@ -128,22 +132,27 @@ export class ServiceAccountTokens {
     return result;
   }
 
-  async #check(token: string): Promise<VerifiedToken | undefined> {
-    let payload: JWTPayload;
+  /** What a token of that issuer says, if one of these keys has signed it. */
+  async signedClaims(token: string, issuer: string): Promise<JWTPayload | undefined> {
     try {
       const { kid } = decodeProtectedHeader(token);
       const keys = await this.#byId();
       const found = kid === undefined ? undefined : keys.get(kid);
       const candidates = found === undefined ? [...keys.values()] : [found];
-      payload = await firstThatVerifies(
+      return await firstThatVerifies(
         token,
         candidates.map(({ key }) => key),
-        this.issuer,
+        issuer,
       );
     } catch {
       // Not a JWT, a bad signature, another issuer, expired: all are one 401 to the client.
       return undefined;
     }
+  }
+
+  async #check(token: string): Promise<VerifiedToken | undefined> {
+    const payload = isFrom(this.issuer, token) ? await this.signedClaims(token, this.issuer) : undefined;
+    if (payload === undefined) return undefined;
     const claims = payload['kubernetes.io'] as KubernetesClaims | undefined;
     const { namespace } = claims ?? {};
     const account = claims?.serviceaccount;

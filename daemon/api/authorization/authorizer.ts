@@ -1,6 +1,7 @@
 import { selectedValue } from '../../apimachinery/field-selector.ts';
 import type { Identity } from '../../client/api-client.ts';
 import { forbidden } from '../status-errors.ts';
+import { pathSegment } from '../validation/names.ts';
 
 /** What a request wants to do, as `SubjectAccessReview` names it. */
 export interface Attributes {
@@ -22,13 +23,18 @@ export interface Attributes {
   readonly path?: string;
 }
 
-/** What a list, watch or deletecollection is about: one that selects a name is about that object, as RBAC's resourceNames want it. */
+/** What a request is about: a list or watch that selects a name is about that object, as RBAC's resourceNames want it. */
 export function selecting(
+  verb: string,
   resource: NonNullable<Attributes['resource']>,
   fieldSelector: string | undefined,
 ): NonNullable<Attributes['resource']> {
-  if (fieldSelector === undefined) return resource;
-  return { ...resource, fieldSelector, name: resource.name || (selectedValue(fieldSelector, 'metadata.name') ?? '') };
+  // A selector that does not narrow what the request does must not narrow what is asked for.
+  if (fieldSelector === undefined || resource.name !== '') return resource;
+  if (verb === 'deletecollection') return { ...resource, fieldSelector };
+  if (verb !== 'list' && verb !== 'watch') return resource;
+  const name = selectedValue(fieldSelector, 'metadata.name') ?? '';
+  return { ...resource, fieldSelector, name: pathSegment(name).length === 0 ? name : '' };
 }
 
 /** `isFinal`: a refusal that no other authorizer can overrule. */
@@ -71,6 +77,12 @@ export class AuthorizerChain {
         if (decision?.allowed || decision?.isFinal) return;
       }
     })();
+  }
+
+  /** Asks whoever has to be asked. */
+  async allows(attributes: Attributes): Promise<boolean> {
+    await this.prepare(attributes);
+    return this.authorize(attributes).allowed;
   }
 
   /** Fails with the 403 that Kubernetes words. */

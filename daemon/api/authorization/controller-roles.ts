@@ -319,6 +319,11 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
     ],
   },
   {
+    // The original's acts as the whole controller manager.
+    name: 'balsa-tokens-controller',
+    rules: [rule('', ['serviceaccounts'], ['get', 'update']), rule('', ['secrets'], ['delete', 'update'])],
+  },
+  {
     name: 'legacy-service-account-token-cleaner',
     rules: [
       rule('', ['configmaps'], ['get'], ['kube-apiserver-legacy-service-account-token-tracking']),

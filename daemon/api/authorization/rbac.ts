@@ -30,6 +30,14 @@ interface Binding {
 }
 
 const maxMemo = 8192;
+const maxMemoKey = 512;
+
+/** In a review any part may hold any text: no two questions may read alike. */
+function memoKey({ verb, path, resource: what }: Attributes): string {
+  return JSON.stringify(
+    what === undefined ? [verb, path] : [verb, what.group, what.resource, what.subresource, what.namespace, what.name],
+  );
+}
 
 /**
  * RBAC from the watch caches. Bindings are indexed by subject (and namespace), so a decision looks only at the caller's own
@@ -55,16 +63,15 @@ export class RbacAuthorizer implements Authorizer {
   }
 
   authorize(attributes: Attributes): Decision {
-    const { identity, resource } = attributes;
+    const { identity } = attributes;
+    const key = memoKey(attributes);
+    if (key.length > maxMemoKey) return this.#decide(attributes);
     let memo = this.#memo.get(identity);
     if (memo === undefined) {
       memo = new Map();
       this.#memo.set(identity, memo);
     }
-    const key =
-      resource === undefined
-        ? `${attributes.verb} ${attributes.path}`
-        : `${attributes.verb} ${resource.group}/${resource.resource}/${resource.subresource} ${resource.namespace}/${resource.name}`;
+
     let decision = memo.get(key);
     if (decision === undefined) {
       decision = this.#decide(attributes);

@@ -80,7 +80,7 @@ const localPathClass = {
   volumeBindingMode: 'WaitForFirstConsumer',
 };
 
-/** Namespaces, priority classes and the storage class that every cluster has. */
+/** Namespaces, priority classes and the storage class that every cluster has, and since when the use of legacy tokens is noted. */
 export async function ensureSystemObjects(registry: Registry): Promise<void> {
   await Promise.all(systemNamespaces.map((name) => ensure(registry, '', 'v1', 'namespaces', { metadata: { name } })));
   for (const { name, value, description } of priorityClasses) {
@@ -88,6 +88,11 @@ export async function ensureSystemObjects(registry: Registry): Promise<void> {
     await ensure(registry, 'scheduling.k8s.io', 'v1', 'priorityclasses', object);
   }
   await ensure(registry, 'storage.k8s.io', 'v1', 'storageclasses', localPathClass);
+  const tracking = {
+    metadata: { namespace: 'kube-system', name: 'kube-apiserver-legacy-service-account-token-tracking' },
+    data: { since: formatTime().slice(0, 10) },
+  };
+  await ensure(registry, '', 'v1', 'configmaps', tracking);
 }
 
 /**

@@ -7,6 +7,7 @@ import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
 import type { AuthenticatorChain, Credentials } from '../authentication/authenticator.ts';
 import { impersonate } from '../authentication/impersonation.ts';
 import { type Attributes, type AuthorizerChain, selecting } from '../authorization/authorizer.ts';
+import { readByteText } from '../codec/byte-text.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
@@ -192,7 +193,11 @@ function asksForImpersonation(exchange: Exchange): boolean {
 function attributesOf(identity: Identity, info: RequestInfo): Attributes {
   const { resource } = info;
   if (resource === undefined) return { identity, verb: info.verb, path: info.path };
-  return { identity, verb: info.verb, resource: selecting(resource, info.query.get('fieldSelector') ?? undefined) };
+  return {
+    identity,
+    verb: info.verb,
+    resource: selecting(info.verb, resource, info.query.get('fieldSelector') ?? undefined),
+  };
 }
 
 export function credentialsOf(exchange: Exchange): Credentials {
@@ -201,9 +206,9 @@ export function credentialsOf(exchange: Exchange): Credentials {
     header: (name) => {
       const value = exchange.headers[name];
       if (name === 'authorization' && value === undefined) return takeBearerProtocol(exchange);
-      return typeof value === 'string' ? value : value?.[0];
+      return value === undefined ? undefined : readByteText(typeof value === 'string' ? value : value[0]!);
     },
-    headers: (name) => exchange.valuesOf(name),
+    headers: (name) => exchange.valuesOf(name).map(readByteText),
     headerNames: () => Object.keys(exchange.headers),
   };
 }

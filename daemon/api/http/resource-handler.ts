@@ -97,7 +97,8 @@ export class ResourceHandler {
     }
     const isCustom = isCustomDefinition(row.handle.definition);
     if (isCustom && !isInScope(row, request, info.verb)) return sendText(context.exchange, 404, nothingHere);
-    if (request.namespace !== '' && !row.handle.namespaced && resource !== 'namespaces') throw noSuchResource();
+    if (isBeyondItsNamespace(row.handle, request) || (request.legacyWatch && subresource !== ''))
+      throw noSuchResource();
     if (!isCustom && !isConnection(info)) checkMethod(context);
     const unsupported = () => (isCustom ? methodNotSupported(row.handle, info.verb) : methodNotAllowed());
     if (subresource !== '') {
@@ -315,7 +316,8 @@ export class ResourceHandler {
   async #virtual(context: HandlerContext): Promise<void> {
     const { request, info, exchange } = context;
     const handler = this.#api.virtual.get(`${request.group}/${request.version}/${request.resource}`);
-    if (handler === undefined || request.subresource !== '') throw noSuchResource();
+    if (handler === undefined || request.subresource !== '' || isBeyondItsNamespace(handler.kind, request))
+      throw noSuchResource();
     if (handler.read !== undefined && (info.verb === 'get' || info.verb === 'list')) {
       const { name, namespace } = request;
       const found = await handler.read({ name, namespace, ...selectorsOf(info.query) });
@@ -432,6 +434,14 @@ function checkMethod({ exchange, request }: HandlerContext): void {
   if (exchange.method === 'HEAD') throw methodNotAllowed();
   const problems = pathSegment(request.name);
   if (problems.length > 0) throw badRequest(`Name parameter invalid: ${goQuoted(request.name)}: ${problems.join(';')}`);
+}
+
+/** A path with a namespace has been allowed by the roles of that namespace. Of what is in none, they reach only the namespace itself. */
+function isBeyondItsNamespace(
+  { namespaced }: { readonly namespaced: boolean },
+  { resource, namespace, name }: ResourceRequest,
+): boolean {
+  return !namespaced && namespace !== '' && !(resource === 'namespaces' && name === namespace);
 }
 
 /** Whether the path of a request has a namespace where the custom resource has one; lists and watches may span all. */

@@ -1,5 +1,6 @@
 import type { Agent } from 'node:https';
-import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import { BlockList, isIP } from 'node:net';
+import type { Node, ObjectReference, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { liveAgent } from '../../tls/live-agent.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
@@ -16,6 +17,18 @@ import { channelProtocol, translateStreams } from './stream-translator.ts';
 
 const defaultKubeletPort = 10250;
 const logProtocols = ['binary.k8s.io', 'base64.binary.k8s.io'];
+
+/** This host, its link (where clouds keep their credentials), and groups of hosts. */
+const notGlobal = new BlockList();
+for (const [network, bits] of Object.entries({ '0.0.0.0': 32, '127.0.0.0': 8, '169.254.0.0': 16, '224.0.0.0': 4 }))
+  notGlobal.addSubnet(network, bits, 'ipv4');
+for (const [network, bits] of Object.entries({ '::': 127, 'fe80::': 10, 'ff00::': 8 }))
+  notGlobal.addSubnet(network, bits, 'ipv6');
+
+function isGlobalUnicast(address: string): boolean {
+  const family = isIP(address);
+  return family !== 0 && !notGlobal.check(address, family === 4 ? 'ipv4' : 'ipv6');
+}
 
 export interface KubeletClientOptions {
   readonly cert: string;
@@ -100,7 +113,7 @@ export class Connector {
   async #command(context: HandlerContext, what: 'exec' | 'attach'): Promise<void> {
     const { info } = context;
     const { query } = info;
-    this.#requireCreate(context);
+    await this.#requireCreate(context);
     const pod = await this.#pod(context);
     const container = containerOf(pod, query.get('container') ?? '');
     if (!pod.spec?.nodeName) throw badRequest(`pod ${pod.metadata?.name} does not have a host assigned`);
@@ -127,12 +140,15 @@ export class Connector {
   }
 
   /** A WebSocket begins with a GET, which authorization reads as `get`: that must not be enough to run commands. */
-  #requireCreate({ info, identity, request }: HandlerContext): void {
-    if (info.verb !== 'create') this.#authorizer.require({ identity, verb: 'create', resource: request });
+  async #requireCreate({ info, identity, request }: HandlerContext): Promise<void> {
+    if (info.verb === 'create') return;
+    const attributes = { identity, verb: 'create', resource: request };
+    await this.#authorizer.prepare(attributes);
+    this.#authorizer.require(attributes);
   }
 
   async #portForward(context: HandlerContext): Promise<void> {
-    this.#requireCreate(context);
+    await this.#requireCreate(context);
     const pod = await this.#pod(context);
     if (!pod.spec?.nodeName) throw badRequest(`pod ${pod.metadata?.name} does not have a host assigned`);
     const passed = new URLSearchParams();
@@ -176,7 +192,7 @@ export class Connector {
     const { scheme, name, port } = splitProxyName(context.request.name);
     const pod = await this.#pod(context, name);
     const host = pod.status?.podIP;
-    if (!host) throw badRequest('address not allowed');
+    if (!host || !isGlobalUnicast(host)) throw badRequest('address not allowed');
     const declared = pod.spec?.containers.flatMap((container) => container.ports ?? []) ?? [];
     const number = port === '' ? (declared[0]?.containerPort ?? 80) : portNumber(port, declared);
     await this.#proxy(context, { protocol: scheme === 'https' ? 'https' : 'http', host, port: number });
@@ -204,12 +220,23 @@ export class Connector {
         if (slicePort === undefined) return [];
         return (slice.endpoints ?? [])
           .filter((endpoint) => endpoint.conditions?.ready !== false)
-          .flatMap((endpoint) => endpoint.addresses.map((host) => ({ host, port: slicePort })));
+          .flatMap((endpoint) =>
+            endpoint.addresses
+              .filter((host) => this.#isOfPod(host, endpoint.targetRef))
+              .map((host) => ({ host, port: slicePort })),
+          );
       });
     const target = candidates[Math.floor(Math.random() * candidates.length)];
     if (target === undefined)
       throw serviceUnavailable(`no endpoints available for service ${JSON.stringify(context.request.name)}`);
     await this.#proxy(context, { protocol: scheme === 'https' ? 'https' : 'http', ...target });
+  }
+
+  /** Who writes endpoints must not thereby send this server wherever it can reach. */
+  #isOfPod(address: string, target: ObjectReference | undefined): boolean {
+    const row = this.#registry.require('', 'v1', 'pods');
+    const pod = this.#registry.objects.cached(row, `${target?.namespace}/${target?.name}`)?.object as Pod | undefined;
+    return isGlobalUnicast(address) && pod?.status?.podIPs?.some(({ ip }) => ip === address) === true;
   }
 
   async #proxy({ exchange, info, request }: HandlerContext, target: Omit<Upstream, 'path'>): Promise<void> {

@@ -4,7 +4,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
-import { commonHeaders } from '../http/response.ts';
+import { commonHeaders, sendText } from '../http/response.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
 import { type ProxiedPlace, proxiedUrl, withProxiedLinks } from './proxied-links.ts';
 
@@ -20,6 +20,8 @@ export interface Upstream {
   readonly headers?: Readonly<Record<string, string | string[]>>;
   /** Set where a person may look at what is there with a browser. */
   readonly place?: ProxiedPlace;
+  /** Set where clients would follow a redirect with their credentials (CVE-2022-3172). */
+  readonly refusesRedirects?: boolean;
 }
 
 /** Headers of one connection, not of the message (RFC 9110), and what says who the client is to us and no one else. */
@@ -38,6 +40,7 @@ const dropped: ReadonlySet<string> = new Set([
   'http2-settings',
 ]);
 
+/** Says nothing of a body: see `framing`. */
 function forwarded(exchange: Exchange, upstream: Upstream): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = {};
   for (const [name, value] of Object.entries(exchange.headers)) {
@@ -45,9 +48,25 @@ function forwarded(exchange: Exchange, upstream: Upstream): Record<string, strin
       continue;
     headers[name] = value;
   }
+  delete headers['content-length'];
+  delete headers['expect'];
   const remote = exchange.socket.remoteAddress;
   if (remote !== undefined) headers['x-forwarded-for'] = remote;
   return Object.assign(headers, upstream.headers);
+}
+
+/**
+ * How the other server knows where the body ends; undefined: none is sent. The connection has this server's credentials, so a body without
+ * an end, as Node by itself sends that of a DELETE, would be a request in anybody's name, and a length without a body would swallow another's.
+ */
+function framing({ method, headers, http1 }: Exchange): Record<string, string> | undefined {
+  // Of a request to switch protocols Node reads no body.
+  if (method === 'GET' || method === 'HEAD' || http1?.head !== undefined) return undefined;
+  const length = headers['content-length'];
+  if (length !== undefined) return { 'content-length': length };
+  return http1 === undefined || headers['transfer-encoding'] !== undefined
+    ? { 'transfer-encoding': 'chunked' }
+    : undefined;
 }
 
 function open(upstream: Upstream, method: string, headers: Record<string, string | string[]>): ClientRequest {
@@ -87,20 +106,21 @@ async function refusalOf(response: IncomingMessage): Promise<Error> {
  */
 export function passThrough(exchange: Exchange, upstream: Upstream, refuse = false): Promise<void> {
   return new Promise((resolve, reject) => {
-    const request = open(upstream, exchange.method, forwarded(exchange, upstream));
+    const body = framing(exchange);
+    const request = open(upstream, exchange.method, { ...forwarded(exchange, upstream), ...body });
     request.on('error', (error) => reject(reachError(upstream, error, refuse)));
     request.on('response', (response) => {
       const refused = refuse && (response.statusCode ?? 502) >= 400;
-      (refused
-        ? refusalOf(response).then((error) => Promise.reject(error))
-        : relay(exchange, response, upstream.place)
-      ).then(resolve, reject);
+      (refused ? refusalOf(response).then((error) => Promise.reject(error)) : relay(exchange, response, upstream)).then(
+        resolve,
+        reject,
+      );
     });
     exchange.onClose(() => {
       request.destroy();
       resolve();
     });
-    if (exchange.method === 'GET' || exchange.method === 'HEAD') request.end();
+    if (body === undefined) request.end();
     else exchange.bodyStream.pipe(request);
   });
 }
@@ -113,7 +133,16 @@ const crossOrigin: ReadonlySet<string> = new Set([
   'access-control-allow-origin',
 ]);
 
-async function relay(exchange: Exchange, response: IncomingMessage, place?: ProxiedPlace): Promise<void> {
+async function relay(
+  exchange: Exchange,
+  response: IncomingMessage,
+  { place, refusesRedirects }: Upstream,
+): Promise<void> {
+  if (refusesRedirects && Math.floor(response.statusCode! / 100) === 3 && response.headers.location) {
+    response.destroy();
+    sendText(exchange, 502, 'the backend attempted to redirect this request, which is not permitted');
+    return;
+  }
   const headers: Record<string, string | string[]> = {};
   for (const [name, value] of Object.entries(response.headers)) {
     if (value === undefined || dropped.has(name) || (place !== undefined && crossOrigin.has(name))) continue;
@@ -158,7 +187,7 @@ export function passUpgrade(exchange: Exchange, upstream: Upstream): Promise<voi
     request.on('error', (error) => reject(dialError(upstream, error)));
     request.on('response', (response) => {
       // Refused: an ordinary answer.
-      relay(exchange, response).then(resolve, reject);
+      relay(exchange, response, upstream).then(resolve, reject);
     });
     request.on('upgrade', (response, remote: Duplex, remoteHead) => {
       const client = exchange.socket;

@@ -10,9 +10,8 @@ import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
 import { proxiedUrl } from './proxied-links.ts';
 
-const prefix = '/api/v1/namespaces/default/pods/p/proxy';
-
 t.test('a URL of the server leads through the proxy, others stay', (t) => {
+  const prefix = '/api/v1/namespaces/default/pods/p/proxy';
   const place = { prefix, host: '10.0.0.1:80', askedHost: 'api:6443' };
   for (const [url, wanted] of [
     ['/a?b=/c#d', `${prefix}/a?b=/c#d`],
@@ -30,7 +29,7 @@ t.test('a URL of the server leads through the proxy, others stay', (t) => {
   t.end();
 });
 
-t.test('a pod shows itself through the proxy', async (t) => {
+t.test('a page shows itself through the proxy', async (t) => {
   const page =
     '<!doctype html>\n<a  href="/x?a=1&amp;b">one</a><IMG src=\'/y\'><p title="/z">/x</p><!-- <a href="/x"> -->';
   const web = createServer((request, response) => {
@@ -50,12 +49,14 @@ t.test('a pod shows itself through the proxy', async (t) => {
     await http.close();
     await server.stop();
   });
-  await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
+
   const { port } = web.address() as AddressInfo;
-  const pods = '/api/v1/namespaces/default/pods';
-  const containers = [{ name: 'c', image: 'i', ports: [{ containerPort: port }] }];
-  await http.post(pods, { metadata: { name: 'p' }, spec: { containers } });
-  await http.patch(`${pods}/p/status`, 'merge-patch+json', { status: { podIP: '127.0.0.1' } });
+  // Of a node: no pod is reached at a loopback address.
+  await http.post('/api/v1/nodes', {
+    metadata: { name: 'n' },
+    status: { addresses: [{ type: 'InternalIP', address: '127.0.0.1' }] },
+  });
+  const prefix = `/api/v1/nodes/n:${port}/proxy`;
 
   const wanted = `<!doctype html>\n<a href="${prefix}/x?a=1&amp;b">one</a><img src="${prefix}/y"><p title="/z">/x</p><!-- <a href="/x"> -->`;
   const shown = await http.get(`${prefix}/`);

@@ -32,3 +32,9 @@ t.test('a part of the kubelet can be opened without all of it', async (t) => {
   for (const url of ['/pods', '/configz', '/exec/a/b/c']) t.match(await wide.check(get(url)), { name: 'agent' }, url);
   await t.rejects(wide.check(get('/stats/summary')), { code: 403 });
 });
+
+t.test('what is guarded is the path that is served, not the one that is written', async (t) => {
+  for (const url of ['/metrics/../exec/a/b/c', '/metrics/%2e%2e/pods', '/metrics/..\\pods']) {
+    await t.rejects(accessWith('metrics').check(get(url)), { code: 403 }, url);
+  }
+});

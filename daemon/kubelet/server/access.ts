@@ -37,6 +37,9 @@ export function subresourcesOf(path: string): readonly string[] {
   return Object.hasOwn(guards, first) ? own(guards, first)! : ['proxy'];
 }
 
+/** With `..` resolved. Access and routes must go by the same. */
+export const urlOf = (request: IncomingMessage): URL => new URL(request.url ?? '/', 'https://kubelet');
+
 const asList = (value: string | string[] | undefined): string[] => (value === undefined ? [] : [value].flat());
 
 /** Who may use the kubelet's API: a client certificate or token says who asks, and the API server says what they may. */
@@ -56,7 +59,7 @@ export class AccessControl {
     if (identity === undefined) throw new HttpError(401, 'Unauthorized');
     if (identity.groups.includes(SUPERUSERS)) return identity;
     const verb = verbs[request.method ?? 'GET'] ?? 'get';
-    const subresources = subresourcesOf(request.url ?? '/');
+    const subresources = subresourcesOf(urlOf(request).pathname);
     for (const subresource of subresources) {
       const allowed = await this.#remember(
         JSON.stringify([identity.name, identity.groups, verb, subresource]),

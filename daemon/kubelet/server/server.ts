@@ -8,7 +8,7 @@ import { followRenewals, type Renewals } from '../../tls/renewals.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isRuntimeError } from '../runtime.ts';
-import { AccessControl } from './access.ts';
+import { AccessControl, urlOf } from './access.ts';
 import { cadvisorMetrics } from './cadvisor-metrics.ts';
 import { parseLogOptions, readContainerLog } from './container-logs.ts';
 import { HttpError } from './http-error.ts';
@@ -154,7 +154,6 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   const { context, workers, serving, nodeName, logger } = options;
   const access = new AccessControl(context.client, nodeName);
   const table = routes(options);
-  const urlOf = (request: IncomingMessage): URL => new URL(request.url ?? '/', 'https://kubelet');
 
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     try {

@@ -1,0 +1,25 @@
+import t from 'tap';
+import { createLogger } from '../../log/logger.ts';
+import { startEmbeddedStore } from '../embedded.ts';
+
+const running = await startEmbeddedStore({
+  dataDir: t.testdir(),
+  nodeName: 'a',
+  clientListen: { host: '127.0.0.1', port: 0 },
+  logger: createLogger('store', 'silent'),
+});
+t.teardown(() => running.stop());
+
+async function fsyncs(sample: string): Promise<number> {
+  const text = await (await fetch(`http://127.0.0.1:${running.clientAddress!.port}/metrics`)).text();
+  const line = text.split('\n').find((each) => each.startsWith(`etcd_disk_wal_fsync_duration_seconds_${sample} `));
+  return Number(line?.split(' ')[1]);
+}
+
+t.test('each write that is waited for shows as a wait for the disk', async (t) => {
+  const [count, sum] = [await fsyncs('count'), await fsyncs('sum')];
+  const put = { key: Buffer.from('a'), value: Buffer.from('b') };
+  for (let each = 0; each < 5; each++) await running.store.txn({ compare: [], success: [{ put }], failure: [] });
+  t.ok((await fsyncs('bucket{le="+Inf"}')) >= count + 5);
+  t.ok((await fsyncs('sum')) > sum);
+});
