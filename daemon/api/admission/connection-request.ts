@@ -1,6 +1,6 @@
 import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { notesOn } from '../audit/annotations.ts';
+import { notesOn } from '../audit/notes.ts';
 import { isTrue, type RequestInfo } from '../http/request-info.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';

@@ -1,27 +1,31 @@
 import { randomUUID } from 'node:crypto';
 import { createWriteStream, type WriteStream } from 'node:fs';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
+import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { Logger } from '../../log/logger.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { isConnection, type RequestInfo } from '../http/request-info.ts';
-import { openAnnotations } from './annotations.ts';
+import { decodeObject } from '../protobuf/envelope.ts';
 import { countEvent, countLevel, countLostEvent } from './metrics.ts';
+import { type AuditNotes, openNotes } from './notes.ts';
 import { type AuditDecision, type AuditPolicy, type AuditStage, decide } from './policy.ts';
 
-/** Larger bodies are left out: a record must not cost more than its request. */
+/** Larger responses are left out: a record must not cost more than its request. */
 const maxBodyBytes = 1 << 20;
 const idForm = /^[\x21-\x7e]{1,64}$/;
 
 export interface AuditLog {
-  /** Begins the record of a request whose sender is known. */
-  begin(exchange: Exchange, info: RequestInfo, caller: Identity, identity: Identity): AuditedRequest;
+  /** Begins the record of a request whose sender is known, or (undefined) has been refused as nobody. */
+  begin(exchange: Exchange, info: RequestInfo, caller: Identity | undefined): AuditedRequest;
   /** Begins the record of a request that a part of this daemon makes without a connection; undefined: it is not recorded. */
   beginInProcess(info: RequestInfo, url: string, identity: Identity, body: unknown): InProcessRecord | undefined;
   close(): Promise<void>;
 }
 
 export interface AuditedRequest {
+  impersonates(identity: Identity): void;
   /** The response is complete. */
   end(): void;
 }
@@ -32,7 +36,8 @@ export interface InProcessRecord {
   end(code: number, object?: unknown): void;
 }
 
-const nothing: AuditedRequest = { end: () => undefined };
+const nothing: AuditedRequest = { impersonates: () => undefined, end: () => undefined };
+const nobody: Identity = { name: '', groups: [] };
 
 /** Writes `audit.k8s.io/v1` events, one JSON object in a line, as a policy says. */
 export function openAuditLog(policy: AuditPolicy, path: string, logger: Logger): AuditLog {
@@ -51,10 +56,12 @@ export function openAuditLog(policy: AuditPolicy, path: string, logger: Logger):
     return decision;
   };
   return {
-    begin(exchange, info, caller, identity) {
+    begin(exchange, info, caller = nobody) {
       const decision = decideFor(caller, info);
       if (decision.level === 'None') return nothing;
-      const record = new AuditRecord(exchange, info, caller, identity, decision, write);
+      const record = new AuditRecord(exchange, info, caller, decision, write);
+      // The one event that the original writes of it.
+      if (caller === nobody) return { ...nothing, end: () => record.write('ResponseStarted') };
       record.write('RequestReceived');
       return record;
     },
@@ -68,7 +75,7 @@ export function openAuditLog(policy: AuditPolicy, path: string, logger: Logger):
         user: userOf(identity),
         sourceIPs: ['127.0.0.1'],
         userAgent: 'balsad',
-        ...referenceOf(info),
+        ...referenceOf(info, body),
         requestReceivedTimestamp: formatMicroTime(new Date()),
       };
       const hasRequest = decision.level === 'Request' || decision.level === 'RequestResponse';
@@ -91,24 +98,24 @@ export function openAuditLog(policy: AuditPolicy, path: string, logger: Logger):
 class AuditRecord implements AuditedRequest {
   readonly #exchange: Exchange;
   readonly #decision: AuditDecision;
-  readonly #fixed: object;
-  readonly #annotations: Readonly<Record<string, string>>;
+  readonly #info: RequestInfo;
+  readonly #fixed: Record<string, unknown>;
+  readonly #notes: AuditNotes;
   readonly #write: (line: string) => void;
-  #requestBody: Buffer | undefined;
-  #responseBody: Buffer | string | undefined;
+  #responseBody: Buffer | undefined;
 
   constructor(
     exchange: Exchange,
     info: RequestInfo,
     caller: Identity,
-    identity: Identity,
     decision: AuditDecision,
     write: (line: string) => void,
   ) {
     this.#exchange = exchange;
     this.#decision = decision;
     this.#write = write;
-    this.#annotations = openAnnotations(exchange);
+    this.#info = info;
+    this.#notes = openNotes(exchange);
     const { headers, socket, url } = exchange;
     const forwarded = String(headers['x-forwarded-for'] ?? '')
       .split(',')
@@ -122,15 +129,14 @@ class AuditRecord implements AuditedRequest {
       auditID,
       requestURI: url,
       verb: info.verb,
-      user: userOf(caller),
-      ...(identity === caller ? {} : { impersonatedUser: userOf(identity) }),
+      user: caller === nobody ? {} : userOf(caller),
       sourceIPs: [...forwarded, socket.remoteAddress ?? ''].filter((address) => address !== ''),
       ...(agent === undefined ? {} : { userAgent: agent }),
-      ...referenceOf(info),
+
       requestReceivedTimestamp: formatMicroTime(new Date()),
     };
     if (info.verb === 'watch' || isConnection(info)) this.#noteStart();
-    if (decision.level === 'Request' || decision.level === 'RequestResponse') this.#keepBodies();
+    if (decision.level === 'RequestResponse') this.#keepResponse();
   }
 
   /** Of what lasts it counts that it has begun: its end may be far away. */
@@ -149,20 +155,17 @@ class AuditRecord implements AuditedRequest {
     };
   }
 
-  #keepBodies(): void {
+  #keepResponse(): void {
     const exchange = this.#exchange;
-    const readBody = exchange.readBody.bind(exchange);
-    exchange.readBody = async (limit) => {
-      const body = await readBody(limit);
-      this.#requestBody = body;
-      return body;
-    };
-    if (this.#decision.level !== 'RequestResponse') return;
     const respond = exchange.respond.bind(exchange);
     exchange.respond = (status, headers, body, encoding) => {
       this.#responseBody = typeof body === 'string' ? Buffer.from(body, encoding) : body;
       respond(status, headers, body, encoding);
     };
+  }
+
+  impersonates(identity: Identity): void {
+    this.#fixed['impersonatedUser'] = userOf(identity);
   }
 
   end(): void {
@@ -172,20 +175,22 @@ class AuditRecord implements AuditedRequest {
   write(stage: AuditStage): void {
     if (this.#decision.omitStages.has(stage)) return;
     const code = this.#exchange.status || 200;
-    const requestObject = this.#objectOf(this.#requestBody);
+    const { annotations, sent, failure } = this.#notes;
+    const requestObject =
+      this.#decision.level === 'Metadata' ? undefined : recordedObject(plainNumbers(sent), this.#decision);
     const responseObject = this.#objectOf(this.#responseBody);
-    const annotations = this.#annotations;
-    this.#write(eventLine(this.#decision, stage, this.#fixed, { code, requestObject, responseObject, annotations }));
+    const about = { ...this.#fixed, ...referenceOf(this.#info, sent) };
+    this.#write(eventLine(this.#decision, stage, about, { code, failure, requestObject, responseObject, annotations }));
   }
 
-  /** The body as JSON; undefined when it is none (protobuf, compressed, YAML) or too large. */
-  #objectOf(body: Buffer | string | undefined): object | undefined {
+  /** The body as JSON; undefined when it is compressed, YAML or too large. */
+  #objectOf(body: Buffer | undefined): object | undefined {
     if (body === undefined || body.length === 0 || body.length > maxBodyBytes) return undefined;
     let parsed: unknown;
     try {
-      parsed = JSON.parse(body.toString());
+      parsed = body.toString('latin1', 0, 4) === 'k8s\0' ? decodeObject(body) : JSON.parse(body.toString());
     } catch {
-      // Not JSON: the record says who did what, without the content.
+      // Neither: the record says who did what, without the content.
       return undefined;
     }
     return recordedObject(parsed, this.#decision);
@@ -201,11 +206,16 @@ function recordedObject(value: unknown, { omitManagedFields }: AuditDecision): o
   return { ...value, metadata: others };
 }
 
-function referenceOf({ resource }: RequestInfo): object {
+/** What is created has its name in the body. */
+function referenceOf({ resource, verb }: RequestInfo, body: unknown): object {
   if (resource === undefined) return {};
+  const isObject = verb === 'create' || verb === 'update';
+  const { name, uid, resourceVersion } = (isObject && (body as KubernetesObject | undefined)?.metadata) || {};
+  const said = Object.entries({ name, uid, resourceVersion }).filter(([, value]) => typeof value === 'string' && value);
   return {
     objectRef: {
       resource: resource.resource,
+      ...Object.fromEntries(said),
       ...(resource.namespace === '' ? {} : { namespace: resource.namespace }),
       ...(resource.name === '' ? {} : { name: resource.name }),
       ...(resource.group === '' ? {} : { apiGroup: resource.group }),
@@ -221,19 +231,23 @@ function eventLine(
   fixed: object,
   outcome: {
     readonly code: number;
+    readonly failure?: AuditNotes['failure'];
     readonly requestObject: object | undefined;
     readonly responseObject: object | undefined;
     readonly annotations: Readonly<Record<string, string>>;
   },
 ): string {
   const { code, requestObject, responseObject, annotations } = outcome;
+  const { status, message, reason, details } = outcome.failure ?? {};
   const event = {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
     level: decision.level,
     stage,
     ...fixed,
-    ...(stage === 'RequestReceived' ? {} : { responseStatus: { metadata: {}, code } }),
+    ...(stage === 'RequestReceived'
+      ? {}
+      : { responseStatus: { metadata: {}, status, message, reason, details, code } }),
     ...(requestObject === undefined ? {} : { requestObject }),
     ...(stage !== 'ResponseComplete' || responseObject === undefined ? {} : { responseObject }),
     stageTimestamp: formatMicroTime(new Date()),

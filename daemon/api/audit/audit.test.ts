@@ -5,6 +5,7 @@ import t from 'tap';
 import { namespaces } from '../../apimachinery/types/resources.ts';
 import { metrics } from '../../metrics/metrics.ts';
 import { parseRequest } from '../http/request-info.ts';
+import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
 import { decide, parseAuditPolicy } from './policy.ts';
@@ -161,4 +162,40 @@ t.test('a watch is recorded when it begins and when it ends', async (t) => {
   await server.stop();
   t.same(stages().sort(), ['ResponseComplete', 'ResponseComplete', 'ResponseStarted', 'ResponseStarted']);
   t.match(readFileSync(logPath, 'utf8'), '"user":{"username":"system:kube-scheduler"');
+});
+
+t.test('refusals are recorded with their reasons, and bodies in whatever form they come', async (t) => {
+  const directory = t.testdir({ policy: policyText });
+  const logPath = join(directory, 'log');
+  const server = await startTestingServer({ settings: { audit: { policyFile: join(directory, 'policy'), logPath } } });
+  const [admin, stranger] = [new TestingHttp(server), new TestingHttp(server, null)];
+  const maps = '/api/v1/namespaces/default/configmaps';
+  await stranger.get(maps, { authorization: 'Bearer guess' });
+  await stranger.get(maps, { 'impersonate-user': 'admin' });
+  await admin.get(maps, { 'impersonate-user': 'ann' });
+  await admin.post(maps, 'metadata: {name: in-yaml}', { 'content-type': 'application/yaml' });
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'in-protobuf' } };
+  await admin.post(maps, encodeObject(object).toString(), { 'content-type': protobufType, accept: protobufType });
+  for (const odd of ['null', '1.0', '{"metadata":7,"a":1.0}']) await admin.post(maps, odd);
+  await Promise.all([admin.close(), stranger.close()]);
+  await server.stop();
+  const events = readFileSync(logPath, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  const decision = 'authorization.k8s.io/decision';
+  t.match(events, [
+    { stage: 'ResponseStarted', user: { username: undefined }, responseStatus: { code: 401, reason: 'Unauthorized' } },
+    { user: { username: 'system:anonymous' }, impersonatedUser: undefined, responseStatus: { message: /impersonate/ } },
+    { impersonatedUser: { username: 'ann' }, annotations: { [decision]: 'forbid' } },
+    {
+      objectRef: { name: 'in-yaml' },
+      requestObject: { metadata: { name: 'in-yaml' } },
+      annotations: { [decision]: 'allow' },
+    },
+    { requestObject: object, responseObject: object },
+    { requestObject: undefined },
+    { requestObject: undefined },
+    { requestObject: { a: 1 } },
+  ]);
 });

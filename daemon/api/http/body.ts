@@ -1,5 +1,6 @@
 import { parseExact } from '../../apimachinery/exact-json.ts';
 import { parseWritten } from '../../apimachinery/written-numbers.ts';
+import { noteBody } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { labelOf, type RequestBody, refuseBody, unreadableBody } from '../codec/decode-body.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
@@ -34,7 +35,10 @@ interface BodyType {
 export async function readObjectBody(exchange: Exchange, body: BodyType): Promise<RequestBody> {
   requireBodyType(exchange, isCustomDefinition(body.definition) ? customBodyTypes : bodyTypes);
   const bytes = await exchange.readBody(maxBodyBytes);
-  return parseBody(exchange, bytes, body, (why, sent) => unreadableBody(body.kind, why, sent));
+  return noteBody(
+    exchange,
+    await parseBody(exchange, bytes, body, (why, sent) => unreadableBody(body.kind, why, sent)),
+  );
 }
 
 /** As `readObjectBody`, of a request that may have none; `fail` makes the error of a body that cannot be read. */
@@ -47,7 +51,7 @@ export async function readOptionalBody(
   const bytes = await exchange.readBody(maxBodyBytes);
   if (bytes.length === 0) return undefined;
   requireBodyType(exchange, bodyTypes);
-  return parseBody(exchange, bytes, body, fail);
+  return noteBody(exchange, await parseBody(exchange, bytes, body, fail));
 }
 
 function requireBodyType(exchange: Exchange, accepted: readonly string[]): void {

@@ -4,9 +4,10 @@ import type { Identity } from '../../client/api-client.ts';
 import type { Logger } from '../../log/logger.ts';
 import { StoreError } from '../../store/store.ts';
 import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
+import { noteDecision } from '../audit/notes.ts';
 import type { AuthenticatorChain, Credentials } from '../authentication/authenticator.ts';
 import { impersonate } from '../authentication/impersonation.ts';
-import { type Attributes, type AuthorizerChain, selecting } from '../authorization/authorizer.ts';
+import { type Attributes, type AuthorizerChain, forbiddenError, selecting } from '../authorization/authorizer.ts';
 import { readByteText } from '../codec/byte-text.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { storeFailure } from '../registry/object-store.ts';
@@ -72,8 +73,9 @@ export class FrontDoor {
         observeTermination(info, 504);
         sendError(exchange, timedOut());
       }, this.#timeoutOf(info));
-      await this.#serve(exchange, info, warnings, (caller, identity) => {
-        audited = this.#options.audit?.begin(exchange, info, caller, identity);
+      await this.#serve(exchange, info, warnings, (caller) => {
+        audited = this.#options.audit?.begin(exchange, info, caller);
+        return audited;
       });
     } catch (error) {
       if (error instanceof Rejected) {
@@ -105,28 +107,31 @@ export class FrontDoor {
     return millis > 0 ? Math.min(millis, requestTimeoutMs) : requestTimeoutMs;
   }
 
-  /** `known`: told who asks, and as whom, before they are let in. */
+  /** `known`: told who asks, before anything is refused. */
   async #serve(
     exchange: Exchange,
     info: RequestInfo,
     warnings: string[],
-    known: (caller: Identity, identity: Identity) => void,
+    known: (caller: Identity | undefined) => AuditedRequest | undefined,
   ): Promise<void> {
     const { authenticators, authorizer, resources, paths, aggregated } = this.#options;
     const credentials = credentialsOf(exchange);
     const caller = await authenticators.authenticate(credentials);
+    const audited = known(caller);
     if (caller === undefined) throw unauthorized();
     const identity =
       exchange.headers['impersonate-user'] === undefined && !asksForImpersonation(exchange)
         ? caller
         : await impersonate(caller, credentials, authorizer);
-    known(caller, identity);
+    if (identity !== caller) audited?.impersonates(identity);
     const leave = isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
     try {
       const attributes = attributesOf(identity, info);
       const preparing = authorizer.prepare(attributes);
       if (preparing !== undefined) await preparing;
-      authorizer.require(attributes);
+      const decision = authorizer.authorize(attributes);
+      noteDecision(exchange, decision);
+      if (!decision.allowed) throw forbiddenError(attributes, decision.reason);
       if (aggregated !== undefined && (await aggregated({ exchange, info, identity }))) return;
       const { resource } = info;
       if (resource !== undefined) await resources.handle({ exchange, info, request: resource, identity, warnings });

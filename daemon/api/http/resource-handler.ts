@@ -4,7 +4,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { Identity, PatchType } from '../../client/api-client.ts';
-import { notesOn } from '../audit/annotations.ts';
+import { noteBody, notesOn } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody, duplicateFields, type RequestBody } from '../codec/decode-body.ts';
 import { countKeys } from '../codec/duplicate-keys.ts';
@@ -214,7 +214,7 @@ export class ResourceHandler {
     }
     const text = (await exchange.readBody(maxBodyBytes)).toString();
     const fail = (why: string) => badRequest(`${undecodable[type]}${why}`);
-    if (type === 'apply') return { type, body: await parseYaml(text, fail) };
+    if (type === 'apply') return { type, body: noteBody(exchange, await parseYaml(text, fail)) };
     const place = type === 'json' ? 'struct field jsonPatchOp.value' : 'value';
     const parsed = parseJson(text, fail, (number) => fail(tooLarge(number, place)));
     // Strategic patches turn numbers into those that the fields want.
@@ -222,7 +222,7 @@ export class ResourceHandler {
     const strictErrors = duplicateFields(text, countKeys(value)).map((error) =>
       type === 'json' ? `json patch ${error}` : error,
     );
-    return { type, body: { value, strictErrors } };
+    return { type, body: noteBody(exchange, { value, strictErrors }) };
   }
 
   async #delete(context: HandlerContext, row: ResourceRow): Promise<void> {

@@ -4,6 +4,7 @@ import type { ApiError } from '../../apimachinery/api-error.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
+import { noteFailure } from '../audit/notes.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import type { Exchange, ResponseHeaders, ResponseStream } from './exchange.ts';
 import { errorFormat, type Representation } from './negotiate.ts';
@@ -118,6 +119,7 @@ export function sendError(exchange: Exchange, error: ApiError, warnings: readonl
     exchange.abort();
     return;
   }
+  noteFailure(exchange, error);
   const headers = commonHeaders(exchange, warnings);
   const retry = error.status.details?.retryAfterSeconds;
   if (retry !== undefined && retry > 0) headers['Retry-After'] = String(retry);
