@@ -14,6 +14,8 @@ export interface ConnectionOptions {
   readonly connectionWindow: number;
   /** Streams the other side may have open. */
   readonly maxStreams: number;
+  /** How long after its answer a client that is still sending is told to stop; by default at once. */
+  readonly dismissAfterMs?: number;
   /** Until when frames are gathered for one write; by default the end of this turn of the event loop. */
   readonly defer?: (flush: () => void) => void;
   /** A stream the other side has opened; whoever takes it says who handles it. */
@@ -150,10 +152,17 @@ export class Http2Connection {
     stream.localEnded = true;
     if (this.#abandoned > 0) this.#abandoned--;
     if (stream.remoteEnded) this.#forget(stream, undefined);
-    else if (this.#options.side === 'server') {
-      // The answer is complete: what the client still has to say is of no use.
-      this.reset(stream, errorCode.none);
-    }
+    else if (this.#options.side === 'server') this.#dismiss(stream);
+  }
+
+  /** The answer is complete: what the client still has to say is of no use. */
+  #dismiss(stream: Http2Stream): void {
+    const { id } = stream;
+    const say = () => this.writer.number(frameType.reset, id, errorCode.none);
+    const { dismissAfterMs } = this.#options;
+    if (dismissAfterMs === undefined) say();
+    else setTimeout(say, dismissAfterMs).unref();
+    this.#forget(stream, undefined);
   }
 
   reset(stream: Http2Stream, code: number, reason = 'the call was cancelled'): void {

@@ -125,6 +125,14 @@ t.test('a body that is too long is refused, announced or not', async (t) => {
   }
 });
 
+t.test('a client that is answered early gets its answer, and is then told to send no more', async (t) => {
+  const { sent, exchange } = await ask(sessionFor(t), post);
+  sent.write('{');
+  exchange.respond(401, {}, 'no');
+  const [[answer]] = await Promise.all([once(sent, 'data'), once(sent, 'close')]);
+  t.same([String(answer), sent.rstCode], ['no', 0]);
+});
+
 t.test('a client that waits to be asked for its body is asked', async (t) => {
   const { sent, exchange } = await ask(sessionFor(t), { ...post, expect: '100-continue' });
   sent.on('continue', () => sent.end('now'));

@@ -87,6 +87,8 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       ...http2Limits,
       // The answers of one cohort do not wait for the next to be served.
       defer: afterMicrotasks,
+      // curl 7 drops an answer that comes together with that.
+      dismissAfterMs: 250,
       onStream(stream, headers) {
         options.onExchange(new Http2Exchange(stream, headers, socket));
         return stream.handler;
