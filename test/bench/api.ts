@@ -9,7 +9,7 @@ import {
   Rows,
   startBenchServer,
 } from './api/bench-server.ts';
-import { floorOfGoals, startFloor } from './api/floor.ts';
+import { printFloor } from './api/floor.ts';
 import { measureOriginal } from './api/original.ts';
 
 /**
@@ -105,10 +105,7 @@ const originals = await measureOriginal(bench, measurements);
 
 console.log(`${clients} clients, ${bench.seconds} s each`);
 console.log('slow sync: times that the disk took more than 32 ms during the run at half the rate');
-console.log(
-  `floor: what Node answers with nothing behind it, just after the row; the goals are for ${floorOfGoals.toLocaleString('en')}`,
-);
-const floor = await startFloor(bench);
+await printFloor(bench);
 printHead('request');
 const printed = new Rows();
 for (const { title, goal, load, empties } of measurements) {
@@ -116,7 +113,6 @@ for (const { title, goal, load, empties } of measurements) {
   const result = await bench.run(load, () => printed.begin());
   const perSecond = result.count / result.seconds / 2;
   await printed.print(title, goal, result, {
-    floor,
     async half() {
       let before = 0;
       const paced = await bench.run({ ...load, perSecond, from: result.next }, () => {
@@ -127,6 +123,8 @@ for (const { title, goal, load, empties } of measurements) {
     original: originals.get(title),
   });
 }
+
+await printFloor(bench);
 
 for (const watchers of [100, 5000]) {
   const title = `watch, ${watchers.toLocaleString('en')} watchers, events`;

@@ -119,7 +119,7 @@ const columns = [
   'cpu us',
   'stall ms',
   'errors',
-  'floor',
+
   'original',
   'ratio',
 ];
@@ -157,19 +157,17 @@ export class Rows {
       count = result.count,
       seconds = result.seconds,
       half,
-      floor,
       original,
     }: {
       readonly original?: number | undefined;
       readonly count?: number;
       readonly seconds?: number;
       readonly half?: () => Promise<LoadResult & { readonly slowSyncs: number }>;
-      readonly floor?: () => Promise<number>;
     } = {},
   ): Promise<void> {
     const { user, system } = process.cpuUsage(this.#cpu);
     const stall = Math.max(0, this.#delay.max / 1e6 - lookEveryMs);
-    const bare = await floor?.();
+
     const atHalf = await half?.();
     const cells = [
       Math.round(count / seconds).toLocaleString('en'),
@@ -181,7 +179,7 @@ export class Rows {
       ((user + system) / count).toFixed(1),
       stall.toFixed(0),
       String(result.errors + (atHalf?.errors ?? 0)),
-      bare === undefined ? '' : Math.round(bare).toLocaleString('en'),
+
       ...(original === undefined
         ? []
         : [Math.round(original).toLocaleString('en'), (count / seconds / original).toFixed(1)]),

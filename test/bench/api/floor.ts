@@ -1,29 +1,21 @@
 import { once } from 'node:events';
-import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
+import { Worker } from 'node:worker_threads';
 import type { BenchServer } from './bench-server.ts';
 
-/** What the floor was on the machine for which the goals are set. */
-export const floorOfGoals = 22_000;
-
-/**
- * Starts Node's HTTPS server with nothing behind it. Yields what measures how many requests a second that answers: the speed of a
- * machine whose processors are shared with others changes from one minute to the next.
- */
-export async function startFloor(bench: BenchServer): Promise<() => Promise<number>> {
+/** In a thread of its own: V8 would compile Node's code for two servers at once, and worse for both. */
+const bareServer = `
+  const { parentPort, workerData } = require('node:worker_threads');
   const body = 'x'.repeat(1024);
-  const server = createServer(bench.server.servingCertificate('127.0.0.1'), (_request, response) => response.end(body));
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
-  const { port } = server.address() as AddressInfo;
-  return async () => {
-    const { count, seconds } = await bench.run({
-      protocol: 'http/1.1',
-      method: 'GET',
-      path: '/',
-      port,
-      seconds: 1,
-      isWarm: true,
-    });
-    return count / seconds;
-  };
+  const server = require('node:https').createServer(workerData, (request, response) => response.end(body));
+  server.listen(0, '127.0.0.1', () => parentPort.postMessage(server.address().port));
+`;
+
+/** Says how fast this machine is now: where processors are shared with others, that changes from one minute to the next. */
+export async function printFloor(bench: BenchServer): Promise<void> {
+  const worker = new Worker(bareServer, { eval: true, workerData: bench.server.servingCertificate('127.0.0.1') });
+  const [port] = await once(worker, 'message');
+  const { count, seconds } = await bench.run({ protocol: 'http/1.1', method: 'GET', path: '/', port });
+  await worker.terminate();
+  const rate = Math.round(count / seconds).toLocaleString('en');
+  console.log(`Node's HTTPS server with nothing behind it: ${rate} per s (about 22,000 where the goals were set)`);
 }

@@ -30,8 +30,7 @@ export interface LoadTask {
   readonly from?: number;
   /** Requests that all clients together begin in a second, evenly spread; absent: each begins its next when it has its answer. */
   readonly perSecond?: number;
-  /** The server has nothing to compile for it. */
-  readonly isWarm?: boolean;
+
   /** Watchers: count frames until this many have come, rather than make requests. */
   readonly frames?: number;
 }
@@ -262,7 +261,7 @@ process.on('message', (task: LoadTask) => {
     latencies.length = 0;
     errors = 0;
     const begin = (): number => {
-      const before = task.perSecond === undefined && task.isWarm !== true ? warmUp : pacedWarmUp;
+      const before = task.perSecond === undefined ? warmUp : pacedWarmUp;
       counted = performance.now() + before;
       setTimeout(() => process.send?.({ ready: true }), before);
       return counted + task.seconds * 1000;
