@@ -13,7 +13,7 @@ import { type AuditNotes, openNotes } from './notes.ts';
 import { type AuditDecision, type AuditPolicy, type AuditStage, decide } from './policy.ts';
 
 /** Larger responses are left out: a record must not cost more than its request. */
-const maxBodyBytes = 1 << 20;
+const maxResponseBytes = 1 << 20;
 const idForm = /^[\x21-\x7e]{1,64}$/;
 
 export interface AuditLog {
@@ -132,7 +132,6 @@ class AuditRecord implements AuditedRequest {
       user: caller === nobody ? {} : userOf(caller),
       sourceIPs: [...forwarded, socket.remoteAddress ?? ''].filter((address) => address !== ''),
       ...(agent === undefined ? {} : { userAgent: agent }),
-
       requestReceivedTimestamp: formatMicroTime(new Date()),
     };
     if (info.verb === 'watch' || isConnection(info)) this.#noteStart();
@@ -175,7 +174,8 @@ class AuditRecord implements AuditedRequest {
   write(stage: AuditStage): void {
     if (this.#decision.omitStages.has(stage)) return;
     const code = this.#exchange.status || 200;
-    const { annotations, sent, failure } = this.#notes;
+    const { annotations, sent } = this.#notes;
+    const failure = this.#failure();
     const requestObject =
       this.#decision.level === 'Metadata' ? undefined : recordedObject(plainNumbers(sent), this.#decision);
     const responseObject = this.#objectOf(this.#responseBody);
@@ -183,9 +183,16 @@ class AuditRecord implements AuditedRequest {
     this.#write(eventLine(this.#decision, stage, about, { code, failure, requestObject, responseObject, annotations }));
   }
 
+  /** The refusal of a patch quotes the whole object. Of a Secret that is recorded only where responses are. */
+  #failure(): AuditNotes['failure'] {
+    const { failure } = this.#notes;
+    if (this.#info.resource?.resource !== 'secrets' || this.#decision.level === 'RequestResponse') return failure;
+    return failure && { ...failure, message: undefined, details: undefined };
+  }
+
   /** The body as JSON; undefined when it is compressed, YAML or too large. */
   #objectOf(body: Buffer | undefined): object | undefined {
-    if (body === undefined || body.length === 0 || body.length > maxBodyBytes) return undefined;
+    if (body === undefined || body.length === 0 || body.length > maxResponseBytes) return undefined;
     let parsed: unknown;
     try {
       parsed = body.toString('latin1', 0, 4) === 'k8s\0' ? decodeObject(body) : JSON.parse(body.toString());

@@ -199,3 +199,19 @@ t.test('refusals are recorded with their reasons, and bodies in whatever form th
     { requestObject: { a: 1 } },
   ]);
 });
+
+t.test('a refusal that quotes a Secret does not bring it into the log', async (t) => {
+  const directory = t.testdir({ policy: policyText });
+  const logPath = join(directory, 'log');
+  const server = await startTestingServer({ settings: { audit: { policyFile: join(directory, 'policy'), logPath } } });
+  const http = new TestingHttp(server);
+  const secrets = '/api/v1/namespaces/default/secrets';
+  const password = btoa('a password');
+  await http.post(secrets, { metadata: { name: 's' }, data: { password } });
+  t.match((await http.patch(`${secrets}/s`, 'merge-patch+json', { data: { other: '!' } })).text, password);
+  await http.close();
+  await server.stop();
+  const log = readFileSync(logPath, 'utf8');
+  t.match(log, '"reason":"Invalid"');
+  t.notMatch(log, password, 'not in the log');
+});

@@ -1,3 +1,4 @@
+import { accountNameAnnotation, tokenSecretType } from '../../apimachinery/legacy-token.ts';
 import { own } from '../../apimachinery/own-keys.ts';
 import type { ConfigMap, Secret } from '../../apimachinery/types/core-v1.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
@@ -36,8 +37,6 @@ export function validateConfigMapUpdate(configMap: ConfigMap, old: ConfigMap, er
   validateConfigMap(configMap, errors);
 }
 
-const serviceAccountName = 'kubernetes.io/service-account.name';
-
 function requireKey(secret: Secret, key: string, errors: Errors): string | undefined {
   const value = secret.data?.[key];
   if (value === undefined) required(errors, `data[${key}]`);
@@ -65,9 +64,9 @@ function whyNoMap(text: string): string | undefined {
 }
 
 const secretTypes: Readonly<Record<string, (secret: Secret, errors: Errors) => void>> = {
-  'kubernetes.io/service-account-token': ({ metadata }, errors) => {
-    if (!metadata.annotations?.[serviceAccountName]) {
-      required(errors, `metadata.annotations[${serviceAccountName}]`);
+  [tokenSecretType]: ({ metadata }, errors) => {
+    if (!metadata.annotations?.[accountNameAnnotation]) {
+      required(errors, `metadata.annotations[${accountNameAnnotation}]`);
     }
   },
   'kubernetes.io/dockercfg': (secret, errors) => requireJson(secret, '.dockercfg', errors),
