@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pino from 'pino';
@@ -38,4 +38,28 @@ t.test('a host without haproxy is warned of once, and nothing fails', async (t) 
   t.match(lines[0], 'haproxy is not installed');
   t.same(readdirSync(join(dataDir, 'ingress')), [], 'no configuration is left');
   await haproxy.stop();
+});
+
+t.test('a process is in the pid file before it has answered, and no longer when it has failed', async (t) => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-haproxy-'));
+  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const binary = join(dataDir, 'haproxy');
+  const pidFile = join(dataDir, 'ingress/haproxy.pid');
+  // Takes every configuration, never answers, and ends when it has found its pid.
+  const script = `[ "$1" = -c ] && exit 0\nuntil grep -qsx $$ ${pidFile}; do sleep 0.01; done\necho found > ${dataDir}/seen\n`;
+  writeFileSync(binary, `#!/bin/sh\n${script}`, { mode: 0o700 });
+  const haproxy = new Haproxy({
+    dataDir,
+    runDir: dataDir,
+    httpPort: 80,
+    httpsPort: 0,
+    metricsPort: 0,
+    defaultCertificate: '',
+    binary,
+    onLost: () => t.fail('nothing served'),
+    logger: pino({ level: 'silent' }),
+  });
+  await t.rejects(haproxy.apply(routing), /HAProxy did not start/);
+  t.equal(readFileSync(join(dataDir, 'seen'), 'utf8'), 'found\n');
+  t.notOk(existsSync(pidFile));
 });

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -93,7 +93,7 @@ export class Haproxy {
       await ended;
       clearTimeout(timer);
     }
-    rmSync(this.#pidFile, { force: true });
+    this.#notePid(undefined);
     this.#stopping = false;
   }
 
@@ -173,6 +173,8 @@ export class Haproxy {
     // The new process takes the listening sockets over from the old one, which then finishes what it has.
     if (before !== undefined) args.push('-x', this.#socket, '-sf', String(before));
     const child = spawn(binary, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    // At once: it serves before it is seen to, and a daemon that is killed meanwhile must leave word of it for the next.
+    this.#notePid(child.pid);
     let said = '';
     for (const stream of [child.stdout, child.stderr])
       stream.setEncoding('utf8').on('data', (text: string) => {
@@ -198,13 +200,23 @@ export class Haproxy {
       const info = await runtimeCommand(this.#socket, ['show info']).catch(() => '');
       if (new RegExp(`^Pid: ${child.pid}$`, 'm').test(info)) {
         this.#child = child;
-        writeFileSync(this.#pidFile, `${child.pid}\n`);
         return;
       }
       await sleep(20);
     }
     child.kill('SIGTERM');
+    this.#notePid(before);
     throw new Error(`HAProxy did not start: ${said.trim() || 'no answer on its stats socket'}`);
+  }
+
+  #notePid(pid: number | undefined): void {
+    if (pid === undefined) {
+      rmSync(this.#pidFile, { force: true });
+      return;
+    }
+    const draft = `${this.#pidFile}.new`;
+    writeFileSync(draft, `${pid}\n`);
+    renameSync(draft, this.#pidFile);
   }
 }
 
