@@ -2,11 +2,12 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
-import { conflict, invalid, modified, notFound, successStatus } from '../status-errors.ts';
+import { conflict, invalid, notFound, successStatus } from '../status-errors.ts';
+import type { Contender, Contention } from './contention.ts';
 import { isOver, planDeletion } from './deletion-plan.ts';
 import type { ObjectStore } from './object-store.ts';
 import { cacheKey, type StoredObject, viewOf } from './stored-object.ts';
-import { dryRunResult, type WriteRequest } from './write-request.ts';
+import { dryRunResult, type WriteParts, type WriteRequest } from './write-request.ts';
 
 export interface DeleteRequest {
   readonly gracePeriodSeconds?: number;
@@ -17,8 +18,6 @@ export interface DeleteRequest {
 
 /** The object as it is left or was, or the Status that says it is gone. */
 export type Deleted = { readonly object: StoredObject; readonly gone: boolean } | { readonly status: Status };
-
-const maxAttempts = 20;
 
 /** Kinds whose deletion answers with the object itself rather than a Status. */
 const returnsDeleted: ReadonlySet<string> = new Set([
@@ -45,8 +44,10 @@ const returnsDeleted: ReadonlySet<string> = new Set([
 export class Deletion {
   readonly #objects: ObjectStore;
   readonly #admission: AdmissionChain;
+  readonly #contention: Contention;
 
-  constructor(objects: ObjectStore, admission: AdmissionChain) {
+  constructor({ objects, admission, contention }: WriteParts) {
+    this.#contention = contention;
     this.#objects = objects;
     this.#admission = admission;
   }
@@ -60,11 +61,29 @@ export class Deletion {
   ): Promise<Deleted> {
     const problems = deleteProblems(options);
     if (problems.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'DeleteOptions' }, '', problems);
+    const contender = this.#contention.enter(row, cacheKey(namespace, name));
+    try {
+      return await this.#untilDeleted(row, namespace, name, options, write, contender);
+    } finally {
+      contender.leave();
+    }
+  }
+
+  async #untilDeleted(
+    row: ResourceRow,
+    namespace: string,
+    name: string,
+    options: DeleteRequest,
+    write: WriteRequest,
+    contender: Contender,
+  ): Promise<Deleted> {
     const key = cacheKey(namespace, name);
+    const afterLosing = async (newer: StoredObject | undefined) =>
+      (await contender.turn()) ? this.#objects.current(row, key) : newer;
     let current = await this.#objects.current(row, key);
     /** As this deletion has marked it: who else removes it then does what was asked. */
     let marked: StoredObject | undefined;
-    for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+    for (;;) {
       if (current === undefined) {
         if (marked !== undefined) return this.#gone(row, marked);
         throw notFound(row.handle, name);
@@ -103,16 +122,14 @@ export class Deletion {
           marked = current;
           continue;
         }
-        if (!('newer' in result)) throw modified(row.handle, name);
-        current = result.newer;
+        current = await afterLosing(result.newer);
         continue;
       }
       if (write.dryRun) return this.#gone(row, view);
       const result = await this.#objects.remove(current, write.fence);
       if ('revision' in result) return this.#gone(row, view, result.revision);
-      current = result.newer;
+      current = await afterLosing(result.newer);
     }
-    throw modified(row.handle, name);
   }
 
   #gone(row: ResourceRow, object: StoredObject, revision?: number): Deleted {

@@ -4,6 +4,7 @@ import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { CacheHub } from './cache-hub.ts';
+import { Contention } from './contention.ts';
 import { type DeleteRequest, Deletion } from './deletion.ts';
 import { EventLeases } from './event-leases.ts';
 import { ObjectStore } from './object-store.ts';
@@ -47,14 +48,16 @@ export class Registry {
     this.reads = new Reads(store, this.hub, new ReadBarrier(store));
     this.watches = new Watches(this.hub, this.reads);
     this.reservations = new Reservations((revision) => this.hub.waitFor(revision, 10_000));
-    this.writes = new Writes({
+    const parts = {
       objects: this.objects,
       admission,
+      contention: new Contention(),
       eventLeases: new EventLeases(store),
       reservations: this.reservations,
       track: options.track,
-    });
-    this.deletion = new Deletion(this.objects, admission);
+    };
+    this.writes = new Writes(parts);
+    this.deletion = new Deletion(parts);
     this.#index = byResource(rows);
   }
 

@@ -4,6 +4,7 @@ import { equalJson } from '../patch/json-value.ts';
 import { keepTimesIfUnchanged } from '../patch/managed-fields.ts';
 import type { FieldError, WriteContext } from '../resources/resource-row.ts';
 import { invalid, modified, notFound, unexplained } from '../status-errors.ts';
+import type { Contender } from './contention.ts';
 import {
   changedSystemMetadata,
   dropRepeatedOwners,
@@ -26,8 +27,6 @@ import {
   writeContext,
 } from './write-request.ts';
 
-const maxAttempts = 20;
-
 /** UPDATE of every resource: what Kubernetes' `rest.BeforeUpdate` and generic store do. */
 export class Update {
   readonly #parts: WriteParts;
@@ -41,11 +40,26 @@ export class Update {
    * version other than the current one fails with a conflict. An update that changes nothing writes nothing.
    */
   async update(target: UpdateTarget, compute: ComputeUpdate, write: WriteRequest): Promise<StoredObject> {
-    const { row, namespace, name } = target;
-    const key = cacheKey(namespace, name);
-    let current = this.#parts.objects.cached(row, key);
+    const key = cacheKey(target.namespace, target.name);
+    const contender = this.#parts.contention.enter(target.row, key);
+    try {
+      return await this.#untilWritten(target, key, compute, write, contender);
+    } finally {
+      contender.leave();
+    }
+  }
+
+  async #untilWritten(
+    target: UpdateTarget,
+    key: string,
+    compute: ComputeUpdate,
+    write: WriteRequest,
+    contender: Contender,
+  ): Promise<StoredObject> {
+    const { row, name } = target;
+    let current = contender.isContended && (await contender.turn()) ? undefined : this.#parts.objects.cached(row, key);
     let fresh = false;
-    for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+    for (;;) {
       if (current === undefined) {
         if (!fresh) current = await this.#parts.objects.current(row, key);
         fresh = true;
@@ -96,10 +110,9 @@ export class Update {
         return replaced;
       });
       if (done !== replaced) return done;
-      current = newer;
-      fresh = true;
+      fresh = !(await contender.turn());
+      current = fresh ? newer : undefined;
     }
-    throw modified(row.handle, name);
   }
 
   /** The object to store, or undefined when nothing changes. */

@@ -4,6 +4,7 @@ import type { AdmissionChain, AdmissionOperation, AdmissionRequest, RequestNotes
 import type { FieldValidation } from '../codec/decode-body.ts';
 import type { FieldError, ResourceRow, WriteContext } from '../resources/resource-row.ts';
 import { invalid } from '../status-errors.ts';
+import type { Contention } from './contention.ts';
 import type { EventLeases } from './event-leases.ts';
 import type { Fence } from './fence.ts';
 import type { ObjectStore } from './object-store.ts';
@@ -69,6 +70,7 @@ export function writeContext(write: WriteRequest, namespace: string, subresource
 export interface WriteParts {
   readonly objects: ObjectStore;
   readonly admission: AdmissionChain;
+  readonly contention: Contention;
   readonly eventLeases: EventLeases;
   readonly reservations: Reservations;
   readonly track: TrackFields | undefined;

@@ -1,0 +1,71 @@
+import type { ResourceRow } from '../resources/resource-row.ts';
+import { timeout } from '../status-errors.ts';
+
+/** For so long kube-apiserver tries a write again that others keep getting ahead of. */
+const patienceMs = 34_000;
+/** Who takes longer lets the next one begin: it may be waiting for a webhook, and the webhook for a write of the same object. */
+const longestTurnMs = 250;
+
+/** One write among those of the same object. */
+export class Contender {
+  readonly #lines: Map<string, Promise<void>>;
+  readonly #id: string;
+  #until = 0;
+  #leave: (() => void) | undefined;
+
+  constructor(lines: Map<string, Promise<void>>, id: string) {
+    this.#lines = lines;
+    this.#id = id;
+  }
+
+  /**
+   * To be awaited before each attempt but a first one that nobody contends. Yields true when others have had their turn
+   * meanwhile, so that what was known of the object is old. Fails with 504 when the write has lost for too long.
+   */
+  async turn(): Promise<boolean> {
+    if (this.#leave !== undefined) {
+      if (performance.now() < this.#until) return false;
+      throw timeout('request did not complete within requested timeout - context deadline exceeded');
+    }
+    const before = this.#lines.get(this.#id);
+    let timer: NodeJS.Timeout | undefined;
+    let leave!: () => void;
+    const mine = new Promise<void>((resolve) => {
+      leave = () => {
+        clearTimeout(timer);
+        if (this.#lines.get(this.#id) === mine) this.#lines.delete(this.#id);
+        resolve();
+      };
+    });
+    this.#leave = leave;
+    this.#until = performance.now() + patienceMs;
+    this.#lines.set(this.#id, mine);
+    await before;
+    timer = setTimeout(leave, longestTurnMs).unref();
+    return before !== undefined;
+  }
+
+  /** Whether writes of this object are in line. */
+  get isContended(): boolean {
+    return this.#lines.size > 0 && this.#lines.has(this.#id);
+  }
+
+  /** The write is over, in whatever way. */
+  leave(): void {
+    this.#leave?.();
+  }
+}
+
+/**
+ * Of writes that are computed from the same revision one succeeds, and the others begin again: n clients that patch one object would
+ * make n² attempts. So those that have lost line up, and so does whoever comes while there is a line. The store still decides:
+ * other servers know nothing of this one's lines.
+ */
+export class Contention {
+  /** By object: resolves when the last in line has had its turn. */
+  readonly #lines = new Map<string, Promise<void>>();
+
+  enter(row: ResourceRow, key: string): Contender {
+    return new Contender(this.#lines, `${row.storage}/${key}`);
+  }
+}
