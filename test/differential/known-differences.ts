@@ -1,6 +1,7 @@
 /** Words of 1.34, and those of 1.36 for them. */
 export const rewordings: readonly (readonly [RegExp, string])[] = [
   [/must be no more than (\d+) characters/g, 'must be no more than $1 bytes'],
+  [/admissionregistration\.k8s\.io\/v1beta1/g, 'admissionregistration.k8s.io/v1'],
   [/a qualified name must/g, 'a valid label key must'],
   [/Invalid value: \\"(object|array)\\": failed rule/g, 'Invalid value: failed rule'],
 ];
@@ -50,6 +51,17 @@ const newer: readonly KnownDifference[] = [
     title: /^update\/status CustomResourceDefinition/,
     line: managers,
   },
+  {
+    why: "CEL's list extension may be used in new expressions",
+    title: /^expressions: .*(sort|reverse\(\)\.|lists\.)/,
+    line: /x-kubernetes-validations|^missing cause/,
+  },
+  {
+    why: 'a rule that fails shows the value, not its type',
+    title: /^definitions: .*\$rules/,
+    line: /\.default: (Invalid value: (1|"integer"): |Duplicate value)/,
+  },
+  { why: 'integers of custom resources have a size', line: /Checked value must be of type integer/ },
   { why: 'impersonation without a user is a bad request', line: /without impersonating/ },
 ];
 
@@ -93,6 +105,16 @@ const meant: readonly KnownDifference[] = [
     why: 'a changed template of a ReplicationController is warned of, as those of other workloads are',
     title: /^(update|apply) ReplicationController/,
     line: /^extra warning 299 - "spec\.template/,
+  },
+  {
+    why: 'a limit that is a fraction stays one beside a whole number',
+    title: /^(custom|definitions): .*(ratio: 0,|multipleOf: 0\.5)/,
+    line: /factor MultipleOf|less than or equal to 1(\.5)?$/,
+  },
+  {
+    why: 'the scale of a custom resource can be applied',
+    title: /^custom: APPLY .*scale/,
+    line: /^verdict: missing cause 500/,
   },
   {
     why: 'no cell without a column',
@@ -157,6 +179,13 @@ const left: readonly KnownDifference[] = [
     line: /^missing permission \S+ \S*devicetaintrules/,
   },
   {
+    why: 'of faults in the syntax of CEL the first is told, and texts that a function cannot read in fewer words',
+    title:
+      /^expressions: .*(self\.i = |& self\.b$|"a" 1|\(,\)|== "(a|\\d")$|#|`|find\("\(|"1\.2\.[x3]"\)\.\w+\(\) == \d$|authorizer)/,
+    line: otherWords,
+  },
+  { why: 'a part of an apply configuration may be named as any other', title: /^policies: > misnamed/, line: any },
+  {
     why: 'both refuse, with more causes or other words',
     title: new RegExp(
       [
@@ -170,6 +199,8 @@ const left: readonly KnownDifference[] = [
 
         'clientConfig.service',
         'spec.variables',
+        '^policies: > (missing$|.*JSONPatch\\{z)',
+        '^definitions: > metadata: .*kind:',
 
         'spec.request=',
         'CustomResourceDefinition#',
@@ -182,9 +213,10 @@ const left: readonly KnownDifference[] = [
   },
 ];
 
-const knownDifferences: readonly KnownDifference[] = Object.entries({ newer, meant, left }).flatMap(([sort, rows]) =>
-  rows.map((row) => ({ ...row, why: `${sort}: ${row.why}` })),
-);
+/** `BALSA_SHOW_KNOWN=left`: the differences of that list are printed as if they were new. */
+const knownDifferences: readonly KnownDifference[] = Object.entries({ newer, meant, left })
+  .filter(([sort]) => sort !== process.env['BALSA_SHOW_KNOWN'])
+  .flatMap(([sort, rows]) => rows.map((row) => ({ ...row, why: `${sort}: ${row.why}` })));
 
 /** Undefined: the difference is not known. */
 export const reasonFor = (title: string, line: string): KnownDifference | undefined =>

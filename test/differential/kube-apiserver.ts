@@ -35,8 +35,12 @@ export interface KubeApiserver {
   stop(): Promise<void>;
 }
 
-/** Kubernetes' own API server, ready, set up as `beside` is. `etcd`: `host:port`. */
-export async function startKubeApiserver(beside: TestingServer, etcd: string): Promise<KubeApiserver> {
+/** Kubernetes' own API server, ready, set up as `beside` is. `etcd`: `host:port`. `hasMutatingPolicies`: in v1beta1, which Balsa does not serve. */
+export async function startKubeApiserver(
+  beside: TestingServer,
+  etcd: string,
+  hasMutatingPolicies = false,
+): Promise<KubeApiserver> {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-original-'));
   const file = (name: string, text: string) => {
     writeFileSync(join(directory, name), text);
@@ -60,7 +64,10 @@ export async function startKubeApiserver(beside: TestingServer, etcd: string): P
     'authorization-mode': 'Node,RBAC',
     'enable-admission-plugins': 'NodeRestriction',
     'allow-privileged': true,
-    'feature-gates': featureGates.map((gate) => `${gate}=true`).join(),
+    'feature-gates': [...featureGates, ...(hasMutatingPolicies ? ['MutatingAdmissionPolicy'] : [])]
+      .map((gate) => `${gate}=true`)
+      .join(),
+    'runtime-config': `admissionregistration.k8s.io/v1beta1=${hasMutatingPolicies}`,
   };
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const program = startProgram('kube-apiserver', args, directory);

@@ -34,7 +34,7 @@ if (process.env['BALSA_ISOLATED'] === undefined) {
 
 for (const name of wanted === undefined ? Object.keys(parts) : [wanted]) {
   console.log(`== ${name}`);
-  const pair = await startPair();
+  const pair = await startPair(name === 'scripts');
   try {
     await parts[name]!(pair, new RegExp(only));
   } finally {

@@ -26,9 +26,10 @@ export interface Pair {
   stop(): Promise<void>;
 }
 
-export async function startPair(): Promise<Pair> {
+/** `hasMutatingPolicies`: the original has them too, and is asked in the version that it has them in. */
+export async function startPair(hasMutatingPolicies = false): Promise<Pair> {
   const [balsa, etcd] = await Promise.all([startTestingServer(), startDebianEtcd()]);
-  const original = await startKubeApiserver(balsa, etcd.endpoint).catch(async (error: unknown) => {
+  const original = await startKubeApiserver(balsa, etcd.endpoint, hasMutatingPolicies).catch(async (error: unknown) => {
     await Promise.all([balsa.stop(), etcd.stop()]);
     throw error;
   });
@@ -37,7 +38,8 @@ export async function startPair(): Promise<Pair> {
   const send: Pair['send'] = (request) => {
     const ask = (side: 0 | 1) => {
       const { method, path, body, headers } = typeof request === 'function' ? request(side) : request;
-      const answer = clients[side].send(method, path, body, { 'user-agent': 'test', ...headers });
+      const own = side === 0 ? path : path.replace('/v1/mutatingadmissionpolic', '/v1beta1/mutatingadmissionpolic');
+      const answer = clients[side].send(method, own, body, { 'user-agent': 'test', ...headers });
       // The original closes the connection when its code panics.
       return answer.catch((error: Error): Answer => ({ code: 599, headers: {}, text: error.message, body: undefined }));
     };

@@ -9,11 +9,14 @@ import { writeRecording } from './recordings.ts';
 /**
  * A script in `scripts/` has a request on each line: `VERB path [name:value ...] [body in YAML]`. `name:value` is a header; `as:` and `in:`
  * impersonate a user and a group. `$name = text` names a text. `$uid`, `$rv`, `$continue` and `$token` are from the last answer that had one.
+ * A line `> text` is the request that `$each` names, with that text for `$it`.
  * A line that begins with `~` depends on what a server does a moment later, and can be sent again.
  */
 export interface Step {
   readonly line: string;
   readonly isLate: boolean;
+  /** The line, or what `$each` made of it. */
+  readonly text: string;
 }
 
 const directory = new URL('scripts/', import.meta.url);
@@ -46,8 +49,14 @@ export class Script {
     for (const line of lines.filter((one) => /^[^#]/.test(one))) {
       const [, variable, text] = /^\$(\w+) = (.*)/.exec(line) ?? [];
       if (variable !== undefined) this.#texts[variable] = text!;
-      else this.steps.push({ line: line.replace(/^~/, ''), isLate: line.startsWith('~') });
+      else this.steps.push(this.#stepOf(line));
     }
+  }
+
+  #stepOf(written: string): Step {
+    const line = written.replace(/^~/, '');
+    const text = line.startsWith('> ') ? this.#texts['each']!.replace(/\$it\b/g, () => line.slice(2)) : line;
+    return { line, isLate: written !== line, text };
   }
 
   #expanded(text: string): string {
@@ -56,9 +65,9 @@ export class Script {
     );
   }
 
-  request({ line }: Step): Request {
+  request({ text }: Step): Request {
     const [, verb = '', path = '', options = '', body] = /^(\w+) (\S+)((?: [\w-]+:\S*)*)(?: (.*))?$/.exec(
-      this.#expanded(line),
+      this.#expanded(text),
     )!;
     const headers: Record<string, string> =
       verb in patchTypes ? { 'content-type': `application/${patchTypes[verb]}` } : {};

@@ -1,5 +1,4 @@
 import { CelCostError } from './errors.ts';
-import { eachNode } from './syntax-tree.ts';
 
 /**
  * What expressions may cost. Kubernetes counts steps of evaluation and gives up on an expression after a million (about a
@@ -8,18 +7,29 @@ import { eachNode } from './syntax-tree.ts';
 export const callLimit = 1_000_000;
 export const objectLimit = 10_000_000;
 
-/** Characters of text that count as one step when they are read. */
-const charactersPerStep = 10;
+/** Steps for making a literal, whatever it holds. */
+export const creationCosts = { list: 10, map: 30, message: 40 } as const;
 
-/** One for all: it says nothing of the place, and a loop that has run out of budget may meet it thousands of times. */
-const exceeded = new CelCostError();
+/** Zero times what has no limit is zero. */
+export const times = (left: number, right: number): number => (left === 0 || right === 0 ? 0 : left * right);
+
+/** Steps for reading so many characters. */
+export const reading = (length: number): number => Math.ceil(length * 0.1);
+
+/** Steps for matching a text with a pattern, by their lengths. */
+export const matching = (length: number, pattern: number): number =>
+  times(reading(length + 1), Math.ceil(pattern * 0.25));
 
 /** What is left for all expressions about one object. */
 export class CostBudget {
-  #left = objectLimit;
+  #left: number;
+
+  constructor(limit: number = objectLimit) {
+    this.#left = limit;
+  }
 
   get isSpent(): boolean {
-    return this.#left <= 0;
+    return this.#left < 0;
   }
 
   charge(cost: number): void {
@@ -27,47 +37,23 @@ export class CostBudget {
   }
 }
 
-type Evaluate = (evaluator: unknown, node: unknown, scope: unknown) => unknown;
+/** Of the expression that is being evaluated: that never waits, so there is one at a time. */
+let spent = 0;
 
-/** Steps by kind of node; what is not listed is one. */
-const steps: Readonly<Record<string, number>> = { value: 0, accuValue: 0, list: 10, map: 30 };
+/** Counts steps, and ends the evaluation at its limit. To be called before the work is done. */
+export function spend(cost: number): void {
+  spent += cost;
+  if (spent > callLimit) throw new CelCostError();
+}
 
-/** Counts what the evaluation of one expression costs, and ends it at the limit. */
-export class CostMeter {
-  #spent = 0;
-
-  get spent(): number {
-    return this.#spent;
-  }
-
-  reset(): void {
-    this.#spent = 0;
-  }
-
-  /** Throws when an error on the way was swallowed by an operator that needs one good side only. */
-  check(): void {
-    if (this.#spent > callLimit) throw exceeded;
-  }
-
-  #spend(cost: number): void {
-    this.#spent += cost;
-    if (this.#spent > callLimit) throw exceeded;
-  }
-
-  /** Puts the meter into a tree that has been checked and not yet evaluated. */
-  attach(tree: unknown): void {
-    eachNode(tree, (node) => {
-      const evaluate = node.meta['evaluate'] as Evaluate | undefined;
-      const cost = steps[node.op] ?? 1;
-      if (typeof evaluate !== 'function' || cost === 0) return;
-      node.setMeta('evaluate', (evaluator: unknown, own: unknown, scope: unknown) => {
-        this.#spend(cost);
-        const value = evaluate(evaluator, own, scope);
-        if (typeof value === 'string' && value.length > charactersPerStep) {
-          this.#spend(value.length / charactersPerStep);
-        }
-        return value;
-      });
-    });
+/** Runs one evaluation, which may be within another, and charges `budget` with it. */
+export function metered<T>(evaluate: () => T, budget: CostBudget | undefined): T {
+  const outer = spent;
+  spent = 0;
+  try {
+    return evaluate();
+  } finally {
+    budget?.charge(spent);
+    spent = outer;
   }
 }

@@ -1,9 +1,6 @@
-import { CelCompiler } from './environment.ts';
 import { CelCompileError } from './errors.ts';
-import { typeOfExpression } from './expression-type.ts';
-import { objectType, typeNamed, typeText } from './types.ts';
-
-const compiler = new CelCompiler({ device: 'dyn' });
+import { tryCompile } from './program.ts';
+import { objectType, typeText } from './types.ts';
 
 /** Attributes and capacities by domain, then by name. */
 const device = objectType('kubernetes.DRADevice', {
@@ -12,23 +9,13 @@ const device = objectType('kubernetes.DRADevice', {
   capacity: 'map(string, map(string, dyn))',
   allowMultipleAllocations: 'bool',
 });
-const variables = new Map([
-  ['device', device],
-  ['cel', typeNamed('cel')],
-]);
+const environment = { variables: new Map([['device', device]]), hasBind: true };
 
 /** Why an expression cannot choose devices, in the words of the original; undefined when it can. */
 export function deviceSelectorProblem(expression: string): string | undefined {
-  const { problem, type } = typeOfExpression(expression, variables);
-  if (type === undefined) return `compilation failed: ${problem}`;
-  if (type.name !== 'bool' && type.name !== 'dyn') {
-    return `must evaluate to bool or the unknown type, not ${typeText(type)}`;
-  }
-  try {
-    compiler.compile(expression);
-    return undefined;
-  } catch (error) {
-    if (error instanceof CelCompileError) return `compilation failed: ${error.message}`;
-    throw error;
-  }
+  const program = tryCompile(expression, environment);
+  if (program instanceof CelCompileError) return `compilation failed: ${program.message}`;
+  const { type } = program;
+  if (type.name === 'bool' || type.name === 'dyn') return undefined;
+  return `must evaluate to bool or the unknown type, not ${typeText(type)}`;
 }

@@ -6,6 +6,14 @@ export class CelCompileError extends Error {
 /** An expression that failed on the values it was given. */
 export class CelRuntimeError extends Error {
   override readonly name: string = 'CelRuntimeError';
+
+  constructor(message: string) {
+    // To CEL an error is a value, of which a loop may make thousands. Where it was made says nothing, and costs the most.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
+    super(message);
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
 
 /** An expression that cost more than it may. */
@@ -15,4 +23,8 @@ export class CelCostError extends CelRuntimeError {
   constructor() {
     super('operation cancelled: actual cost limit exceeded');
   }
+}
+
+export function fail(message: string): never {
+  throw new CelRuntimeError(message);
 }

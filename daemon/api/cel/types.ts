@@ -56,7 +56,7 @@ export function objectType(name: string, fields: Readonly<Record<string, string 
 export const typeText = ({ name, of }: CelType): string =>
   of.length === 0 ? name : `${name}(${of.map(typeText).join(', ')})`;
 
-function sameType(one: CelType, other: CelType): boolean {
+export function sameType(one: CelType, other: CelType): boolean {
   if (one === other) return true;
   return (
     one.name === other.name && one.of.length === other.of.length && one.of.every((of, i) => sameType(of, other.of[i]!))
@@ -70,7 +70,7 @@ function isLessSpecific(one: CelType, other: CelType): boolean {
   return one.name === 'type' || one.of.every((of, i) => isLessSpecific(of, other.of[i]!));
 }
 
-const mostGeneral = (one: CelType, other: CelType): CelType => (isLessSpecific(one, other) ? one : other);
+export const mostGeneral = (one: CelType, other: CelType): CelType => (isLessSpecific(one, other) ? one : other);
 
 const neverNull: ReadonlySet<string> = new Set([
   'bool',
@@ -86,13 +86,10 @@ const neverNull: ReadonlySet<string> = new Set([
 
 /** What the parameters of signatures stand for, as far as it has come out. */
 export class Unification {
-  #known: Map<string, CelType>;
-  #count: number;
-
-  constructor(known: ReadonlyMap<string, CelType> = new Map(), count = 0) {
-    this.#known = new Map(known);
-    this.#count = count;
-  }
+  readonly #known = new Map<string, CelType | undefined>();
+  /** What the attempt under way has replaced. */
+  readonly #replaced: (readonly [string, CelType | undefined])[] = [];
+  #count = 0;
 
   /** A parameter that nothing is known of. */
   fresh(): CelType {
@@ -101,9 +98,9 @@ export class Unification {
 
   /** Whether values of the types `given` can be where `wanted` are. What that says of parameters is kept if so. */
   accepts(given: readonly CelType[], wanted: readonly CelType[]): boolean {
-    const before = new Map(this.#known);
+    this.#replaced.length = 0;
     if (given.length === wanted.length && given.every((type, i) => this.#fits(type, wanted[i]!))) return true;
-    this.#known = before;
+    for (const [name, type] of this.#replaced.reverse()) this.#known.set(name, type);
     return false;
   }
 
@@ -135,15 +132,20 @@ export class Unification {
     const known = this.#known.get(parameter.name);
     if (known === undefined) {
       const fits = !this.#isWithin(parameter, type);
-      if (fits) this.#known.set(parameter.name, type);
+      if (fits) this.#learn(parameter, type);
       return { fits, isKnown: false };
     }
     if (!sameType(known, type)) {
       if (!this.#fits(type, known)) return { fits: false, isKnown: true };
       const general = mostGeneral(type, known);
-      if (!this.#isWithin(parameter, general)) this.#known.set(parameter.name, general);
+      if (!this.#isWithin(parameter, general)) this.#learn(parameter, general);
     }
     return { fits: true, isKnown: true };
+  }
+
+  #learn({ name }: CelType, type: CelType): void {
+    this.#replaced.push([name, this.#known.get(name)]);
+    this.#known.set(name, type);
   }
 
   #isWithin(parameter: CelType, type: CelType): boolean {

@@ -9,6 +9,22 @@ export function goValue(value: unknown): string {
   return `map[${entries.map(([key, item]) => `${key}:${goValue(item)}`).join(' ')}]`;
 }
 
+/** A `float64` as Go prints it with `%v` and `%g`: `0.5`, `1e+06`, `1e-05`. */
+export function goFloat(value: number): string {
+  if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : `${value > 0 ? '+' : '-'}Inf`;
+  const size = Math.abs(value);
+  if (size === 0) return Object.is(value, -0) ? '-0' : '0';
+  return size >= 1e-4 && size < 1e6 ? String(value) : value.toExponential().replace(/e(.)(\d)$/, 'e$10$2');
+}
+
+/** A `float64` as Go prints it with `%.2f`: ties are rounded to the even digit. At most 70 `digits`. */
+export function goFixed(value: number, digits: number): string {
+  if (Math.abs(value) >= 1e21) return `${BigInt(value)}${digits > 0 ? '.' : ''}${'0'.repeat(digits)}`;
+  const longer = value.toFixed(digits + 30);
+  const cut = longer.slice(0, -30).replace(/\.$/, '');
+  return /^50*$/.test(longer.slice(-30)) && /[02468]$/.test(cut) ? cut : value.toFixed(digits);
+}
+
 /** A value as Go prints it with `%#v`. */
 export function goSyntax(value: unknown): string {
   if (value === null || value === undefined) return 'interface {}(nil)';

@@ -1,117 +1,96 @@
-import { Duration } from '@marcbachmann/cel-js/evaluator';
-import { parseDuration } from '../../apimachinery/duration.ts';
-import { toCel } from '../cel/environment.ts';
-import { celMap } from '../cel/map-value.ts';
+import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { own } from '../../apimachinery/own-keys.ts';
+import { fail } from '../cel/errors.ts';
+import { JsonMap, toCel } from '../cel/json-values.ts';
+import { readDuration, readTimestamp } from '../cel/library/times.ts';
+import { reservedWords } from '../cel/parser.ts';
+import { CelMap, Duration, isList, Timestamp, UnorderedList, type Value } from '../cel/values.ts';
+import { wordedDuration } from './formats.ts';
 import { type Fractions, fractionError } from './fractions.ts';
-import { isJsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
+import { isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 
-const reserved: ReadonlySet<string> = new Set([
-  'true',
-  'false',
-  'null',
-  'in',
-  'as',
-  'break',
-  'const',
-  'continue',
-  'else',
-  'for',
-  'function',
-  'if',
-  'import',
-  'let',
-  'loop',
-  'package',
-  'namespace',
-  'return',
-  'var',
-  'void',
-  'while',
-]);
+const escapes: Readonly<Record<string, string>> = { underscores: '__', dot: '.', dash: '-', slash: '/' };
+const isReserved = (name: string): boolean => reservedWords.has(name) || ['true', 'false', 'null', 'in'].includes(name);
 
-/**
- * A property's name as CEL spells it; undefined when CEL cannot. The evaluator here takes `namespace` as it is too, so
- * both spellings work.
- */
-export function escapeCelName(name: string): string | undefined {
-  if (reserved.has(name)) return `__${name}__`;
-  const escaped = name
-    .replaceAll('__', '__underscores__')
-    .replaceAll('.', '__dot__')
-    .replaceAll('-', '__dash__')
-    .replaceAll('/', '__slash__');
-  return /^[A-Za-z_][A-Za-z0-9_]*$/.test(escaped) ? escaped : undefined;
+/** The property that a name in a rule stands for: `a__dash__b` for `a-b`, and `__if__` or `if` for `if`. */
+export function propertyNamed(written: string): string {
+  if (!written.includes('__')) return written;
+  return written.replace(
+    /__([^_]+)__/g,
+    (whole, word: string) => own(escapes, word) ?? (whole === written && isReserved(word) ? word : whole),
+  );
+}
+
+/** An object whose fields a schema names. */
+class SchemaObject extends JsonMap {
+  override field(name: string): Value | undefined {
+    // One that is null is as good as none.
+    return this.get(propertyNamed(name)) ?? undefined;
+  }
 }
 
 /** Text of a format that CEL has a type for. */
-function textValue(value: string, format: string | undefined): unknown {
-  if (format === 'date-time' || format === 'date') return new Date(value);
-  if (format === 'byte') return Uint8Array.from(Buffer.from(value, 'base64'));
-  const millis = format === 'duration' ? parseDuration(value) : undefined;
-  return millis === undefined ? value : Duration.fromMilliseconds(millis);
+function textValue(text: string, format: string | undefined): Value {
+  if (format === 'byte') return Buffer.from(text, 'base64');
+  if (format === 'duration') {
+    const nanos = readDuration(text)?.value ?? wordedDuration(text);
+    return nanos === undefined
+      ? fail(`Invalid duration ${text}: unable to parse ${text} as duration`)
+      : new Duration(nanos);
+  }
+  if (format !== 'date-time' && format !== 'date') return text;
+  return (
+    readTimestamp(format === 'date' ? `${text}T00:00:00Z` : text.toUpperCase()) ??
+    fail(`Invalid ${format} formatted string ${text}`)
+  );
 }
 
-/** A value as CEL sees it by its schema: integers are ints, numbers doubles, dates timestamps. */
-export function celValue(
-  value: unknown,
-  schema: JsonSchema | undefined,
-  isResource = false,
-  fractions?: Fractions,
-): unknown {
-  if (schema === undefined || value === null || value === undefined) return toCel(value);
-  if (schema['x-kubernetes-int-or-string'] === true) return toCel(value);
-  if (typeof value === 'bigint') return schema.type === 'number' ? Number(value) : value;
-  if (typeof value === 'number') return schema.type === 'number' ? value : toCel(value);
-  if (typeof value === 'string') {
-    return textValue(value, schema.format);
-  }
-  const unreadable = fractions?.get(value as object);
-  if (Array.isArray(value)) {
-    const list = value.map((item) => celValue(item, schema.items, false, fractions));
-    for (const index of unreadable ?? []) refuse(list, index, schema.items);
-    return list;
-  }
-  if (!isJsonObject(value)) return value;
-  const map: Record<string, unknown> = {};
-  const embedded = isResource || schema['x-kubernetes-embedded-resource'] === true;
-  const isMap = typeof schema.additionalProperties === 'object';
-  for (const name of Object.keys(value)) {
+/** The same for values that are equal. */
+function identityOf(value: Value | undefined): unknown {
+  if (value instanceof Timestamp || value instanceof Duration) return value.value;
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('latin1');
+  if (isList(value)) return stringifyExact(value.map(identityOf));
+  if (!(value instanceof CelMap)) return Number.isInteger(value) ? BigInt(value as number) : value;
+  return stringifyExact(
+    value
+      .keys()
+      .toSorted()
+      .map((key) => [identityOf(key), identityOf(value.get(key))]),
+  );
+}
+
+function listValue(items: readonly unknown[], schema: JsonSchema, fractions: Fractions | undefined): Value {
+  const error = fractions?.has(items) ? fractionError(schema.items) : undefined;
+  if (error !== undefined) throw error;
+  const list = items.map((item) => celValue(item, schema.items, fractions));
+  const { 'x-kubernetes-list-type': type, 'x-kubernetes-list-map-keys': keys = [] } = schema;
+  if (type === 'set') return UnorderedList.holding(list, identityOf);
+  if (type !== 'map') return list;
+  return UnorderedList.holding(list, (item) =>
+    item instanceof CelMap ? identityOf(keys.map((key) => item.get(key) ?? null)) : item,
+  );
+}
+
+function objectValue(object: JsonObject, schema: JsonSchema, fractions: Fractions | undefined): Value {
+  const convert = (value: unknown, name: string): Value => {
     const known = propertySchema(schema, name);
-    if (known === undefined && embedded && (name === 'apiVersion' || name === 'kind')) map[name] = value[name];
-    else if (embedded && name === 'metadata') map[name] = readableMetadata(value[name]);
-    else if (known !== undefined) {
-      const item = celValue(value[name], known, false, fractions);
-      map[name] = item;
-      const escaped = isMap ? undefined : escapeCelName(name);
-      if (escaped !== undefined) map[escaped] = item;
-    } else if (schema['x-kubernetes-preserve-unknown-fields'] === true) map[name] = toCel(value[name]);
-  }
-  // A `Map` has no place for what fails when it is read.
-  if (Object.hasOwn(map, 'constructor')) return celMap(map);
-  for (const name of unreadable ?? []) {
-    const known = propertySchema(schema, name);
-    refuse(map, name, known);
-    const escaped = isMap ? undefined : escapeCelName(name);
-    if (escaped !== undefined) refuse(map, escaped, known);
-  }
-  return map;
+    // A rule that reads an integer written as a fraction fails there.
+    const error = fractions?.get(object)?.has(name) ? fractionError(known) : undefined;
+    if (error !== undefined) throw error;
+    return celValue(value, known, fractions);
+  };
+  return typeof schema.additionalProperties === 'object'
+    ? new JsonMap(object, convert)
+    : new SchemaObject(object, convert);
 }
 
-/** A rule that reads an integer written as a fraction fails there. */
-function refuse(holder: object, key: string, schema: JsonSchema | undefined): void {
-  const error = fractionError(schema);
-  if (error === undefined) return;
-  Object.defineProperty(holder, key, {
-    enumerable: true,
-    get() {
-      throw error;
-    },
-  });
-}
-
-/** Of an object's metadata rules see the name alone. */
-function readableMetadata(metadata: unknown): unknown {
-  if (!isJsonObject(metadata)) return {};
-  const { name, generateName } = metadata;
-  return { ...(name === undefined ? {} : { name }), ...(generateName === undefined ? {} : { generateName }) };
+/** A value as CEL sees it by its schema: integers are ints, numbers doubles, dates timestamps. Throws a `CelRuntimeError`. */
+export function celValue(value: unknown, schema: JsonSchema | undefined, fractions?: Fractions): Value {
+  if (schema === undefined || schema['x-kubernetes-int-or-string'] === true) return toCel(value);
+  if (typeof value === 'string') return textValue(value, schema.format);
+  if (Array.isArray(value)) return listValue(value, schema, fractions);
+  if (isJsonObject(value)) return objectValue(value, schema, fractions);
+  return schema.type === 'number' && (typeof value === 'number' || typeof value === 'bigint')
+    ? Number(value)
+    : toCel(value);
 }

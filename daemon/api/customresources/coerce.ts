@@ -1,6 +1,6 @@
 import { own } from '../../apimachinery/own-keys.ts';
 import { copyJson } from '../patch/json-value.ts';
-import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
+import { fieldPath, isJsonObject, type JsonSchema, propertySchema, schemasBelow } from './json-schema.ts';
 
 /** Fields that every resource has, whatever its schema says. */
 const resourceFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'metadata']);
@@ -99,16 +99,12 @@ export function applyDefaults(value: unknown, schema: JsonSchema | undefined): v
 
 /** Whether any part of the schema has a default. */
 export function hasDefaults(schema: JsonSchema): boolean {
-  if (schema.default !== undefined) return true;
-  const below: JsonSchema[] = Object.values(schema.properties ?? {});
-  if (schema.items !== undefined) below.push(schema.items);
-  if (typeof schema.additionalProperties === 'object') below.push(schema.additionalProperties);
-  return below.some(hasDefaults);
+  return schema.default !== undefined || schemasBelow(schema).some(([, below]) => hasDefaults(below));
 }
 
 /** A copy without what the schema does not know: for values that stand for themselves, such as defaults. */
-export function prunedCopy(value: JsonObject, schema: JsonSchema): JsonObject {
+export function prunedCopy<T>(value: T, schema: JsonSchema, isResource: boolean): T {
   const copy = copyJson(value);
-  prune(copy, schema, false, '', []);
+  prune(copy, schema, isResource, '', []);
   return copy;
 }

@@ -173,10 +173,7 @@ t.test('conversion by a webhook', async (t) => {
     converter.fail(true);
     const failed = await http.get(`${path('v2')}/three`);
     t.equal(failed.code, 500);
-    t.equal(
-      failed.body.message,
-      'Internal error occurred: conversion webhook for example.com/v1, Kind=Ending failed: not today',
-    );
+    t.equal(failed.body.message, 'conversion webhook for example.com/v1, Kind=Ending failed: not today');
     t.equal((await http.get(`${path('v1')}/three`)).code, 200, 'the stored version needs none');
     converter.fail(false);
     t.equal((await http.delete(`${path('v2')}/three`)).code, 200);

@@ -1,8 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceConversion } from '../../apimachinery/types/apiextensions-v1.ts';
+import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
-import { internalError } from '../status-errors.ts';
+import { equalJson } from '../patch/json-value.ts';
+import { unexplained } from '../status-errors.ts';
+import type { Errors } from '../validation/field-error.ts';
+import { validateAnnotations, validateLabels } from '../validation/object-meta.ts';
 import { isJsonObject } from './json-schema.ts';
 
 const timeoutMs = 30_000;
@@ -19,8 +23,7 @@ export function webhookConversion(
   return async (objects) => {
     const first = objects[0];
     if (first === undefined || webhook?.clientConfig === undefined) return [...objects];
-    const fail = (why: string) =>
-      internalError(`conversion webhook for ${first.apiVersion}, Kind=${handle.kind} failed: ${why}`);
+    const fail = (why: string) => unexplained(`conversion webhook for ${first.apiVersion}, Kind=${handle.kind} ${why}`);
     const version = webhook.conversionReviewVersions.find((one) => one === 'v1' || one === 'v1beta1') ?? 'v1';
     const uid = randomUUID();
     const review = {
@@ -32,7 +35,7 @@ export function webhookConversion(
     try {
       answer = await client.post(webhook.clientConfig, review, timeoutMs);
     } catch (error) {
-      throw fail(error instanceof Error ? error.message : String(error));
+      throw fail(`failed: ${error instanceof Error ? error.message : String(error)}`);
     }
     return read(answer, uid, objects, apiVersionOf(handle), fail);
   };
@@ -46,34 +49,61 @@ function read(
   fail: (why: string) => Error,
 ): KubernetesObject[] {
   const response = isJsonObject(answer) ? answer['response'] : undefined;
-  if (!isJsonObject(response)) throw fail('no response provided');
+  if (!isJsonObject(response)) throw fail('failed: no response provided');
   if (response['uid'] !== uid) {
-    throw fail(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response['uid'] ?? '')}`);
+    throw fail(`failed: expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response['uid'] ?? '')}`);
   }
   const { result, convertedObjects } = response;
-  if (!isJsonObject(result) || result['status'] !== 'Success') {
-    const message = isJsonObject(result) ? result['message'] : undefined;
-    throw fail(typeof message === 'string' && message !== '' ? message : 'no reason provided');
-  }
-  if (!Array.isArray(convertedObjects) || convertedObjects.length !== objects.length) {
-    const count = Array.isArray(convertedObjects) ? convertedObjects.length : 0;
-    throw fail(`webhook returned ${count} objects, expected ${objects.length}`);
-  }
+  const { status = '', message } = isJsonObject(result) ? result : {};
+  if (status !== 'Success') throw fail(`failed: ${message || `response.result.status was '${status}', not 'Success'`}`);
+  const count = Array.isArray(convertedObjects) ? convertedObjects.length : 0;
+  if (count !== objects.length) throw fail(`returned ${count} objects, expected ${objects.length}`);
   return objects.map((object, index) => {
-    const converted = convertedObjects[index] as KubernetesObject;
-    if (converted.apiVersion !== apiVersion) {
-      throw fail(`invalid groupVersion (received ${converted.apiVersion} wanted ${apiVersion}) at index ${index}`);
+    const converted = ((convertedObjects as unknown[])[index] ?? {}) as KubernetesObject;
+    for (const [what, wanted, found = ''] of [
+      ['groupVersion', apiVersion, converted.apiVersion],
+      ['kind', object.kind, converted.kind],
+    ]) {
+      if (found !== wanted)
+        throw fail(
+          `returned invalid object at index ${index}: invalid ${what} (expected ${wanted}, received ${found})`,
+        );
     }
-    // Of the metadata a conversion may change labels and annotations alone.
-    const { labels, annotations } = converted.metadata ?? {};
-    const { labels: _labels, annotations: _annotations, ...metadata } = object.metadata ?? {};
+    for (const [field, what] of [
+      ['name', 'name'],
+      ['namespace', 'namespace'],
+      ['uid', 'UID'],
+    ] as const) {
+      const [wanted, found] = [object.metadata?.[field] ?? '', converted.metadata?.[field] ?? ''];
+      if (found !== wanted) throw fail(`returned invalid object: must have the same ${what}: ${wanted} != ${found}`);
+    }
     return {
       ...converted,
-      metadata: {
-        ...metadata,
-        ...(labels === undefined ? {} : { labels }),
-        ...(annotations === undefined ? {} : { annotations }),
-      },
+      metadata: metadataAfter(object, converted, (why) => fail(`returned invalid metadata: ${why}`)),
     };
   });
+}
+
+/** Of the metadata a conversion may change labels and annotations alone. */
+function metadataAfter(
+  object: KubernetesObject,
+  converted: KubernetesObject,
+  fail: (why: string) => Error,
+): ObjectMeta {
+  const metadata = { ...object.metadata };
+  const errors: Errors = [];
+  for (const [name, validate] of [
+    ['labels', validateLabels],
+    ['annotations', validateAnnotations],
+  ] as const) {
+    const entries = converted.metadata?.[name] ?? undefined;
+    if (equalJson(entries, metadata[name])) continue;
+    if (entries === undefined) delete metadata[name];
+    else if (isJsonObject(entries) && Object.values(entries).every((value) => typeof value === 'string'))
+      metadata[name] = entries;
+    else throw fail(`metadata.${name} must be a map of strings in converted object`);
+    validate(entries, `metadata.${name}`, errors);
+  }
+  if (errors.length > 0) throw fail(errors.map(({ field, detail }) => `${field}: ${detail}`).join(', '));
+  return metadata;
 }

@@ -175,7 +175,6 @@ t.test('custom resources', async (t) => {
         'spec.size: Invalid value: 0: spec.size in body should be greater than or equal to 1',
         'spec.colour: Unsupported value: "blue": supported values: "red", "green"',
         'spec.name: Too long: may not be more than 5 bytes',
-        `spec.name: Invalid value: "TOOLONG": spec.name in body should match '^[a-z]+$'`,
         'spec.port: Invalid value: "object": spec.port in body must be of type integer,string: "object"',
         'spec.parts[2].name: Required value',
         'spec.parts: Too many: 4: must have at most 3 items',

@@ -2,40 +2,25 @@ import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimac
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionVersion,
-  CustomResourceSubresourceScale,
 } from '../../apimachinery/types/apiextensions-v1.ts';
+import { compareVersions } from '../../apimachinery/version-order.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import { customPrefix, setCustomDefinition } from '../codec/custom-definitions.ts';
 import { copyJson } from '../patch/json-value.ts';
-import type { FieldError, ResourceRow, UpdateStrategy } from '../resources/resource-row.ts';
+import type { ResourceRow, UpdateStrategy } from '../resources/resource-row.ts';
 import { keepStatus } from '../resources/status-separation.ts';
-import type { Errors } from '../validation/field-error.ts';
-import { dns1123Subdomain } from '../validation/names.ts';
-import { validateObjectMeta } from '../validation/object-meta.ts';
 import { customFinalizerWarnings } from '../validation/warnings.ts';
-import { applyDefaults, dropNulls, hasDefaults } from './coerce.ts';
+import { applyDefaults, dropNulls, hasDefaults, prune } from './coerce.ts';
 import { customColumns } from './columns.ts';
 import { type Convert, webhookConversion } from './conversion.ts';
 import { customDecoder } from './decode.ts';
-import { validateEmbedded } from './embedded-resources.ts';
 import { compileJsonPath } from './json-path.ts';
 import { type JsonObject, type JsonSchema, schemaOf } from './json-schema.ts';
-import { dropUnchanged } from './ratchet.ts';
-import { hasRules, validateRules } from './rules.ts';
-import { customScale, validateScale } from './scale.ts';
-import { validateListTypes, validateValue } from './schema-validation.ts';
+import { objectValidation } from './object-validation.ts';
+import { customScale } from './scale.ts';
 import { shapeOfResource } from './shape.ts';
 
 export const customVerbs = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update'];
-
-/** Errors after which rules would only add noise: the value does not have the form they count on. */
-const blocking: ReadonlySet<FieldError['type']> = new Set([
-  'FieldValueNotSupported',
-  'FieldValueRequired',
-  'FieldValueTooLong',
-  'FieldValueTooMany',
-  'FieldValueTypeInvalid',
-]);
 
 function handleOf(crd: CustomResourceDefinition, version: CustomResourceDefinitionVersion, scope: string): Resource {
   const { group, names } = crd.spec;
@@ -53,44 +38,6 @@ function handleOf(crd: CustomResourceDefinition, version: CustomResourceDefiniti
     ],
     definition: `${customPrefix}${scope}/${group}/${version.name}/${names.kind}`,
   };
-}
-
-/** The validation of a version's objects, against its schema and what holds for all objects. */
-function validationOf(handle: Resource, schema: JsonSchema, scale: CustomResourceSubresourceScale | undefined) {
-  const ruled = hasRules(schema);
-  return (object: KubernetesObject, old: KubernetesObject | undefined): FieldError[] => {
-    const errors: Errors = [];
-    validateObjectMeta(object, handle.namespaced, dns1123Subdomain, errors, true);
-    const { metadata: _metadata, ...value } = object as JsonObject;
-    const { metadata: _old, ...before } = (old ?? {}) as JsonObject;
-    const found: Errors = [];
-    validateValue(value, withoutTypeFields(schema), '', found);
-    validateEmbedded(value, schema, '', found);
-    validateListTypes(value, schema, '', found);
-    const kept = old === undefined ? found : dropUnchanged(found, value, before, schema);
-    errors.push(...kept);
-    if (scale !== undefined) validateScale(object, scale, errors);
-    if (!ruled) return errors;
-    // That there is no name is said elsewhere.
-    if (!object.metadata?.name || errors.some(({ type }) => blocking.has(type))) {
-      errors.push({
-        type: 'FieldValueInvalid',
-        field: '<nil>',
-        detail:
-          'Invalid value: null: some validation rules were not checked because the object was invalid; correct the existing errors to complete validation',
-      });
-      return errors;
-    }
-    validateRules(object, old, schema, errors);
-    return errors;
-  };
-}
-
-/** The object's own metadata is checked by its type: a schema's `metadata` only limits names, and is required nowhere. */
-function withoutTypeFields(schema: JsonSchema): JsonSchema {
-  const required = schema.required?.filter((name) => name !== 'metadata');
-  const { metadata: _metadata, ...properties } = schema.properties ?? {};
-  return { ...schema, properties, ...(required === undefined ? {} : { required }) };
 }
 
 /** The status path: everything but the status is the old object's, and who manages what. */
@@ -116,6 +63,35 @@ function selectableOf(version: CustomResourceDefinitionVersion): Pick<ResourceRo
   };
 }
 
+/** What the schema of a version does to objects, in place. */
+interface Form {
+  defaults(object: KubernetesObject): void;
+  prune(object: KubernetesObject): void;
+}
+
+function formOf(schema: JsonSchema): Form {
+  const defaulted = hasDefaults(schema);
+  return {
+    defaults(object) {
+      const { metadata, ...value } = object as JsonObject;
+      dropNulls(value, schema);
+      if (defaulted) applyDefaults(value, schema);
+      for (const name of Object.keys(object)) delete (object as JsonObject)[name];
+      Object.assign(object, value, { metadata });
+    },
+    prune: (object) => prune(object, schema, true, '', []),
+  };
+}
+
+/** What those are told who use a deprecated version: with the newest that they could use instead. */
+function deprecationOf({ spec }: CustomResourceDefinition, version: CustomResourceDefinitionVersion): string {
+  const named = ({ name }: CustomResourceDefinitionVersion) => `${spec.group}/${name} ${spec.names.kind}`;
+  const [better] = spec.versions
+    .filter(({ served, deprecated, name }) => served && !deprecated && compareVersions(name, version.name) < 0)
+    .sort((one, other) => compareVersions(one.name, other.name));
+  return version.deprecationWarning ?? `${named(version)} is deprecated${better ? `; use ${named(better)}` : ''}`;
+}
+
 /**
  * The rows of a custom resource, one for each served version and one for the stored version in any case: that of the
  * stored version comes first. `scope` sets apart the definitions of two servers in one process.
@@ -127,10 +103,13 @@ export function customRows(
 ): { readonly storage: ResourceRow; readonly served: readonly ResourceRow[] } {
   const storageVersion = crd.spec.versions.find((version) => version.storage);
   if (storageVersion === undefined) throw new Error(`${crd.metadata.name}: no storage version`);
-  const storage = rowOf(crd, storageVersion, scope, undefined, client);
+  const forms = new Map(
+    crd.spec.versions.map((version) => [`${crd.spec.group}/${version.name}`, formOf(schemaOf(version))]),
+  );
+  const storage = rowOf(crd, storageVersion, scope, forms, undefined, client);
   const others = crd.spec.versions
     .filter((version) => version.served && version !== storageVersion)
-    .map((version) => rowOf(crd, version, scope, storage.handle, client));
+    .map((version) => rowOf(crd, version, scope, forms, storage.handle, client));
   return { storage, served: storageVersion.served ? [storage, ...others] : others };
 }
 
@@ -141,6 +120,7 @@ function rowOf(
   crd: CustomResourceDefinition,
   version: CustomResourceDefinitionVersion,
   scope: string,
+  forms: ReadonlyMap<string, Form>,
   storedHandle: Resource | undefined,
   client: WebhookClient | undefined,
 ): ResourceRow {
@@ -149,16 +129,9 @@ function rowOf(
   const schema = schemaOf(version);
   setCustomDefinition(handle.definition, { decode: customDecoder(schema), shape: shapeOfResource(schema) });
   const hasStatus = version.subresources?.status !== undefined;
-  const validate = validationOf(handle, schema, version.subresources?.scale);
-  const defaulted = hasDefaults(schema);
-  const defaults = (object: KubernetesObject): void => {
-    const { metadata, ...value } = object as JsonObject;
-    dropNulls(value, schema);
-    if (defaulted) applyDefaults(value, schema);
-    for (const name of Object.keys(object)) delete (object as JsonObject)[name];
-    Object.assign(object, value, { metadata });
-  };
+  const validate = objectValidation(handle, schema, version.subresources?.scale);
   const apiVersion = apiVersionOf(handle);
+  const form = forms.get(apiVersion)!;
   const { conversion } = crd.spec;
   const byWebhook =
     conversion?.strategy === 'Webhook' && client !== undefined
@@ -169,20 +142,20 @@ function rowOf(
       ? undefined
       : async (objects) => {
           const converted = await byWebhook(objects);
-          for (const object of converted) defaults(object);
+          for (const object of converted) form.prune(object);
           return converted;
         };
-  const inThisVersion = (object: KubernetesObject, own: string): KubernetesObject => {
-    const copy = copyJson(object);
-    copy.apiVersion = own;
-    return copy;
+  /** Without a webhook an object is of another version by saying so, and by losing what that does not know. */
+  const relabel = (object: KubernetesObject, to: string): KubernetesObject => {
+    object.apiVersion = to;
+    forms.get(to)!.prune(object);
+    return object;
   };
   const statusStrategy: UpdateStrategy<KubernetesObject> = {
     prepareForUpdate: keepAllButStatus,
-    validateUpdate: (object, old) => validate(object, old),
+    validateUpdate: validate,
   };
   const { scale } = version.subresources ?? {};
-  const warning = version.deprecationWarning ?? `${apiVersion} ${names.kind} is deprecated`;
   return {
     handle,
     singular: names.singular || names.kind.toLowerCase(),
@@ -193,12 +166,15 @@ function rowOf(
     ...selectableOf(version),
     hasGeneration: true,
     ...(hasStatus ? {} : { generationIgnores: onlyMetadata }),
-    defaults,
+    ...(version.deprecated === true ? { deprecation: deprecationOf(crd, version) } : {}),
+    defaults: form.defaults,
     normalizeStored: (object) => {
+      // What is read gets the defaults of the version that it was stored in, and no others.
+      const own = forms.get(object.apiVersion ?? '');
+      own?.prune(object);
+      own?.defaults(object);
       // What only a webhook can convert stays what it is until that is asked.
-      if (convert !== undefined && object.apiVersion !== apiVersion) return;
-      object.apiVersion = apiVersion;
-      defaults(object);
+      if (convert === undefined && object.apiVersion !== apiVersion) relabel(object, apiVersion);
     },
     ...(convert === undefined ? {} : { convert }),
     prepareForCreate: (object) => {
@@ -207,12 +183,9 @@ function rowOf(
     prepareForUpdate: (object, old) => {
       if (hasStatus) keepStatus(object, old);
     },
-    validate: (object) => validate(object, undefined),
-    validateUpdate: (object, old) => validate(object, old),
-    warnings: (object, old) => [
-      ...(version.deprecated === true ? [warning] : []),
-      ...customFinalizerWarnings(object, old),
-    ],
+    validate: (object, context) => validate(object, undefined, context),
+    validateUpdate: validate,
+    warnings: customFinalizerWarnings,
     ...(hasStatus ? { statusStrategy, resetFields: { status: ['metadata', 'spec'] } } : {}),
     ...(scale === undefined ? {} : { scale: customScale(scale) }),
     allowCreateOnUpdate: false,
@@ -222,12 +195,8 @@ function rowOf(
       : {
           stored: {
             handle: storedHandle,
-            fromStored: (stored) => {
-              const object = inThisVersion(stored, apiVersion);
-              defaults(object);
-              return object;
-            },
-            toStored: (object) => inThisVersion(object, apiVersionOf(storedHandle)),
+            fromStored: (stored) => relabel(copyJson(stored), apiVersion),
+            toStored: (object) => relabel(copyJson(object), apiVersionOf(storedHandle)),
           },
         }),
   };

@@ -1,3 +1,4 @@
+import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { type Decoded, DecodeError, decodeObject } from '../codec/decode.ts';
 import { prune } from './coerce.ts';
 import { takeFractions } from './fractions.ts';
@@ -49,8 +50,15 @@ function coerceEmbedded(value: unknown, schema: JsonSchema | undefined, path: st
     return;
   }
   if (!isJsonObject(value)) return;
-  if (schema['x-kubernetes-embedded-resource'] === true && isJsonObject(value['metadata'])) {
-    value['metadata'] = decodeMetadata(value['metadata'], fieldPath(path, 'metadata'), unknown);
+  if (schema['x-kubernetes-embedded-resource'] === true) {
+    for (const name of ['apiVersion', 'kind']) {
+      if (value[name] === undefined || typeof value[name] === 'string') continue;
+      throw new DecodeError(
+        `${fieldPath(path, name)}: Invalid value: ${stringifyExact(value[name])}: must be a string`,
+      );
+    }
+    if (isJsonObject(value['metadata']))
+      value['metadata'] = decodeMetadata(value['metadata'], fieldPath(path, 'metadata'), unknown);
   }
   for (const name of Object.keys(value)) {
     coerceEmbedded(value[name], propertySchema(schema, name), fieldPath(path, name), unknown);

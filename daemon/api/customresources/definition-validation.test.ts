@@ -155,6 +155,7 @@ t.test('a combination limits values and gives them no form', async (t) => {
     'allOf[0].nullable: Forbidden: must be false to be structural',
     'allOf[0].x-kubernetes-list-type: Forbidden: must be undefined to be structural',
     'allOf[0].x-kubernetes-validations: Forbidden: must be empty to be structural',
+    'allOf[0].type: Required value: must be array if x-kubernetes-list-type is specified',
   ]);
 });
 

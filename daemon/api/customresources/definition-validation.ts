@@ -19,12 +19,10 @@ import {
 } from '../validation/field-error.ts';
 import { dns1035Label } from '../validation/names.ts';
 import { validateWebhookClient } from '../validation/webhook-client.ts';
-import { prunedCopy } from './coerce.ts';
-import { isJsonObject, type JsonSchema, schemaOf } from './json-schema.ts';
-import { checkRules, schemaAt } from './rule-checks.ts';
-import { validateRules } from './rules.ts';
+import { validateDefaults } from './default-checks.ts';
+import { type JsonSchema, schemaOf, stepsAlong } from './json-schema.ts';
+import { checkRules } from './rule-checks.ts';
 import { checkSchema } from './schema-checks.ts';
-import { validateValue } from './schema-validation.ts';
 import { structuralErrors } from './structural.ts';
 
 export const approvalAnnotation = 'api-approved.kubernetes.io';
@@ -224,7 +222,8 @@ function validateSelectableFields(
       required(errors, at);
       continue;
     }
-    const found = jsonPath.startsWith('.') && !jsonPath.includes('[') ? schemaAt(schema, jsonPath) : undefined;
+    const found =
+      jsonPath.startsWith('.') && !jsonPath.includes('[') ? stepsAlong(schema, jsonPath)?.at(-1)?.schema : undefined;
     if (found === undefined) {
       const why = jsonPath.includes('[')
         ? 'array notation is not allowed'
@@ -270,40 +269,32 @@ function validateScale(scale: CustomResourceSubresourceScale, path: string, erro
   }
 }
 
+/** All that the root of a schema may say when the status has a path of its own, which is validated by its part of the schema alone. */
+const besideStatus = (
+  'Description Type Format Title Maximum ExclusiveMaximum Minimum ExclusiveMinimum MaxLength MinLength Pattern MaxItems MinItems ' +
+  'UniqueItems MultipleOf Required Items Properties ExternalDocs Example XPreserveUnknownFields XValidations'
+).split(' ');
+
+function checkRootBesideStatus(schema: JsonSchema, path: string, errors: Errors): void {
+  const goName = (keyword: string) =>
+    keyword.replace('kubernetes-', '').replace(/(?:^|-)(.)/g, (_, first: string) => first.toUpperCase());
+  if (Object.keys(schema).some((keyword) => !besideStatus.includes(goName(keyword)))) {
+    const why = `only [${besideStatus.join(' ')}] fields are allowed at the root of the schema if the status subresource is enabled`;
+    invalid(errors, path, schema, why);
+  }
+}
+
+/** Each step counts on those before it. */
 function validateSchema(version: Version, path: string, errors: Errors, isKnown: boolean): void {
   const schema = schemaOf(version);
-  const before = errors.length;
+  if (version.subresources?.status !== undefined && !isKnown) checkRootBesideStatus(schema, path, errors);
   if (schema.nullable === true) forbidden(errors, `${path}.nullable`, 'nullable cannot be true at the root');
-  errors.push(...structuralErrors(schema, path));
-  checkSchema(schema, path, errors);
-  if (errors.length > before) return;
-  validateDefaults(schema, path, errors);
-  checkRules(schema, path, errors, isKnown);
-}
-
-/** A default is a value that its own schema would accept. */
-function validateDefaults(schema: JsonSchema, path: string, errors: Errors): void {
-  if (schema.default !== undefined) checkDefault(schema.default, schema, `${path}.default`, errors);
-  if (schema.items !== undefined) validateDefaults(schema.items, `${path}.items`, errors);
-  if (typeof schema.additionalProperties === 'object') {
-    validateDefaults(schema.additionalProperties, `${path}.additionalProperties`, errors);
-  }
-  for (const [name, property] of Object.entries(schema.properties ?? {})) {
-    validateDefaults(property, `${path}.properties[${name}]`, errors);
-  }
-}
-
-function checkDefault(value: unknown, schema: JsonSchema, at: string, errors: Errors): void {
-  if (isJsonObject(value) && !equalJson(prunedCopy(value, schema), value)) {
-    invalid(errors, at, value, 'must not have unknown fields');
-  }
-  const own: Errors = [];
-  validateValue(value, schema, '', own);
-  if (own.length === 0) validateRules(value, undefined, schema, own);
-  for (const { type, field, detail } of own) {
-    const isWhole = field === '<nil>';
-    // What is said of the value itself names it by nothing.
-    const text = isWhole ? detail.replace(/: in body /, ':  in body ') : detail;
-    errors.push({ type, field: isWhole ? at : `${at}.${field}`, detail: text });
-  }
+  const general: Errors = [];
+  const found: Errors = [];
+  if (checkSchema(schema, path, general)) {
+    found.push(...structuralErrors(schema, path));
+    if (found.length === 0) validateDefaults(schema, path, found);
+    errors.push(...found, ...general);
+    checkRules(schema, path, errors, { isKnown, isFaulty: found.length + general.length > 0 });
+  } else errors.push(...general);
 }

@@ -37,7 +37,42 @@ export function propertySchema(schema: JsonSchema | undefined, name: string): Js
   return typeof additional === 'object' ? additional : undefined;
 }
 
+/** The schemas of the parts of a value, each with the step to it as messages write that: `items`, `properties[name]`. */
+export function schemasBelow({
+  items,
+  additionalProperties,
+  properties = {},
+}: JsonSchema): (readonly [string, JsonSchema])[] {
+  return [
+    ...(items === undefined || Array.isArray(items) ? [] : [['items', items] as const]),
+    ...(typeof additionalProperties === 'object' ? [['additionalProperties', additionalProperties] as const] : []),
+    ...Object.entries(properties).map(([name, property]) => [`properties[${name}]`, property] as const),
+  ];
+}
+
 /** `spec.foo`, `spec.map[key.with.dots]`: a field below a path, as Kubernetes writes paths. */
 export function fieldPath(path: string, name: string): string {
   return path === '' ? name : `${path}.${name}`;
+}
+
+/** One step of a path into a schema. `isKey`: it names an entry of a map. */
+export interface SchemaStep {
+  readonly name: string;
+  readonly isKey: boolean;
+  readonly schema: JsonSchema;
+}
+
+/** The steps of `.spec.name` or `['with.dots']`; undefined when the path is none, or leaves the schema. */
+export function stepsAlong(schema: JsonSchema, path: string): SchemaStep[] | undefined {
+  const steps: SchemaStep[] = [];
+  for (let here = schema, rest = path; rest !== ''; here = steps.at(-1)!.schema) {
+    const step = /^(?:\.([^.[\]]+)|\['((?:[^'\\]|\\.)*)'\])/.exec(rest);
+    if (step === null) return undefined;
+    const name = step[1] ?? step[2]!.replace(/\\(.)/g, '$1');
+    const next = propertySchema(here, name);
+    if (next === undefined) return undefined;
+    steps.push({ name, isKey: here.properties === undefined, schema: next });
+    rest = rest.slice(step[0].length);
+  }
+  return steps;
 }

@@ -1,15 +1,13 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import type { ValidationRule } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { CelProgram } from '../cel/environment.ts';
+import { times } from '../cel/cost.ts';
 import { CelCompileError } from '../cel/errors.ts';
-import { typeOfExpression } from '../cel/expression-type.ts';
-import { type CelType, typeNamed } from '../cel/types.ts';
+import type { Program } from '../cel/program.ts';
+import { goFixed, goJson } from '../codec/go-value.ts';
 import { type Errors, forbidden, invalid, notSupported, required } from '../validation/field-error.ts';
-import type { JsonSchema } from './json-schema.ts';
-import { estimateRule } from './rule-cost.ts';
-import { ruleType } from './rule-types.ts';
-import { compileRule, hasRules } from './rules.ts';
-import { mostOccurrences } from './schema-sizes.ts';
+import { type JsonSchema, stepsAlong } from './json-schema.ts';
+import { type CompiledRule, compileRules } from './rule-compilation.ts';
+import { hasRules } from './rules.ts';
+import { mostOccurrences, sizesWithin } from './schema-sizes.ts';
 
 const reasons = ['FieldValueDuplicate', 'FieldValueForbidden', 'FieldValueInvalid', 'FieldValueRequired'];
 
@@ -33,10 +31,10 @@ type Costs = Map<string, number>;
 function tooExpensive(errors: Errors, field: string, what: string, cost: number, limit: number): void {
   const factor = cost / limit;
   if (factor <= 1) return;
-  const times = factor > 100 ? 'more than 100' : factor.toFixed(factor < 1.5 ? 6 : 1);
+  const often = factor > 100 ? 'more than 100' : goFixed(factor, factor < 1.5 ? 6 : 1);
   const hint =
     'try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are declared';
-  forbidden(errors, field, `${what} exceeds budget by factor of ${times}x (${hint})`);
+  forbidden(errors, field, `${what} exceeds budget by factor of ${often}x (${hint})`);
 }
 
 function checkCosts(costs: Costs, path: string, errors: Errors): void {
@@ -59,22 +57,27 @@ function checkCosts(costs: Costs, path: string, errors: Errors): void {
 
 /**
  * Pushes what is wrong with the rules (`x-kubernetes-validations`) of a structural schema. Those of a schema that `isKnown`
- * may cost what they do: it was let in before.
+ * may cost what they do: it was let in before. Of a schema that `isFaulty` only their form is looked at.
  */
-export function checkRules(root: JsonSchema, path: string, errors: Errors, isKnown = false): void {
+export function checkRules(
+  root: JsonSchema,
+  path: string,
+  errors: Errors,
+  { isKnown = false, isFaulty = false },
+): void {
   if (!hasRules(root)) return;
   const costs: Costs = new Map();
   const walk = (schema: JsonSchema, at: string, place: Place): void => {
     const { items, properties = {}, additionalProperties } = schema;
-    const times = (most: number | undefined) =>
+    const more = (most: number | undefined) =>
       most === undefined || place.occurrences === undefined ? undefined : place.occurrences * most;
     if (items !== undefined) {
       const isKeyed = schema['x-kubernetes-list-type'] === 'map';
       const uncorrelated = place.uncorrelated ?? (isKeyed ? undefined : at);
-      walk(items, `${at}.items`, { occurrences: times(schema.maxItems), uncorrelated });
+      walk(items, `${at}.items`, { occurrences: more(schema.maxItems), uncorrelated });
     }
     if (typeof additionalProperties === 'object') {
-      walk(additionalProperties, `${at}.additionalProperties`, { ...place, occurrences: times(schema.maxProperties) });
+      walk(additionalProperties, `${at}.additionalProperties`, { ...place, occurrences: more(schema.maxProperties) });
     }
     for (const [name, property] of Object.entries(properties)) walk(property, `${at}.properties[${name}]`, place);
     const rules = schema['x-kubernetes-validations'] ?? [];
@@ -84,24 +87,26 @@ export function checkRules(root: JsonSchema, path: string, errors: Errors, isKno
       checkForm(rule, schema, `${at}.x-kubernetes-validations[${index}]`, errors);
     }
     // Expressions over a schema that is wrong would only be told to be wrong themselves.
-    if (errors.length > before) return;
-    const self = ruleType(schema, newTypeName(), schema === root);
-    if (self === undefined) {
+    if (isFaulty || errors.length > before) return;
+    const compiled = compileRules(schema, schema === root, isKnown);
+    if (compiled === undefined) {
       const why = 'failed to construct type information for x-kubernetes-validations rules';
       const detail = `Internal error: internal error: ${why}: unable to convert structural schema to CEL declarations`;
       errors.push({ type: 'InternalError', field: `${at}.x-kubernetes-validations`, detail });
       return;
     }
-    for (const [index, rule] of rules.entries()) {
-      checkExpressions(rule, schema, `${at}.x-kubernetes-validations[${index}]`, place, self, errors, costs);
+    const occurrences = place.occurrences ?? mostOccurrences(schema);
+    const sizes = sizesWithin(schema, schema === root);
+    for (const [index, rule] of compiled.entries()) {
+      const field = `${at}.x-kubernetes-validations[${index}]`;
+      checkExpressions(rule, field, place, errors, (name, program) => {
+        costs.set(`${field}.${name}`, times(program.estimate(sizes), name === 'rule' ? occurrences : 1));
+      });
     }
   };
   walk(root, path, { occurrences: 1, uncorrelated: undefined });
   if (!isKnown) checkCosts(costs, path, errors);
 }
-
-/** The type of `self` has a name that no rule can count on: it is another each time. */
-const newTypeName = (): string => `selfType${process.hrtime()[1]}`;
 
 const hasNewline = (text: string) => /[\n\r]/.test(text);
 
@@ -125,91 +130,40 @@ function checkForm(rule: ValidationRule, schema: JsonSchema, at: string, errors:
     invalid(errors, `${at}.fieldPath`, fieldPath, 'must be non-empty if specified');
   }
   if (hasNewline(fieldPath)) invalid(errors, `${at}.fieldPath`, fieldPath, 'must not contain line breaks');
-  if (schemaAt(schema, fieldPath) === undefined) {
+  if (stepsAlong(schema, fieldPath) === undefined) {
     invalid(errors, `${at}.fieldPath`, fieldPath, 'must be a valid path');
   }
-}
-
-/** The schema that `.spec.name` or `['with.dots']` leads to. */
-export function schemaAt(schema: JsonSchema, path: string): JsonSchema | undefined {
-  let here: JsonSchema | undefined = schema;
-  let rest = path;
-  while (rest !== '' && here !== undefined) {
-    const step = /^(?:\.([^.[\]]+)|\['((?:[^'\\]|\\.)*)'\])/.exec(rest);
-    if (step === null) return undefined;
-    const name: string = step[1] ?? step[2]!.replace(/\\(.)/g, '$1');
-    const next: JsonSchema | boolean | undefined =
-      here.properties === undefined ? here.additionalProperties : own(here.properties, name);
-    here = typeof next === 'object' ? next : undefined;
-    rest = rest.slice(step[0].length);
-  }
-  return here;
 }
 
 /** A rule as the original shows it: its own form as JSON, escaped as Go does. */
 function shownRule({ rule, message = '', messageExpression = '', fieldPath = '', ...others }: ValidationRule): string {
   const { reason: Reason = null, optionalOldSelf: OptionalOldSelf = null } = others;
   const texts = { Rule: rule, Message: message, MessageExpression: messageExpression };
-  const shown = JSON.stringify({ ...texts, Reason, FieldPath: fieldPath, OptionalOldSelf });
-  return shown.replace(/[<>&\u2028\u2029]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return goJson({ ...texts, Reason, FieldPath: fieldPath, OptionalOldSelf });
 }
 
 function checkExpressions(
-  rule: ValidationRule,
-  schema: JsonSchema,
+  { rule, program, message, isTransition }: CompiledRule,
   at: string,
-  place: Place,
-  self: CelType,
+  { uncorrelated }: Place,
   errors: Errors,
-  costs: Costs,
+  charge: (name: string, program: Program) => void,
 ): void {
-  const oldSelf = rule.optionalOldSelf === true ? typeNamed('optional_type', self) : self;
-  const variables = new Map([
-    ['self', self],
-    ['oldSelf', oldSelf],
-  ]);
-  const refuse = (field: string, why: string) =>
-    errors.push({ type: 'FieldValueInvalid', field, detail: `Invalid value: ${shownRule(rule)}: ${why}` });
-  /** The program, when it compiles to one of the types. */
-  const compile = (expression: string, make: () => CelProgram | undefined, wanted: string): CelProgram | string => {
-    const { problem, type } = typeOfExpression(expression, variables);
-    if (problem !== undefined) return `compilation failed: ${problem}`;
-    if (type?.name !== wanted) return '';
-    try {
-      return make()!;
-    } catch (error) {
-      if (!(error instanceof CelCompileError)) throw error;
-      return `compilation failed: ${error.message}`;
-    }
-  };
-  const program = compile(rule.rule, () => compileRule({ ...rule, messageExpression: '' }).program, 'bool');
-  const refuseOptional = (): void => {
-    if (rule.optionalOldSelf === undefined) return;
-    const why = 'may not be set if oldSelf is not used in rule';
-    invalid(errors, `${at}.optionalOldSelf`, rule.optionalOldSelf, why);
-  };
-  if (typeof program === 'string') {
-    refuse(`${at}.rule`, program === '' ? 'cel expression must evaluate to a bool' : program);
-    refuseOptional();
-    return;
+  const parts = program instanceof CelCompileError ? { rule: program } : { rule: program, messageExpression: message };
+  for (const [name, part] of Object.entries(parts)) {
+    if (part instanceof CelCompileError) {
+      errors.push({
+        type: 'FieldValueInvalid',
+        field: `${at}.${name}`,
+        detail: `Invalid value: ${shownRule(rule)}: ${part.message}`,
+      });
+    } else if (part !== undefined) charge(name, part);
   }
-  const occurrences = place.occurrences ?? mostOccurrences(schema);
-  const checkCost = (name: 'rule' | 'messageExpression', { tree }: CelProgram): void => {
-    costs.set(`${at}.${name}`, occurrences === 0 ? 0 : estimateRule(tree, schema) * occurrences);
-  };
-  checkCost('rule', program);
-  if (/\boldSelf\b/.test(rule.rule)) {
-    if (place.uncorrelated !== undefined) {
-      const why = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${place.uncorrelated}`;
-      invalid(errors, `${at}.rule`, rule.rule, why);
-    }
-  } else refuseOptional();
-  if (!rule.messageExpression) return;
-  const message = compile(rule.messageExpression, () => compileRule(rule).messageProgram, 'string');
-  if (typeof message !== 'string') {
-    checkCost('messageExpression', message);
-    return;
+  if (isTransition && uncorrelated !== undefined) {
+    const why = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${uncorrelated}`;
+    invalid(errors, `${at}.rule`, rule.rule, why);
   }
-  const why = message === '' ? 'messageExpression must evaluate to a string' : `messageExpression ${message}`;
-  refuse(`${at}.messageExpression`, why);
+  if (!isTransition && rule.optionalOldSelf !== undefined) {
+    invalid(errors, `${at}.optionalOldSelf`, rule.optionalOldSelf, 'may not be set if oldSelf is not used in rule');
+  }
 }

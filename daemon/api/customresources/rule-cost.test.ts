@@ -1,10 +1,14 @@
 import t from 'tap';
-import type { JsonSchema } from './json-schema.ts';
-import { estimateRule } from './rule-cost.ts';
-import { compileRule } from './rules.ts';
+import { Program } from '../cel/program.ts';
+import { ruleType } from './rule-types.ts';
+import { sizesWithin } from './schema-sizes.ts';
 
-const cost = (schema: object, rule: string): number =>
-  estimateRule(compileRule({ rule }).program.tree, schema as JsonSchema);
+function cost(schema: object, rule: string): number {
+  const self = ruleType(schema, 'self')!;
+  return new Program(rule, { variables: new Map(Object.entries({ self, oldSelf: self })) }).estimate(
+    sizesWithin(schema, false),
+  );
+}
 
 const string = { type: 'string' };
 const number = { type: 'number' };
@@ -26,7 +30,7 @@ const cases: readonly (readonly [schema: object, rule: string, cost: number])[] 
   [list({ type: 'string', format: 'duration' }), all, 2359295],
   [list({ type: 'string', format: 'date' }), all, 725936],
   [list({ type: 'string', format: 'date-time' }), all, 428963],
-  [map(string), 'has(self.x)', 0],
+  [map(string), 'has(self.x)', 1],
   [string, "self.contains('test')", 314574],
   [{ ...string, maxLength: 10 }, "self.contains('test')", 5],
   [string, "self.startsWith('test')", 2],

@@ -1,6 +1,6 @@
 import { own } from '../../apimachinery/own-keys.ts';
 import { type CelType, dyn, typeNamed } from '../cel/types.ts';
-import { escapeCelName } from './cel-value.ts';
+import { propertyNamed } from './cel-value.ts';
 import type { JsonSchema } from './json-schema.ts';
 
 const plain: Readonly<Record<string, string>> = { boolean: 'bool', integer: 'int', number: 'double', string: 'string' };
@@ -12,7 +12,7 @@ const textFormats: Readonly<Record<string, string>> = {
 };
 
 /** What rules see of every resource, whatever its schema says. */
-const resourceFields: Readonly<Record<string, JsonSchema>> = {
+export const resourceFields: Readonly<Record<string, JsonSchema>> = {
   apiVersion: { type: 'string' },
   kind: { type: 'string' },
   metadata: { type: 'object', properties: { name: { type: 'string' }, generateName: { type: 'string' } } },
@@ -43,17 +43,14 @@ export function ruleType(schema: JsonSchema, place: string, isResource = false):
 
 /** Fields are looked at when a rule names them: large schemas have many. */
 function typeOfObject(properties: Readonly<Record<string, JsonSchema>>, place: string): CelType {
-  let names: ReadonlyMap<string | undefined, string> | undefined;
   const known = new Map<string, CelType | undefined>();
   return {
     name: place,
     of: [],
     field(escaped) {
       if (known.has(escaped)) return known.get(escaped);
-      names ??= new Map(Object.keys(properties).map((name) => [escapeCelName(name), name]));
-      // Words that CEL reserves may be written as they are, too.
-      const name = names.get(escaped) ?? names.get(`__${escaped}__`);
-      const type = name === undefined ? undefined : ruleType(properties[name]!, `${place}.${escaped}`);
+      const property = own(properties, propertyNamed(escaped));
+      const type = property && ruleType(property, `${place}.${escaped}`);
       known.set(escaped, type);
       return type;
     },

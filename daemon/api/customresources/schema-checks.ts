@@ -1,30 +1,58 @@
 import { own } from '../../apimachinery/own-keys.ts';
 import { type Errors, forbidden, invalid, notSupported, required } from '../validation/field-error.ts';
-import type { JsonSchema } from './json-schema.ts';
+import { type JsonSchema, schemasBelow } from './json-schema.ts';
 
 const types = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 const listTypes = ['atomic', 'set', 'map'];
 const mapTypes = ['atomic', 'granular'];
 
-/** Pushes what is wrong with the types and the extensions (`x-kubernetes-...`) of a schema and all below it. */
-export function checkSchema(schema: JsonSchema, path: string, errors: Errors): void {
-  const { type, items, additionalProperties, properties = {} } = schema;
+const unsupported = ['$ref', 'id', 'definitions', 'dependencies', 'patternProperties', 'additionalItems'] as const;
+
+/** Yields whether there are none of the keywords that no structural schema can have. */
+function checkKeywords(schema: JsonSchema, path: string, errors: Errors): boolean {
+  const before = errors.length;
+  for (const keyword of unsupported) {
+    if (schema[keyword] !== undefined) forbidden(errors, `${path}.${keyword}`, `${keyword} is not supported`);
+  }
+  if (Array.isArray(schema.items)) forbidden(errors, `${path}.items`, 'items must be a schema object and not an array');
+  if (schema['x-kubernetes-preserve-unknown-fields'] === false) {
+    invalid(errors, `${path}.x-kubernetes-preserve-unknown-fields`, false, 'must be true or undefined');
+  }
+  return errors.length === before;
+}
+
+/**
+ * Pushes what is wrong with the keywords, the types and the extensions (`x-kubernetes-...`) of a schema and all below it. Yields whether
+ * it can be asked if the schema is structural.
+ */
+export function checkSchema(schema: JsonSchema, path: string, errors: Errors): boolean {
+  const { type, additionalProperties, properties = {} } = schema;
+  const isReadable = checkKeywords(schema, path, errors);
+  if (schema.uniqueItems === true) {
+    forbidden(
+      errors,
+      `${path}.uniqueItems`,
+      'uniqueItems cannot be set to true since the runtime complexity becomes quadratic',
+    );
+  }
+  if (Object.keys(properties).length > 0 && additionalProperties !== undefined && additionalProperties !== true) {
+    forbidden(errors, `${path}.additionalProperties`, 'additionalProperties and properties are mutual exclusive');
+  }
   if (type === 'null') {
     forbidden(errors, `${path}.type`, 'type cannot be set to null, use nullable as an alternative');
   }
   if (type && !types.includes(type)) notSupported(errors, `${path}.type`, type, types);
-  if (schema['x-kubernetes-preserve-unknown-fields'] === false) {
-    invalid(errors, `${path}.x-kubernetes-preserve-unknown-fields`, false, 'must be true or undefined');
-  }
   checkMapType(schema, path, errors);
   checkListType(schema, path, errors);
-  if (items !== undefined && !Array.isArray(items)) checkSchema(items, `${path}.items`, errors);
-  if (typeof additionalProperties === 'object') {
-    checkSchema(additionalProperties, `${path}.additionalProperties`, errors);
-  }
-  for (const [name, property] of Object.entries(properties)) {
-    checkSchema(property, `${path}.properties[${name}]`, errors);
-  }
+  const combined = (['allOf', 'anyOf', 'oneOf'] as const).flatMap((name) =>
+    (schema[name] ?? []).map((one, index) => [`${name}[${index}]`, one] as const),
+  );
+  const below = [
+    ...schemasBelow(schema),
+    ...combined,
+    ...(schema.not === undefined ? [] : [['not', schema.not] as const]),
+  ];
+  return below.map(([step, one]) => checkSchema(one, `${path}.${step}`, errors)).every(Boolean) && isReadable;
 }
 
 function mustBe(wanted: string, keyword: string, type: string | undefined, path: string, errors: Errors): void {

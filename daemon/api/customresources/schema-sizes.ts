@@ -1,5 +1,8 @@
 import { own } from '../../apimachinery/own-keys.ts';
+import type { SizeAt } from '../cel/estimate.ts';
+import { propertyNamed } from './cel-value.ts';
 import type { JsonSchema } from './json-schema.ts';
+import { resourceFields } from './rule-types.ts';
 
 /** How large values of a schema can be, as the original reckons when it estimates what rules about them cost. */
 
@@ -14,7 +17,7 @@ const formats: Readonly<Record<string, readonly [least: number, most: number]>> 
 };
 
 /** The fewest bytes that a value of a schema takes as JSON. */
-export function leastBytes(schema: JsonSchema | undefined): number {
+function leastBytes(schema: JsonSchema | undefined): number {
   if (schema?.['x-kubernetes-int-or-string'] === true) return 1;
   switch (schema?.type) {
     case 'object': {
@@ -31,9 +34,9 @@ export function leastBytes(schema: JsonSchema | undefined): number {
 }
 
 /** How many elements, entries or bytes a value of a schema has at most; 0 for what is read in one step. */
-export function mostElements(schema: JsonSchema): number {
+function mostElements(schema: JsonSchema): number {
   const { type, items, additionalProperties, maxItems, maxProperties, maxLength } = schema;
-  if (schema['x-kubernetes-int-or-string'] === true) return requestBytes - 2;
+  if (schema['x-kubernetes-int-or-string'] === true) return maxLength === undefined ? requestBytes - 2 : maxLength * 4;
   if (type === 'array') return maxItems ?? Math.floor((requestBytes - 2) / (leastBytes(items) + 1));
   if (type === 'object' && typeof additionalProperties === 'object') {
     // An entry has a key, too.
@@ -42,9 +45,36 @@ export function mostElements(schema: JsonSchema): number {
   if (type !== 'string') return 0;
   const format = own(formats, schema.format ?? '');
   if (format !== undefined) return format[1];
-  if (schema.enum !== undefined) return Math.max(...schema.enum.map((one) => String(one).length));
   // A character is up to four bytes.
-  return maxLength === undefined ? requestBytes - 2 : maxLength * 4;
+  if (maxLength !== undefined) return schema.format === 'byte' ? maxLength : maxLength * 4;
+  return (
+    schema.enum?.reduce<number>((most, one) => Math.max(most, Buffer.byteLength(String(one))), 0) ?? requestBytes - 2
+  );
+}
+
+/** Keys are as good as empty to the original. */
+const key: JsonSchema = { type: 'string', maxLength: 0 };
+
+function below(schema: JsonSchema, step: string, isResource: boolean): JsonSchema | undefined {
+  const values = typeof schema.additionalProperties === 'object' ? schema.additionalProperties : undefined;
+  if (step === '@items' || step === '@values') return schema.items ?? values;
+  if (step === '@keys') return values && key;
+  const name = propertyNamed(step);
+  const declared = own(schema.properties, name);
+  if (!isResource && schema['x-kubernetes-embedded-resource'] !== true) return declared;
+  // What a schema says of a resource's name counts only when it declares all that rules see of a resource.
+  const { kind, apiVersion, metadata } = schema.properties ?? {};
+  const isWhole = kind && apiVersion && metadata?.properties?.['name'] && metadata.properties['generateName'];
+  return isWhole ? declared : (own(resourceFields, name) ?? declared);
+}
+
+/** How large the parts of a value of the schema can be. */
+export function sizesWithin(root: JsonSchema, isResource: boolean): SizeAt {
+  return (steps) => {
+    let schema: JsonSchema | undefined = root;
+    for (const step of steps) schema = schema && below(schema, step, isResource && schema === root);
+    return schema && mostElements(schema);
+  };
 }
 
 /** How often a value of the schema can be there when nothing around it has a limit. */

@@ -1,9 +1,10 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { own } from '../../apimachinery/own-keys.ts';
-import { parseTime } from '../../apimachinery/time.ts';
 import { compileGoPattern, patternProblem } from '../cel/go-pattern.ts';
+import { goFloat } from '../codec/go-value.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { type Errors, notSupported, tooMany } from '../validation/field-error.ts';
+import type { Correlation } from './correlation.ts';
 import { matchesFormat } from './formats.ts';
 import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 
@@ -11,6 +12,8 @@ import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySche
  * Values against a schema, in the words of the OpenAPI validator that Kubernetes uses: `spec.replicas in body should be
  * greater than or equal to 1`.
  */
+
+type Before = Correlation | undefined;
 
 /** Below this a path names the thing itself; at the root there is nothing to name. */
 const inBody = (path: string): string => (path === '' ? 'in body' : `${path} in body`);
@@ -27,7 +30,12 @@ function goType(value: unknown): string {
 }
 
 function fail(errors: Errors, path: string, value: unknown, why: string): void {
-  const shown = value === null ? '"null"' : JSON.stringify(value);
+  const shown =
+    value === null
+      ? '"null"'
+      : typeof value === 'number' && !Number.isInteger(value)
+        ? goFloat(value)
+        : stringifyExact(value);
   errors.push({ type: 'FieldValueInvalid', field: rooted(path), detail: `Invalid value: ${shown}: ${why}` });
 }
 
@@ -66,21 +74,35 @@ function checkType(value: unknown, schema: JsonSchema, path: string, errors: Err
 
 function checkNumber(value: number, schema: JsonSchema, path: string, errors: Errors): void {
   const { minimum, maximum, multipleOf } = schema;
+  const shown = (limit: number) =>
+    Number.isInteger(value) && Number.isInteger(limit) ? String(limit) : goFloat(limit);
   if (maximum !== undefined) {
     const strict = schema.exclusiveMaximum === true;
     if (strict ? value >= maximum : value > maximum) {
-      fail(errors, path, value, `${inBody(path)} should be less than ${strict ? '' : 'or equal to '}${maximum}`);
+      fail(errors, path, value, `${inBody(path)} should be less than ${strict ? '' : 'or equal to '}${shown(maximum)}`);
     }
   }
   if (minimum !== undefined) {
     const strict = schema.exclusiveMinimum === true;
     if (strict ? value <= minimum : value < minimum) {
-      fail(errors, path, value, `${inBody(path)} should be greater than ${strict ? '' : 'or equal to '}${minimum}`);
+      fail(
+        errors,
+        path,
+        value,
+        `${inBody(path)} should be greater than ${strict ? '' : 'or equal to '}${shown(minimum)}`,
+      );
     }
   }
-  if (multipleOf !== undefined && !Number.isInteger(value / multipleOf)) {
-    fail(errors, path, value, `${inBody(path)} should be a multiple of ${multipleOf}`);
+  if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
+    fail(errors, path, value, `${inBody(path)} should be a multiple of ${shown(multipleOf)}`);
   }
+}
+
+/** 0.3 is three times 0.1, though not in binary fractions. */
+function isMultiple(value: number, factor: number): boolean {
+  if (Number.isInteger(value) && Number.isInteger(factor)) return value % factor === 0;
+  const count = value / factor;
+  return Math.abs(count - Math.round(count)) <= Math.abs(count) * 1e-9;
 }
 
 /** Whole numbers have a size, too. */
@@ -94,18 +116,13 @@ function checkInteger(value: number | bigint, { format }: JsonSchema, path: stri
 function checkString(value: string, schema: JsonSchema, path: string, errors: Errors): void {
   const { maxLength, minLength, pattern, format } = schema;
   const length = [...value].length;
+  // Of these only the first is told.
   if (maxLength !== undefined && length > maxLength) {
-    const units = maxLength === 1 ? 'byte' : 'bytes';
-    errors.push({
-      type: 'FieldValueTooLong',
-      field: rooted(path),
-      detail: `Too long: may not be more than ${maxLength} ${units}`,
-    });
-  }
-  if (minLength !== undefined && length < minLength) {
+    const detail = `Too long: may not be more than ${maxLength} ${maxLength === 1 ? 'byte' : 'bytes'}`;
+    errors.push({ type: 'FieldValueTooLong', field: rooted(path), detail });
+  } else if (minLength !== undefined && length < minLength) {
     fail(errors, path, value, `${inBody(path)} should be at least ${minLength} chars long`);
-  }
-  if (pattern !== undefined) {
+  } else if (pattern !== undefined) {
     const problem = patternProblem(pattern);
     if (problem !== undefined) {
       fail(errors, path, value, `${inBody(path)} should match '${pattern}, but pattern is invalid: ${problem}'`);
@@ -113,24 +130,22 @@ function checkString(value: string, schema: JsonSchema, path: string, errors: Er
       fail(errors, path, value, `${inBody(path)} should match '${pattern}'`);
     }
   }
-  if (format !== undefined && !matchesFormat(format, value, parseTime)) typeInvalid(errors, path, value, format);
+  if (format !== undefined && !matchesFormat(format, value)) typeInvalid(errors, path, value, format);
 }
 
-function checkArray(value: readonly unknown[], schema: JsonSchema, path: string, errors: Errors): void {
+function checkArray(value: readonly unknown[], schema: JsonSchema, path: string, errors: Errors, before: Before): void {
   const { minItems, maxItems, items } = schema;
   if (items !== undefined) {
-    for (const [index, item] of value.entries()) validateValue(item, items, `${path}[${index}]`, errors);
+    for (const [index, item] of value.entries())
+      validateValue(item, items, `${path}[${index}]`, errors, before?.item(item, schema));
   }
   if (minItems !== undefined && value.length < minItems) {
     fail(errors, path, value.length, `${inBody(path)} should have at least ${minItems} items`);
   }
   if (maxItems !== undefined && value.length > maxItems) tooMany(errors, rooted(path), value.length, maxItems);
-  if (schema.uniqueItems === true && new Set(value.map((item) => JSON.stringify(item))).size < value.length) {
-    fail(errors, path, value, `${inBody(path)} shouldn't contain duplicates`);
-  }
 }
 
-function checkObject(value: JsonObject, schema: JsonSchema, path: string, errors: Errors): void {
+function checkObject(value: JsonObject, schema: JsonSchema, path: string, errors: Errors, before: Before): void {
   const names = Object.keys(value);
   const { minProperties, maxProperties } = schema;
   if (minProperties !== undefined && names.length < minProperties) {
@@ -146,7 +161,8 @@ function checkObject(value: JsonObject, schema: JsonSchema, path: string, errors
   }
   for (const name of names) {
     const known = propertySchema(schema, name);
-    if (known !== undefined) validateValue(value[name], known, fieldPath(path, name), errors);
+    if (known !== undefined)
+      validateValue(value[name], known, fieldPath(path, name), errors, before?.field(name, value[name]));
     else if (schema.additionalProperties === false) {
       fail(errors, path, name, `${fieldPath(path, name)} in body is a forbidden property`);
     }
@@ -200,19 +216,25 @@ function checkChoices(value: unknown, { enum: choices = [] }: JsonSchema, path: 
   notSupported(errors, rooted(path), value, texts);
 }
 
-/** Pushes what is wrong with `value`; `path` is empty for the object itself. */
-export function validateValue(value: unknown, schema: JsonSchema, path: string, errors: Errors): void {
+/** Pushes what is wrong with `value`; `path` is empty for the object itself. `before`: of an update, in which what stays as it was may be wrong. */
+export function validateValue(value: unknown, schema: JsonSchema, path: string, errors: Errors, before?: Before): void {
+  const count = errors.length;
+  checkValue(value, schema, path, errors, before);
+  if (errors.length > count && before?.isUnchanged) errors.length = count;
+}
+
+function checkValue(value: unknown, schema: JsonSchema, path: string, errors: Errors, before: Before): void {
   const hasRightType = checkType(value, schema, path, errors);
   const number = typeof value === 'bigint' ? Number(value) : value;
   if ((typeof value === 'number' || typeof value === 'bigint') && schema.type === 'integer') {
     checkInteger(value, schema, path, errors);
   }
-  if (value !== null) checkChoices(value, schema, path, errors);
+  if (value !== null || schema.nullable !== true) checkChoices(value, schema, path, errors);
   if (!hasRightType) return;
   if (typeof number === 'number') checkNumber(number, schema, path, errors);
   else if (typeof value === 'string') checkString(value, schema, path, errors);
-  else if (Array.isArray(value)) checkArray(value, schema, path, errors);
-  else if (isJsonObject(value)) checkObject(value, schema, path, errors);
+  else if (Array.isArray(value)) checkArray(value, schema, path, errors, before);
+  else if (isJsonObject(value)) checkObject(value, schema, path, errors, before);
   checkCombinations(value, schema, path, errors);
 }
 

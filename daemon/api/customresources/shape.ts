@@ -20,6 +20,7 @@ export function shapeOfSchema(schema: JsonSchema | undefined): Shape {
     return holds === undefined ? leaf : { kind: 'leaf', holds };
   }
   if (schema['x-kubernetes-map-type'] === 'atomic') return leaf;
+  if (schema['x-kubernetes-embedded-resource'] === true) return shapeOfResource(schema, true);
   if (schema.properties !== undefined) {
     const fields = Object.entries(schema.properties).map(([name, property]): [string, ShapeField] => [
       name,
@@ -46,13 +47,14 @@ function listShape(schema: JsonSchema): Shape {
 }
 
 /** The shape of whole objects: their metadata is that of every resource. */
-export function shapeOfResource(schema: JsonSchema): Shape {
+export function shapeOfResource(schema: JsonSchema, isEmbedded = false): Shape {
   const plain = shapeOfDefinition('');
   const metadata = plain.kind === 'struct' ? plain.fields.get('metadata') : undefined;
   const fields = new Map<string, ShapeField>();
+  for (const name of ['apiVersion', 'kind']) fields.set(name, { element: `f:${name}`, shape: leaf, always: undefined });
   for (const [name, property] of Object.entries(schema.properties ?? {})) {
     fields.set(name, { element: `f:${name}`, shape: shapeOfSchema(property), always: undefined });
   }
-  if (metadata !== undefined) fields.set('metadata', metadata);
+  if (metadata !== undefined) fields.set('metadata', isEmbedded ? { ...metadata, always: undefined } : metadata);
   return { kind: 'struct', fields };
 }

@@ -3,7 +3,7 @@ import { patternProblem } from '../cel/go-pattern.ts';
 import { equalJson } from '../patch/json-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';
 import { type Errors, forbidden, invalid, required } from '../validation/field-error.ts';
-import type { JsonSchema } from './json-schema.ts';
+import { type JsonSchema, schemasBelow } from './json-schema.ts';
 
 /**
  * What makes a schema structural: every value has a type outside of combinations, and combinations only add limits.
@@ -45,29 +45,17 @@ function checkNode(schema: JsonSchema, path: string, level: Level, errors: Error
     else invalid(errors, `${path}.type`, type, 'must be object if x-kubernetes-embedded-resource is true');
   }
   if (type === 'array' && items === undefined) required(errors, `${path}.items`, 'must be specified');
-  if (Object.keys(properties ?? {}).length > 0 && additionalProperties !== undefined && additionalProperties !== true) {
-    forbidden(errors, `${path}.additionalProperties`, 'additionalProperties and properties are mutual exclusive');
-  }
   if (level === 'root' && additionalProperties !== undefined) {
     forbidden(errors, `${path}.additionalProperties`, 'must not be used at the root');
   }
-  checkUnsupported(schema, path, errors);
   if (level === 'root' || schema['x-kubernetes-embedded-resource'] === true) checkResource(schema, path, level, errors);
   if (schema['x-kubernetes-embedded-resource'] === true && !isOpen && Object.keys(properties ?? {}).length === 0) {
     const why =
       'must not be empty if x-kubernetes-embedded-resource is true without x-kubernetes-preserve-unknown-fields';
     required(errors, `${path}.properties`, why);
   }
-  if (items !== undefined) {
-    if (Array.isArray(items)) forbidden(errors, `${path}.items`, 'items must be a schema object and not an array');
-    else checkNode(items, `${path}.items`, 'item', errors);
-  }
-  if (typeof additionalProperties === 'object') {
-    checkNode(additionalProperties, `${path}.additionalProperties`, 'field', errors);
-  }
-  for (const [name, property] of Object.entries(properties ?? {})) {
-    checkNode(property, `${path}.properties[${name}]`, 'field', errors);
-  }
+  for (const [step, below] of schemasBelow(schema))
+    checkNode(below, `${path}.${step}`, step === 'items' ? 'item' : 'field', errors);
   checkCombinations(schema, path, errors, equalJson(schema.anyOf, intOrString));
 }
 
@@ -75,21 +63,6 @@ function checkPattern({ pattern }: JsonSchema, path: string, errors: Errors): vo
   const problem = pattern === undefined ? undefined : patternProblem(pattern);
   if (problem === undefined) return;
   invalid(errors, `${path}.pattern`, pattern, `must be a valid regular expression, but isn't: ${problem}`);
-}
-
-const unsupported = ['$ref', 'id', 'definitions', 'dependencies', 'patternProperties', 'additionalItems'] as const;
-
-function checkUnsupported(schema: JsonSchema, path: string, errors: Errors): void {
-  for (const keyword of unsupported) {
-    if (schema[keyword] !== undefined) forbidden(errors, `${path}.${keyword}`, `${keyword} is not supported`);
-  }
-  if (schema.uniqueItems === true) {
-    forbidden(
-      errors,
-      `${path}.uniqueItems`,
-      'uniqueItems cannot be set to true since the runtime complexity becomes quadratic',
-    );
-  }
 }
 
 /** Every object has a kind, a version and metadata of its own: a schema may say little about them. */

@@ -97,6 +97,7 @@ export class ResourceHandler {
     }
     const isCustom = isCustomDefinition(row.handle.definition);
     if (isCustom && !isInScope(row, request, info.verb)) return sendText(context.exchange, 404, nothingHere);
+    if (row.deprecation !== undefined) context.warnings.push(row.deprecation);
     if (isBeyondItsNamespace(row.handle, request) || (request.legacyWatch && subresource !== ''))
       throw noSuchResource();
     if (!isCustom && !isConnection(info)) checkMethod(context);
@@ -204,10 +205,10 @@ export class ResourceHandler {
   }
 
   /** Strategic merge needs Go types: objects of a custom resource (`row`) cannot be patched by it. */
-  async #patchBody(exchange: Exchange, row: ResourceRow | undefined): Promise<{ type: PatchType; body: RequestBody }> {
+  async #patchBody(exchange: Exchange, row: ResourceRow): Promise<{ type: PatchType; body: RequestBody }> {
     const mediaType = mediaTypeOf(exchange);
     const type = patchTypes.get(mediaType);
-    const isCustom = row !== undefined && isCustomDefinition(row.handle.definition);
+    const isCustom = isCustomDefinition(row.handle.definition);
     if (type === undefined || (type === 'strategic' && isCustom)) {
       if (!isCustom) throw apiError('UnsupportedMediaType', '415: Unsupported Media Type', {});
       throw unsupportedMediaType([...patchTypes].filter(([, one]) => one !== 'strategic').map(([name]) => name));
@@ -293,7 +294,7 @@ export class ResourceHandler {
     const { scale } = this.#api;
     const send = (found: Scale) => {
       const asTable = negotiate(exchange.headers.accept, true).as === 'Table';
-      this.#sendPlain(context, 200, asTable ? scaleTable(found) : found);
+      this.#sendPlain(context, 200, asTable ? scaleTable(found, isCustomDefinition(row.handle.definition)) : found);
     };
     if (info.verb === 'get') {
       send(await scale.get(row, namespace, request.name));
@@ -305,7 +306,7 @@ export class ResourceHandler {
       send(await scale.update(row, namespace, request.name, body, write));
       return;
     }
-    const { type, body } = await this.#patchBody(exchange, undefined);
+    const { type, body } = await this.#patchBody(exchange, row);
     checkPatchOptions(type, info.query);
     const parameters = writeParameters(exchange, info.query, 'PatchOptions');
     const write = this.#writeOf(context, parameters);

@@ -80,7 +80,11 @@ function remove([parent, key]: Place): unknown {
  * RFC 6902 as the original bends it: a field that is not there reads as null and can be replaced, and indexes may be negative.
  * The result shares nothing with `object` or `patch`.
  */
-export function applyJsonPatch(object: unknown, patch: unknown): unknown {
+export function applyJsonPatch(
+  object: unknown,
+  patch: unknown,
+  { failedTest }: { readonly failedTest?: 'changes nothing' } = {},
+): unknown {
   if (patch === null) return copyJson(object);
   if (!Array.isArray(patch)) throw undecodable(patch, 'value of type []handlers.jsonPatchOp');
   for (const operation of patch) checkOperation(operation);
@@ -119,8 +123,9 @@ export function applyJsonPatch(object: unknown, patch: unknown): unknown {
         break;
       }
       case 'test':
-        if (!equalJson(path === '' ? document : read(placeOf(document, path)), value)) throw unprocessablePatch();
-        break;
+        if (equalJson(path === '' ? document : read(placeOf(document, path)), value)) break;
+        if (failedTest === undefined) throw unprocessablePatch();
+        return copyJson(object);
       default:
         throw unprocessablePatch();
     }

@@ -14,7 +14,7 @@ function childFields(value: JsonObject, shape: Shape, path: string): Record<stri
   const children: Record<string, FieldSet> = {};
   for (const name in value) {
     const { element, shape: child } = fieldOf(shape, name);
-    const inStruct = shape.kind === 'struct';
+    const inStruct = shape.kind === 'struct' && shape.fields.has(name);
     const node = fieldNode(value[name], child, !inStruct, `${path}.${name}`);
     if (node !== undefined) children[element] = node;
   }

@@ -96,8 +96,13 @@ export class ObjectStore {
   #begin(row: ResourceRow, key: string, object: KubernetesObject): OwnWrite | Promise<OwnWrite> {
     const stored = this.#hub.cacheOf(row).row;
     if (row.stored === undefined) return this.#encode(stored, key, object);
-    if (stored.convert === undefined) return this.#encode(stored, key, row.stored.toStored(object));
-    return stored.convert([object]).then(([converted]) => this.#encode(stored, key, converted!));
+    const encode = (converted: KubernetesObject): OwnWrite => {
+      // The writer is answered with what readers will get.
+      stored.normalizeStored?.(converted);
+      return this.#encode(stored, key, converted);
+    };
+    if (stored.convert === undefined) return encode(row.stored.toStored(object));
+    return stored.convert([object]).then(([converted]) => encode(converted!));
   }
 
   #encode(stored: ResourceRow, key: string, decoded: KubernetesObject): OwnWrite {

@@ -1,5 +1,6 @@
 import { type FieldMatcher, FieldSelectorError, parseFieldSelector } from '../../apimachinery/field-selector.ts';
 import { type LabelMatcher, parseLabelSelector, SelectorError } from '../../apimachinery/label-selector.ts';
+import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { badRequest } from '../status-errors.ts';
 import type { CacheEvent } from './resource-cache.ts';
@@ -51,7 +52,7 @@ export function selectionOf(
   for (const requirement of fields?.requirements ?? []) {
     if (!fieldsOf(row).has(requirement.field)) {
       throw badRequest(
-        row.selectableFields === undefined
+        row.selectableFields === undefined && !isCustomDefinition(row.handle.definition)
           ? `"${requirement.field}" is not a known field selector: only "metadata.name", "metadata.namespace"`
           : row.storage === 'jobs'
             ? `field label "${requirement.field}" not supported for Job`

@@ -247,20 +247,13 @@ export async function viewsOf(objects: readonly StoredObject[], row: ResourceRow
   for (const stored of objects) {
     const { object, row: shown } = stored.viewAs(row);
     if (object.apiVersion !== version) missing.push(stored);
-    else if (shown !== row) stored.keepView(row, ownForm(row, object));
+    else if (shown !== row) stored.keepView(row, copyJson(object));
   }
   if (missing.length > 0) {
     const converted = await row.convert(missing.map(({ object }) => object));
     for (const [index, stored] of missing.entries()) stored.keepView(row, converted[index]!);
   }
   return objects.map((stored) => stored.viewAs(row));
-}
-
-/** What was stored in the version of `row` before another came to be stored needs no conversion, but has new defaults. */
-function ownForm(row: ResourceRow, object: KubernetesObject): KubernetesObject {
-  const own = copyJson(object);
-  row.defaults?.(own);
-  return own;
 }
 
 export function viewOf(stored: StoredObject, row: ResourceRow): StoredObject | Promise<StoredObject> {

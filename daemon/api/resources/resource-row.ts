@@ -82,6 +82,8 @@ export interface ResourceRow<T extends KubernetesObject = KubernetesObject> exte
   readonly singular: string;
   readonly shortNames?: readonly string[];
   readonly categories?: readonly string[];
+  /** Is said to all who use this version. */
+  readonly deprecation?: string;
   /** Key prefix below `/registry/`, as Kubernetes lays it out: `pods`, `services/specs`, `minions`, `rbac...`. */
   readonly storage: string;
   /** Absent: Name and Age. */

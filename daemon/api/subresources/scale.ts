@@ -150,9 +150,15 @@ function pathOf({ scale }: ResourceRow): string {
   return `.${scale?.path.join('.')}`;
 }
 
+const ofCustomResources: Readonly<Record<string, Partial<Column<KubernetesObject>>>> = {
+  Name: { format: 'name' },
+  Age: { type: 'date' },
+};
+
 /** kubectl's table of one scale. */
-export function scaleTable(scale: Scale): Table {
-  const columns = scaleColumns as readonly Column<never>[] as readonly Column<KubernetesObject>[];
+export function scaleTable(scale: Scale, isCustom: boolean): Table {
+  const plain = scaleColumns as readonly Column<never>[] as readonly Column<KubernetesObject>[];
+  const columns = isCustom ? plain.map((column) => ({ ...column, ...ofCustomResources[column.name] })) : plain;
   return toTable({ columns }, [scale], {
     now: new Date(),
     isList: false,

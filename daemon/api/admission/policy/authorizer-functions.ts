@@ -1,135 +1,126 @@
-import type { Environment } from '@marcbachmann/cel-js';
 import type { Identity } from '../../../client/api-client.ts';
-import type { AuthorizerChain, Decision } from '../../authorization/authorizer.ts';
+import type { Attributes, AuthorizerChain, Decision } from '../../authorization/authorizer.ts';
+import { fail } from '../../cel/errors.ts';
+import { forEach, type Library } from '../../cel/library/library.ts';
+import { type CelType, objectType } from '../../cel/types.ts';
+import { CelMap, Instance, type Value } from '../../cel/values.ts';
+import { dns1123Label, dns1123Subdomain } from '../../validation/names.ts';
 import type { AdmissionRequest } from '../admission.ts';
 
 /** `authorizer` of CEL: asks whether someone may do something. */
-export class CelAuthorizer {
+
+const prefix = 'kubernetes.authorization';
+
+export const authorizerType: CelType = objectType(`${prefix}.Authorizer`, {
+  requestResource: `${prefix}.ResourceCheck`,
+});
+
+type Resource = NonNullable<Attributes['resource']>;
+
+/** A question as far as it has been put together. */
+class Check extends Instance {
+  readonly #kind: string;
+  readonly chain: AuthorizerChain;
+  readonly about: Omit<Attributes, 'verb'>;
+
+  constructor(kind: 'PathCheck' | 'GroupCheck' | 'ResourceCheck', chain: AuthorizerChain, about: Check['about']) {
+    super();
+    this.#kind = kind;
+    this.chain = chain;
+    this.about = about;
+  }
+
+  get type(): string {
+    return `${prefix}.${this.#kind}`;
+  }
+
+  with(change: Partial<Resource>): Check {
+    return new Check('ResourceCheck', this.chain, { ...this.about, resource: { ...this.about.resource!, ...change } });
+  }
+}
+
+const anything: Resource = { group: '', version: '*', resource: '', subresource: '', namespace: '', name: '' };
+
+/** A map for the sake of its one field. */
+export class CelAuthorizer extends CelMap {
   readonly chain: AuthorizerChain;
   readonly identity: Identity;
-  /** The resource of the request itself. */
-  requestResource: ResourceCheck | undefined;
+  readonly request: AdmissionRequest;
 
-  constructor(chain: AuthorizerChain, identity: Identity) {
+  constructor(chain: AuthorizerChain, identity: Identity, request: AdmissionRequest) {
+    super();
     this.chain = chain;
     this.identity = identity;
+    this.request = request;
+  }
+
+  override get type(): string {
+    return authorizerType.name;
+  }
+
+  keys(): readonly Value[] {
+    return ['requestResource'];
+  }
+
+  get(key: Value): Value | undefined {
+    const { row, subresource, namespace, name } = this.request;
+    const { group, resource } = row.handle;
+    return key === 'requestResource' ? this.group(group).with({ resource, subresource, namespace, name }) : undefined;
+  }
+
+  group(group: string): Check {
+    return new Check('GroupCheck', this.chain, { identity: this.identity, resource: { ...anything, group } });
   }
 }
 
-class PathCheck {
-  readonly authorizer: CelAuthorizer;
-  readonly path: string;
-
-  constructor(authorizer: CelAuthorizer, path: string) {
-    this.authorizer = authorizer;
-    this.path = path;
-  }
-}
-
-class GroupCheck {
-  readonly authorizer: CelAuthorizer;
-  readonly group: string;
-
-  constructor(authorizer: CelAuthorizer, group: string) {
-    this.authorizer = authorizer;
-    this.group = group;
-  }
-}
-
-interface ResourceFields {
-  readonly group: string;
-  readonly resource: string;
-  readonly subresource: string;
-  readonly namespace: string;
-  readonly name: string;
-}
-
-class ResourceCheck {
-  readonly authorizer: CelAuthorizer;
-  readonly fields: ResourceFields;
-
-  constructor(authorizer: CelAuthorizer, fields: ResourceFields) {
-    this.authorizer = authorizer;
-    this.fields = fields;
-  }
-
-  with(change: Partial<ResourceFields>): ResourceCheck {
-    return new ResourceCheck(this.authorizer, { ...this.fields, ...change });
-  }
-}
-
-class Verdict {
+class Verdict extends Instance {
   readonly decision: Decision;
 
   constructor(decision: Decision) {
+    super();
     this.decision = decision;
+  }
+
+  get type(): string {
+    return `${prefix}.Decision`;
   }
 }
 
-export function resourceCheckOf(authorizer: CelAuthorizer, request: AdmissionRequest): ResourceCheck {
-  const { group, resource } = request.row.handle;
-  const { subresource, namespace, name } = request;
-  const check = new ResourceCheck(authorizer, { group, resource, subresource, namespace, name });
-  authorizer.requestResource = check;
-  return check;
+function serviceAccount({ chain, request }: CelAuthorizer, namespace: string, name: string): CelAuthorizer {
+  if (dns1123Subdomain(name).length > 0) fail('Invalid service account name');
+  if (dns1123Label(namespace).length > 0) fail('Invalid service account namespace');
+  const groups = ['system:serviceaccounts', `system:serviceaccounts:${namespace}`];
+  return new CelAuthorizer(chain, { name: `system:serviceaccount:${namespace}:${name}`, groups }, request);
 }
 
-const serviceAccount = ({ chain }: CelAuthorizer, namespace: string, name: string) =>
-  new CelAuthorizer(chain, {
-    name: `system:serviceaccount:${namespace}:${name}`,
-    groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'],
-  });
+const notBlank = (what: string, text: string): string =>
+  text.trim() === '' ? fail(`${what} must not be empty`) : text;
 
-/** The authorizer library of Kubernetes. */
-export function registerAuthorizerFunctions(environment: Environment): void {
-  const none = { group: '', resource: '', subresource: '', namespace: '', name: '' };
-  environment
-    .registerType('kubernetes.Decision', { ctor: Verdict, fields: {} })
-    .registerType('kubernetes.PathCheck', { ctor: PathCheck, fields: {} })
-    .registerType('kubernetes.ResourceCheck', { ctor: ResourceCheck, fields: {} })
-    .registerType('kubernetes.GroupCheck', { ctor: GroupCheck, fields: {} })
-    .registerType('kubernetes.Authorizer', {
-      ctor: CelAuthorizer,
-      fields: { requestResource: 'kubernetes.ResourceCheck' },
-    })
-    .registerFunction(
-      'kubernetes.Authorizer.path(string): kubernetes.PathCheck',
-      (authorizer: CelAuthorizer, path: string) => new PathCheck(authorizer, path),
-    )
-    .registerFunction(
-      'kubernetes.Authorizer.group(string): kubernetes.GroupCheck',
-      (authorizer: CelAuthorizer, group: string) => new GroupCheck(authorizer, group),
-    )
-    .registerFunction('kubernetes.Authorizer.serviceAccount(string, string): kubernetes.Authorizer', serviceAccount)
-    .registerFunction(
-      'kubernetes.GroupCheck.resource(string): kubernetes.ResourceCheck',
-      ({ authorizer, group }: GroupCheck, resource: string) =>
-        new ResourceCheck(authorizer, { ...none, group, resource }),
-    )
-    .registerFunction(
-      'kubernetes.ResourceCheck.subresource(string): kubernetes.ResourceCheck',
-      (check: ResourceCheck, subresource: string) => check.with({ subresource }),
-    )
-    .registerFunction(
-      'kubernetes.ResourceCheck.namespace(string): kubernetes.ResourceCheck',
-      (check: ResourceCheck, namespace: string) => check.with({ namespace }),
-    )
-    .registerFunction(
-      'kubernetes.ResourceCheck.name(string): kubernetes.ResourceCheck',
-      (check: ResourceCheck, name: string) => check.with({ name }),
-    )
-    .registerFunction(
-      'kubernetes.ResourceCheck.check(string): kubernetes.Decision',
-      ({ authorizer: { chain, identity }, fields }: ResourceCheck, verb: string) =>
-        new Verdict(chain.authorize({ identity, verb, resource: { ...fields, version: '*' } })),
-    )
-    .registerFunction(
-      'kubernetes.PathCheck.check(string): kubernetes.Decision',
-      ({ authorizer: { chain, identity }, path }: PathCheck, verb: string) =>
-        new Verdict(chain.authorize({ identity, verb, path })),
-    )
-    .registerFunction('kubernetes.Decision.allowed(): bool', ({ decision }: Verdict) => decision.allowed)
-    .registerFunction('kubernetes.Decision.reason(): string', ({ decision }: Verdict) => decision.reason)
-    .registerFunction('kubernetes.Decision.errored(): bool', () => false)
-    .registerFunction('kubernetes.Decision.error(): string', () => '');
-}
+/** So that one expression asks twice at most. */
+const checkCost = 350_000;
+
+export const authorizerFunctions: Library = {
+  [`(${prefix}.Authorizer).path(string): ${prefix}.PathCheck`]: ({ chain, identity }: CelAuthorizer, path: string) =>
+    new Check('PathCheck', chain, { identity, path: notBlank('path', path) }),
+  [`(${prefix}.Authorizer).group(string): ${prefix}.GroupCheck`]: (authorizer: CelAuthorizer, group: string) =>
+    authorizer.group(group),
+  [`(${prefix}.Authorizer).serviceAccount(string, string): ${prefix}.Authorizer`]: serviceAccount,
+  [`(${prefix}.GroupCheck).resource(string): ${prefix}.ResourceCheck`]: (check: Check, resource: string) =>
+    check.with({ resource: notBlank('resource', resource) }),
+  ...forEach(['subresource', 'namespace', 'name', 'fieldSelector'], (part) => ({
+    [`(${prefix}.ResourceCheck).${part}(string): ${prefix}.ResourceCheck`]: (check: Check, text: string) =>
+      check.with({ [part]: text }),
+  })),
+  // None of the authorizers that are asked looks at labels.
+  [`(${prefix}.ResourceCheck).labelSelector(string): ${prefix}.ResourceCheck`]: (check: Check) => check,
+  ...forEach(['PathCheck', 'ResourceCheck'], (kind) => ({
+    [`(${prefix}.${kind}).check(string): ${prefix}.Decision`]: {
+      run: ({ chain, about }: Check, verb: string) => new Verdict(chain.authorize({ ...about, verb })),
+      cost: () => checkCost,
+    },
+  })),
+  [`(${prefix}.Decision).allowed(): bool`]: ({ decision }: Verdict) => decision.allowed,
+  [`(${prefix}.Decision).reason(): string`]: ({ decision }: Verdict) => decision.reason,
+  [`(${prefix}.Decision).errored(): bool`]: () => false,
+  [`(${prefix}.Decision).error(): string`]: () => '',
+};

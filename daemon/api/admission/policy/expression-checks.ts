@@ -6,61 +6,43 @@ import type {
   Variable,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import { CelCompileError } from '../../cel/errors.ts';
-import { typeOfExpression } from '../../cel/expression-type.ts';
-import { messagesAsMaps } from '../../cel/message-literals.ts';
-import { type CelType, dyn, typeNamed, typeText } from '../../cel/types.ts';
+import { Program, tryCompile } from '../../cel/program.ts';
+import { type CelType, dyn, typeText } from '../../cel/types.ts';
 import { apiFacts, definitionOfKind } from '../../codec/schema.ts';
 import { duplicate, type Errors, invalid, required } from '../../validation/field-error.ts';
 import { qualifiedName } from '../../validation/names.ts';
-import { admissionCompiler } from './match-conditions.ts';
-import { namespaceType, requestType, typeOfDefinition } from './object-types.ts';
+import { admissionEnvironment, type Place } from './environment.ts';
+import { typeOfDefinition } from './object-types.ts';
 
 const identifier = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
-type Variables = ReadonlyMap<string, CelType>;
-
-const plainVariables: Variables = new Map([
-  ['object', dyn],
-  ['oldObject', dyn],
-  ['request', requestType],
-  ['namespaceObject', namespaceType],
-
-  ['authorizer', typeNamed('kubernetes.authorization.Authorizer')],
-]);
-
 /** What expressions see of a policy that has declared variables of these `types`, and maybe a kind of parameters. */
-function seenBy(paramKind: unknown, types?: Readonly<Record<string, CelType>>, object: CelType = dyn): Variables {
-  const seen = new Map(plainVariables).set('object', object);
-  if (paramKind !== undefined) seen.set('params', dyn);
-  if (types !== undefined)
-    seen.set('variables', { name: 'kubernetes.variables', of: [], field: (name) => own(types, name) });
-  return seen;
+function seenBy(paramKind: unknown, types?: Readonly<Record<string, CelType>>): Place {
+  return {
+    params: paramKind === undefined ? undefined : dyn,
+    variables: types && { name: 'kubernetes.variables', of: [], field: (name) => own(types, name) },
+  };
 }
 
 /** Pushes why an expression cannot be had, or yields its type; `types`: what it may yield. */
 function checkExpression(
   expression: string | undefined,
   field: string,
-  variables: Variables,
+  place: Place,
   types: readonly string[],
   errors: Errors,
-  hasMessages = false,
 ): CelType {
   const written = expression?.trim() ?? '';
   if (written === '') {
     required(errors, field, `${field.split('.').at(-1)} is not specified`);
     return dyn;
   }
-  const text = hasMessages ? messagesAsMaps(written) : written;
-  const { problem, type = dyn } = typeOfExpression(text, variables, hasMessages);
-  try {
-    if (problem !== undefined) throw new CelCompileError(problem);
-    admissionCompiler.compile(text);
-  } catch (error) {
-    if (!(error instanceof CelCompileError)) throw error;
-    invalid(errors, field, written, `compilation failed: ${error.message}`);
+  const program = tryCompile(written, admissionEnvironment(place));
+  if (program instanceof CelCompileError) {
+    invalid(errors, field, written, `compilation failed: ${program.message}`);
     return dyn;
   }
+  const { type } = program;
   const name = typeText(type).replace(/^null$/, 'null_type');
   if (types.length > 0 && !types.includes(name)) {
     const wanted = types.length === 1 ? types[0] : `one of [${types.join(' ')}]`;
@@ -90,7 +72,7 @@ export function checkMatchConditions(
 }
 
 /** Yields what expressions see that may use the variables. */
-function checkVariables(variables: readonly Variable[], paramKind: unknown, errors: Errors): Variables {
+function checkVariables(variables: readonly Variable[], paramKind: unknown, errors: Errors): Place {
   const types: Record<string, CelType> = {};
   for (const [index, { name, expression }] of variables.entries()) {
     const at = `spec.variables[${index}]`;
@@ -112,7 +94,7 @@ export function checkValidatingPolicy({ spec }: ValidatingAdmissionPolicy, error
     const at = `spec.validations[${index}]`;
     checkExpression(expression, `${at}.expression`, seen, ['bool'], errors);
     if (messageExpression) {
-      checkExpression(messageExpression, `${at}.messageExpression`, seen, ['string'], errors);
+      checkExpression(messageExpression, `${at}.messageExpression`, { ...seen, isMessage: true }, ['string'], errors);
     }
   }
   for (const [index, { valueExpression }] of auditAnnotations.entries()) {
@@ -120,6 +102,8 @@ export function checkValidatingPolicy({ spec }: ValidatingAdmissionPolicy, error
     checkExpression(valueExpression, field, seen, ['string', 'null_type'], errors);
   }
 }
+
+const yields: Readonly<Record<string, string>> = { jsonPatch: 'list(JSONPatch)', applyConfiguration: 'Object' };
 
 /** The expressions of a MutatingAdmissionPolicy. */
 export function checkMutatingPolicy({ spec }: MutatingAdmissionPolicy, errors: Errors): void {
@@ -129,7 +113,13 @@ export function checkMutatingPolicy({ spec }: MutatingAdmissionPolicy, errors: E
   for (const [index, { jsonPatch, applyConfiguration }] of mutations.entries()) {
     for (const [name, part] of Object.entries({ jsonPatch, applyConfiguration })) {
       if (part === undefined) continue;
-      checkExpression(part.expression, `spec.mutations[${index}].${name}.expression`, seen, [], errors, true);
+      checkExpression(
+        part.expression,
+        `spec.mutations[${index}].${name}.expression`,
+        { ...seen, isMutation: true },
+        [yields[name]!],
+        errors,
+      );
     }
   }
 }
@@ -153,17 +143,18 @@ export function typeWarnings({ spec }: ValidatingAdmissionPolicy): { fieldRef: s
   for (const { group, version, kind } of kinds) {
     const object = typeOfDefinition(definitionOfKind(group, version, kind) ?? '');
     const types: Record<string, CelType> = {};
+    const environment = admissionEnvironment({ ...seenBy(spec.paramKind, types), object });
     for (const { name, expression } of spec.variables ?? []) {
-      types[name] = typeOfExpression(expression, seenBy(spec.paramKind, types, object)).type ?? dyn;
+      const program = tryCompile(expression, environment);
+      types[name] = program instanceof Program ? program.type : dyn;
     }
-    const seen = seenBy(spec.paramKind, types, object);
     const about = `${group === '' ? '' : `${group}/`}${version}, Kind=${kind}`;
     for (const [index, { expression, messageExpression }] of (spec.validations ?? []).entries()) {
       for (const [name, text] of Object.entries({ expression, messageExpression })) {
-        const problem = text ? typeOfExpression(text, seen).problem : undefined;
-        if (problem === undefined) continue;
+        const problem = text ? tryCompile(text, environment) : undefined;
+        if (!(problem instanceof CelCompileError)) continue;
         const fieldRef = `spec.validations[${index}].${name}`;
-        warnings.set(fieldRef, [...(warnings.get(fieldRef) ?? []), `${about}: ${problem}`]);
+        warnings.set(fieldRef, [...(warnings.get(fieldRef) ?? []), `${about}: ${problem.message}`]);
       }
     }
   }

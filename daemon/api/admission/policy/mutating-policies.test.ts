@@ -60,14 +60,16 @@ t.test('MutatingAdmissionPolicy', async (t) => {
         patchType: 'JSONPatch',
         jsonPatch: {
           expression:
-            '[JSONPatch{op: "test", path: "/metadata/name", value: "b"}, JSONPatch{op: "add", path: "/metadata/labels", value: {"x": "y"}}]',
+            '[JSONPatch{op: "add", path: "/metadata/labels", value: {"x": "y"}}, object.metadata.name == "c" ? JSONPatch{op: "remove", path: "/none"} : JSONPatch{op: "test", path: "/metadata/name", value: "b"}]',
         },
       },
     ]);
     t.equal((await http.post(pods, pod('b'))).body.metadata.labels.x, 'y');
+    const other = await http.post(pods, pod('other'));
+    t.same([other.code, other.body.metadata.labels], [201, undefined], 'a test that fails leaves the object alone');
     const refused = await http.post(pods, pod('c'));
     t.equal(refused.code, 403);
-    t.match(refused.body.message, /MutatingAdmissionPolicy 'patch' with binding 'patch' denied request: JSON Patch: /);
+    t.match(refused.body.message, /^policy 'patch' with binding 'patch' denied request: JSON Patch: /);
     await drop('patch');
   });
 });

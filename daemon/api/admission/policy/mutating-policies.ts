@@ -3,23 +3,19 @@ import type { KubernetesObject } from '../../../apimachinery/resource.ts';
 import type {
   MutatingAdmissionPolicy,
   MutatingAdmissionPolicyBinding,
-  Mutation,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
-import { toCel } from '../../cel/environment.ts';
-import { fromCel, messagesAsMaps } from '../../cel/message-literals.ts';
-import { mergeApplied } from '../../patch/apply-merge.ts';
-import { applyJsonPatch } from '../../patch/json-patch.ts';
-import { copyJson, equalJson, isObject } from '../../patch/json-value.ts';
-import { shapeOfDefinition } from '../../patch/value-shape.ts';
+import { toCel } from '../../cel/json-values.ts';
+import { copyJson, equalJson } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import { forbidden } from '../../status-errors.ts';
-import type { AdmissionPlugin, AdmissionRequest, ObjectKind } from '../admission.ts';
+import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { objectView } from '../object-view.ts';
-import { evaluateExpression, matchResources, withPolicyVariables } from './evaluate.ts';
-import { matchConditionsHold, PolicyEvaluationError } from './match-conditions.ts';
+import { Evaluation, matchConditionsHold, PolicyEvaluationError } from './evaluation.ts';
+import { matchResources } from './match-resources.ts';
+import { mutated } from './mutations.ts';
 import { paramsOf } from './params.ts';
-import type { AdmissionVariables, Variables } from './variables.ts';
+import type { AdmissionVariables } from './variables.ts';
 
 const group = 'admissionregistration.k8s.io';
 
@@ -69,8 +65,14 @@ export class MutatingPolicies {
     } catch (error) {
       if (!(error instanceof PolicyEvaluationError)) throw error;
       if (policy.spec.failurePolicy === 'Ignore') return;
-      const who = `MutatingAdmissionPolicy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-      throw forbidden(request.row.handle, request.name, `${who} denied request: ${error.message}`);
+      const message = `policy '${policy.metadata.name}' with binding '${binding.metadata.name}' denied request: ${error.message}`;
+      const { status } = forbidden(request.row.handle, request.name, message);
+      throw new ApiError({
+        ...status,
+        message,
+        reason: 'Invalid',
+        details: { ...status.details, causes: [{ message }] },
+      });
     }
   }
 
@@ -82,28 +84,13 @@ export class MutatingPolicies {
     params: KubernetesObject | undefined,
   ): void {
     const { matchConditions = [], variables: declared = [], mutations = [] } = policy.spec;
-    const variables = () =>
-      withPolicyVariables(declared, { ...this.#variables().of(request, shown), params: toCel(params ?? null) });
+    const variables = () => ({ ...this.#variables().of(request, shown), params: toCel(params) });
     if (!matchConditionsHold(matchConditions, variables())) return;
     const view = objectView(request, shown);
     for (const mutation of mutations) {
-      view.take(mutated(mutation, view.show(request.object)!, variables(), view.kind));
+      view.take(
+        mutated(mutation, view.show(request.object)!, new Evaluation(variables(), declared), view.kind.definition),
+      );
     }
   }
-}
-
-function mutated(mutation: Mutation, object: KubernetesObject, variables: Variables, kind: ObjectKind): unknown {
-  const { patchType, jsonPatch, applyConfiguration } = mutation;
-  const expression = (patchType === 'JSONPatch' ? jsonPatch : applyConfiguration)?.expression ?? '';
-  const value = fromCel(evaluateExpression(messagesAsMaps(expression), variables));
-  if (patchType === 'JSONPatch') {
-    try {
-      return applyJsonPatch(object, value);
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      throw new PolicyEvaluationError(`JSON Patch: ${error.message}`);
-    }
-  }
-  if (!isObject(value)) throw new PolicyEvaluationError('the apply configuration must be an object');
-  return mergeApplied({ ...object }, value, shapeOfDefinition(kind.definition!));
 }

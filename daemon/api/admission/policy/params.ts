@@ -2,7 +2,7 @@ import { labelSelectorMatcher } from '../../../apimachinery/label-selector.ts';
 import { apiVersionOf, type KubernetesObject } from '../../../apimachinery/resource.ts';
 import type { ParamKind, ParamRef } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Registry } from '../../registry/registry.ts';
-import { PolicyEvaluationError } from './match-conditions.ts';
+import { PolicyEvaluationError } from './evaluation.ts';
 
 /**
  * The parameter objects that a binding gives its policy for a request: one evaluation each. `undefined` in the list stands

@@ -4,16 +4,17 @@ import type {
   ValidatingAdmissionPolicyBinding,
   Validation,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
-import { toCel } from '../../cel/environment.ts';
+import { toCel } from '../../cel/json-values.ts';
+import { messageLine } from '../../cel/message-line.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import { forbidden } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { countPolicyCheck } from '../metrics.ts';
-import { evaluateExpression, matchResources, withPolicyVariables } from './evaluate.ts';
-import { matchConditionsHold, PolicyEvaluationError } from './match-conditions.ts';
+import { Evaluation, matchConditionsHold, PolicyEvaluationError } from './evaluation.ts';
+import { matchResources } from './match-resources.ts';
 import { paramsOf } from './params.ts';
-import type { AdmissionVariables, Variables } from './variables.ts';
+import type { AdmissionVariables } from './variables.ts';
 
 const group = 'admissionregistration.k8s.io';
 const failureAnnotation = 'validation.policy.admission.k8s.io/validation_failure';
@@ -32,7 +33,11 @@ interface Failure {
   readonly index: number;
   /** The expression could not be evaluated. */
   readonly isError?: boolean;
+  /** The request is refused, whatever the binding would do about a validation. */
+  readonly isFinal?: boolean;
 }
+
+const failureOf = ({ message }: Error): Failure => ({ message, reason: 'Invalid', index: 0, isError: true });
 
 type Binding = ValidatingAdmissionPolicyBinding;
 
@@ -84,8 +89,8 @@ export class ValidatingPolicies {
   /** Warns, or yields the error to refuse with. */
   #act(policy: ValidatingAdmissionPolicy, binding: Binding, failure: Failure, request: AdmissionRequest) {
     const who = `ValidatingAdmissionPolicy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-    // A binding that cannot be used refuses, whatever it would do about a validation.
-    const actions = failure.message.startsWith('failed to configure') ? ['Deny'] : binding.spec.validationActions;
+    const actions =
+      failure.isFinal || failure.message.startsWith('failed to configure') ? ['Deny'] : binding.spec.validationActions;
     if (actions.includes('Warn')) request.warn(`Validation failed for ${who}: ${failure.message}`);
     if (!actions.includes('Deny')) return undefined;
     return deny(request, `${who} denied request: ${failure.message}`, failure.reason);
@@ -102,7 +107,7 @@ export class ValidatingPolicies {
     } catch (error) {
       if (!(error instanceof PolicyEvaluationError)) throw error;
       if (policy.spec.failurePolicy === 'Ignore') return [];
-      return [{ message: error.message, reason: 'Invalid', index: 0, isError: true }];
+      return [failureOf(error)];
     }
   }
 
@@ -116,52 +121,43 @@ export class ValidatingPolicies {
     const base = this.#variables().of(request, shown);
     const failures: Failure[] = [];
     for (const params of paramsOf(this.#registry(), paramKind, binding.spec.paramRef, request.namespace)) {
-      const variables = withPolicyVariables(declared, { ...base, params: toCel(params ?? null) });
+      const variables = { ...base, params: toCel(params) };
       if (!matchConditionsHold(matchConditions, variables)) continue;
+      const evaluation = new Evaluation(variables, declared);
       for (const [index, validation] of validations.entries()) {
-        const failure = check(validation, variables, failurePolicy !== 'Ignore');
+        const failure = check(validation, evaluation);
         if (failure !== undefined) failures.push({ ...failure, index });
       }
-      annotate(policy, request, variables);
+      failures.push(...annotate(policy, request, evaluation));
     }
-    return failures;
+    return failurePolicy === 'Ignore' ? failures.filter(({ isError }) => !isError) : failures;
   }
 }
 
-/** `auditAnnotations`: what the policy says about the request in the audit log. */
+const longestAnnotation = 10 * 1024;
+
+/** `auditAnnotations`: what the policy says about the request in the audit log. Yields those that could not be computed. */
 function annotate(
   { metadata, spec }: ValidatingAdmissionPolicy,
-  request: AdmissionRequest,
-  variables: Variables,
-): void {
-  if (request.notes === undefined) return;
-  for (const { key, valueExpression } of spec.auditAnnotations ?? []) {
-    const text = computedMessage(valueExpression, variables);
-    if (text !== undefined) request.notes.annotate(`${metadata.name}/${key}`, text);
-  }
+  { notes }: AdmissionRequest,
+  evaluation: Evaluation,
+): Failure[] {
+  return (spec.auditAnnotations ?? []).flatMap(({ key, valueExpression }) => {
+    const value = evaluation.of(valueExpression);
+    if (value instanceof PolicyEvaluationError) return [{ ...failureOf(value), isFinal: true }];
+    const text = typeof value === 'string' ? value.trim().slice(0, longestAnnotation) : '';
+    if (text !== '') notes?.annotate(`${metadata.name}/${key}`, text);
+    return [];
+  });
 }
 
-function check(validation: Validation, variables: Variables, failClosed: boolean): Omit<Failure, 'index'> | undefined {
+function check(validation: Validation, evaluation: Evaluation): Omit<Failure, 'index'> | undefined {
   const { expression, message, messageExpression, reason = 'Invalid' } = validation;
-  try {
-    if (evaluateExpression(expression, variables) === true) return undefined;
-  } catch (error) {
-    if (!(error instanceof PolicyEvaluationError)) throw error;
-    return failClosed ? { message: error.message, reason: 'Invalid', isError: true } : undefined;
-  }
-  const plain = message?.trim() ? message.trim() : `failed expression: ${expression.trim()}`;
-  return { message: computedMessage(messageExpression, variables) ?? plain, reason };
-}
-
-function computedMessage(expression: string | undefined, variables: Variables): string | undefined {
-  if (!expression) return undefined;
-  try {
-    const text = evaluateExpression(expression, variables);
-    return typeof text === 'string' && text.trim() !== '' && !text.includes('\n') ? text.trim() : undefined;
-  } catch (error) {
-    if (error instanceof PolicyEvaluationError) return undefined;
-    throw error;
-  }
+  const outcome = evaluation.of(expression);
+  if (outcome === true) return undefined;
+  if (outcome instanceof PolicyEvaluationError) return failureOf(outcome);
+  const computed = messageExpression ? messageLine(evaluation.of(messageExpression)) : undefined;
+  return { message: computed ?? (message?.trim() || `failed expression: ${expression.trim()}`), reason };
 }
 
 function deny({ row, name }: AdmissionRequest, message: string, reason: string): ApiError {

@@ -1,13 +1,12 @@
 import type { Namespace } from '../../../apimachinery/types/core-v1.ts';
 import type { AuthorizerChain } from '../../authorization/authorizer.ts';
-import { toCel } from '../../cel/environment.ts';
+import { toCel } from '../../cel/json-values.ts';
+import type { Variables } from '../../cel/program.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import type { AdmissionRequest } from '../admission.ts';
 import { reviewRequest } from '../webhook/admission-review.ts';
-import { CelAuthorizer, resourceCheckOf } from './authorizer-functions.ts';
-
-export type Variables = Readonly<Record<string, unknown>>;
+import { CelAuthorizer } from './authorizer-functions.ts';
 
 /** What expressions of webhooks and policies can look at. */
 export class AdmissionVariables {
@@ -24,14 +23,12 @@ export class AdmissionVariables {
     const { object, oldObject, ...about } = reviewRequest(request, shown);
     const namespaces = this.#registry.hub.cacheOf(this.#registry.require('', 'v1', 'namespaces'));
     const found = row.handle.namespaced ? (namespaces.get(namespace)?.object as Namespace | undefined) : undefined;
-    const authorizer = new CelAuthorizer(this.#authorizer, identity);
-    resourceCheckOf(authorizer, request);
     return {
       object: toCel(object),
       oldObject: toCel(oldObject),
       request: toCel(about),
       namespaceObject: toCel(found ?? null),
-      authorizer,
+      authorizer: new CelAuthorizer(this.#authorizer, identity, request),
     };
   }
 }

@@ -18,7 +18,7 @@ import { forbidden, internalError } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { type AdmissionStep, countFailOpen, observeWebhook } from '../metrics.ts';
 import { objectView } from '../object-view.ts';
-import { matchConditionsHold, PolicyEvaluationError } from '../policy/match-conditions.ts';
+import { matchConditionsHold, PolicyEvaluationError } from '../policy/evaluation.ts';
 import type { AdmissionVariables } from '../policy/variables.ts';
 import { type ReviewResponse, readResponse, reviewRequest } from './admission-review.ts';
 import { matchRequest } from './matching.ts';

@@ -1,0 +1,60 @@
+import { reading } from '../../cel/cost.ts';
+import { type Functions, functionsOf, type Library } from '../../cel/library/library.ts';
+import { standardFunctions } from '../../cel/library/standard.ts';
+import type { Environment } from '../../cel/program.ts';
+import { type CelType, dyn, objectType } from '../../cel/types.ts';
+import { authorizerFunctions, authorizerType } from './authorizer-functions.ts';
+import { namespaceType, requestType } from './object-types.ts';
+
+const patchFunctions: Library = {
+  'jsonpatch.escapeKey(string): string': {
+    run: (key: string) => key.replaceAll('~', '~0').replaceAll('/', '~1'),
+    cost: (key) => reading(key.most),
+  },
+};
+
+let plain: Functions | undefined;
+let patching: Functions | undefined;
+
+const jsonPatch = objectType('JSONPatch', { op: 'string', path: 'string', from: 'string', value: 'dyn' });
+
+/** `Object{...}` and `Object.spec{...}` may have any fields: what they make is looked at when it is merged. */
+function message(name: string): CelType | undefined {
+  if (name === jsonPatch.name) return jsonPatch;
+  return /^Object(\.|$)/.test(name) ? { name, of: [], field: () => dyn } : undefined;
+}
+
+/** What sets one place for an expression of admission apart from another. Each type that is absent is that of a name that is not there. */
+export interface Place {
+  /** Of `object` and `oldObject`; default: anything. */
+  readonly object?: CelType;
+  readonly params?: CelType | undefined;
+  readonly variables?: CelType | undefined;
+  /** It makes a message, and may not ask what anybody may do. */
+  readonly isMessage?: boolean;
+  /** It makes a patch. */
+  readonly isMutation?: boolean;
+}
+
+/** What expressions of policies and webhooks may name. */
+export function admissionEnvironment({ object = dyn, params, variables, isMessage, isMutation }: Place): Environment {
+  plain ??= functionsOf([authorizerFunctions], standardFunctions());
+  patching ??= functionsOf([patchFunctions], plain);
+  const authorizer = isMessage ? undefined : authorizerType;
+  const all = {
+    object,
+    oldObject: object,
+    request: requestType,
+    namespaceObject: namespaceType,
+    authorizer,
+    params,
+    variables,
+  };
+  return {
+    variables: new Map(
+      Object.entries(all).flatMap(([name, type]) => (type === undefined ? [] : [[name, type] as const])),
+    ),
+    functions: isMutation ? patching : plain,
+    message: isMutation ? message : undefined,
+  };
+}

@@ -1,0 +1,104 @@
+import type { MatchCondition, Variable } from '../../../apimachinery/types/admissionregistration-v1.ts';
+import { CostBudget } from '../../cel/cost.ts';
+import { CelCompileError, CelRuntimeError, fail } from '../../cel/errors.ts';
+import { JsonMap } from '../../cel/json-values.ts';
+import { type Program, tryCompile, type Variables } from '../../cel/program.ts';
+import { dyn } from '../../cel/types.ts';
+import type { Value } from '../../cel/values.ts';
+import { admissionEnvironment } from './environment.ts';
+
+/** An expression of a webhook or policy that could not be evaluated: its failure policy says what follows. */
+export class PolicyEvaluationError extends Error {
+  override readonly name: string = 'PolicyEvaluationError';
+}
+
+/** The expressions about one request have cost too much together: none of them counts. */
+export class OutOfBudgetError extends PolicyEvaluationError {
+  override readonly name = 'OutOfBudgetError';
+
+  constructor() {
+    super('validation failed due to running out of cost budget, no further validation rules will be run');
+  }
+}
+
+const mostPrograms = 10_000;
+const programs = new Map<string, Program | CelCompileError>();
+
+/** What is stored has been held against the place where it stands: here every expression may name everything. */
+function programOf(expression: string): Program | CelCompileError {
+  let program = programs.get(expression);
+  if (program === undefined) {
+    const environment = admissionEnvironment({ params: dyn, variables: dyn, isMutation: true });
+    program = tryCompile(expression, { ...environment, isStored: true });
+    if (programs.size >= mostPrograms) programs.clear();
+    programs.set(expression, program);
+  }
+  return program;
+}
+
+/** The expressions of one policy about one request: they share their variables and a budget. */
+export class Evaluation {
+  readonly budget: CostBudget;
+  readonly #variables: Variables;
+  /** Why variables have no value: they have failed, or are being computed. */
+  readonly #failures = new Map<string, string>();
+
+  /** Each of the `declared` is computed when it is first read, and may read those before it. */
+  constructor(variables: Variables, declared: readonly Variable[] = [], budget = new CostBudget()) {
+    this.budget = budget;
+    const expressions = Object.fromEntries(declared.map(({ name, expression }) => [name, expression]));
+    this.#variables = {
+      ...variables,
+      variables: new JsonMap(expressions, (text, name) => this.#variable(name, text as string)),
+    };
+  }
+
+  #variable(name: string, expression: string): Value {
+    const failed = `composited variable "${name}" fails to`;
+    const program = programOf(expression);
+    if (program instanceof CelCompileError) fail(`${failed} compile: ${program.message}`);
+    if (!this.#failures.has(name) && !this.budget.isSpent) {
+      this.#failures.set(name, 'it depends on itself');
+      try {
+        return program.evaluate(this.#variables, this.budget);
+      } catch (error) {
+        if (!(error instanceof CelRuntimeError)) throw error;
+        this.#failures.set(name, error.message);
+      }
+    }
+    return fail(`${failed} evaluate: ${this.#failures.get(name) ?? 'out of cost budget'}`);
+  }
+
+  /** The value of an expression, or why it has none. Throws an `OutOfBudgetError`. */
+  of(expression: string): Value | PolicyEvaluationError {
+    const program = programOf(expression);
+    if (program instanceof CelCompileError)
+      return new PolicyEvaluationError(`compilation error: compilation failed: ${program.message}`);
+    let outcome: Value | PolicyEvaluationError;
+    try {
+      outcome = program.evaluate(this.#variables, this.budget);
+    } catch (error) {
+      if (!(error instanceof CelRuntimeError)) throw error;
+      outcome = new PolicyEvaluationError(`expression '${expression}' resulted in error: ${error.message}`);
+    }
+    if (this.budget.isSpent) throw new OutOfBudgetError();
+    return outcome;
+  }
+}
+
+const conditionsLimit = 2_500_000;
+
+/** Whether all conditions hold. One that is false settles it; else one that fails is a `PolicyEvaluationError`. */
+export function matchConditionsHold(conditions: readonly MatchCondition[], variables: Variables): boolean {
+  if (conditions.length === 0) return true;
+  const evaluation = new Evaluation(variables, [], new CostBudget(conditionsLimit));
+  const failures = new Set<string>();
+  for (const { expression } of conditions) {
+    const outcome = evaluation.of(expression);
+    if (outcome instanceof PolicyEvaluationError) failures.add(outcome.message);
+    else if (outcome !== true) return false;
+  }
+  if (failures.size === 0) return true;
+  const all = [...failures].join(', ');
+  throw new PolicyEvaluationError(failures.size > 1 ? `[${all}]` : all);
+}

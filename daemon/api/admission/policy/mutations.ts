@@ -1,0 +1,89 @@
+import { ApiError } from '../../../apimachinery/api-error.ts';
+import type { KubernetesObject } from '../../../apimachinery/resource.ts';
+import type { Mutation } from '../../../apimachinery/types/admissionregistration-v1.ts';
+import { metered } from '../../cel/cost.ts';
+import { CelRuntimeError } from '../../cel/errors.ts';
+import { fromCel } from '../../cel/json-values.ts';
+import { isCustomDefinition } from '../../codec/custom-definitions.ts';
+import { DecodeError, decodeObject } from '../../codec/decode.ts';
+import { mergeApplied } from '../../patch/apply-merge.ts';
+import { applyJsonPatch } from '../../patch/json-patch.ts';
+import { isObject } from '../../patch/json-value.ts';
+import { mistypedFields } from '../../patch/mistyped.ts';
+import { refuseUndeclared, TypedPatchError } from '../../patch/typed-patch.ts';
+import { fieldOf, type Shape, shapeOfDefinition } from '../../patch/value-shape.ts';
+import { internalError } from '../../status-errors.ts';
+import { type Evaluation, PolicyEvaluationError } from './evaluation.ts';
+
+/** What one mutation of a policy makes of an object. Throws a `PolicyEvaluationError`, or the 500 of a patch that leaves no such object. */
+export function mutated(
+  mutation: Mutation,
+  object: KubernetesObject,
+  evaluation: Evaluation,
+  definition = '',
+): unknown {
+  const isPatch = mutation.patchType === 'JSONPatch';
+  const outcome = evaluation.of((isPatch ? mutation.jsonPatch : mutation.applyConfiguration)?.expression ?? '');
+  if (outcome instanceof PolicyEvaluationError) throw outcome;
+  let value: unknown;
+  try {
+    value = metered(() => fromCel(outcome), evaluation.budget);
+  } catch (error) {
+    throw error instanceof CelRuntimeError ? new PolicyEvaluationError(error.message) : error;
+  }
+  return isPatch ? patched(object, value, definition) : merged(object, value, definition);
+}
+
+/** Fields that the kind does not have. Throws a `DecodeError`. */
+const unknownFields = (definition: string, value: unknown): readonly string[] =>
+  definition === '' ? [] : decodeObject(definition, value, true).unknownFields;
+
+function patched(object: KubernetesObject, patch: unknown, definition: string): unknown {
+  let result: unknown;
+  try {
+    // A `test` is how a patch says when it is meant.
+    result = applyJsonPatch(object, patch, { failedTest: 'changes nothing' });
+  } catch (error) {
+    throw error instanceof ApiError ? new PolicyEvaluationError(`JSON Patch: ${error.message}`) : error;
+  }
+  if (!isObject(result)) throw new PolicyEvaluationError('JSON Patch: the result is no object');
+  try {
+    // Those of a custom resource are pruned.
+    const unknown = unknownFields(definition, result).map((field) => `unknown field "${field}"`);
+    if (unknown.length === 0 || isCustomDefinition(definition)) return result;
+    throw internalError(`strict decoding error: ${unknown.join(', ')}`);
+  } catch (error) {
+    throw error instanceof DecodeError ? internalError(error.message) : error;
+  }
+}
+
+/** Lists and maps that would be replaced as a whole, with all that their owners have put there. */
+function atomicParts(value: unknown, shape: Shape, path: string): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  if (shape.kind === 'leaf') return [path];
+  if (Array.isArray(value))
+    return shape.kind === 'keyed'
+      ? value.flatMap((item, index) => atomicParts(item, shape.element, `${path}[${index}]`))
+      : [];
+  return Object.entries(value).flatMap(([name, item]) =>
+    atomicParts(item, fieldOf(shape, name).shape, `${path}.${name}`),
+  );
+}
+
+function merged(object: KubernetesObject, config: unknown, definition: string): unknown {
+  if (!isObject(config)) throw new PolicyEvaluationError('the apply configuration must be an object');
+  const shape = shapeOfDefinition(definition);
+  const refusal = (why: string) => new PolicyEvaluationError(`error applying patch: ${why}`);
+  try {
+    const [mistyped] = mistypedFields(config, shape);
+    if (mistyped !== undefined) throw new TypedPatchError(mistyped);
+    refuseUndeclared(config, shape, unknownFields(definition, config));
+  } catch (error) {
+    if (!(error instanceof TypedPatchError || error instanceof DecodeError)) throw error;
+    throw refusal(`failed to convert patch object to typed object: ${error.message}`);
+  }
+  const atomic = atomicParts(config, shape, '');
+  if (atomic.length > 0)
+    throw refusal(`invalid ApplyConfiguration: may not mutate atomic arrays, maps or structs: ${atomic.join(', ')}`);
+  return mergeApplied(object, config, shape);
+}

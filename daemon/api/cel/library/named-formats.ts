@@ -1,0 +1,63 @@
+import { labelValueErrors } from '../../../apimachinery/label-syntax.ts';
+import { own } from '../../../apimachinery/own-keys.ts';
+import { matchesFormat } from '../../customresources/formats.ts';
+import { asPrefix, dns1035Label, dns1123Label, dns1123Subdomain, qualifiedName } from '../../validation/names.ts';
+import { parseRequestUri } from '../../validation/request-uri.ts';
+import { reading } from '../cost.ts';
+import { Instance, Optional } from '../values.ts';
+import { forEach, type Library } from './library.ts';
+
+/** Kubernetes' format library: `format.dns1123Label().validate(self.name)`. */
+
+const type = 'kubernetes.NamedFormat';
+
+/** What is wrong with a text, or nothing. */
+type Check = (text: string) => readonly string[];
+
+class Format extends Instance {
+  readonly check: Check;
+
+  constructor(check: Check) {
+    super();
+    this.check = check;
+  }
+
+  get type(): string {
+    return type;
+  }
+}
+
+const ofSchemas =
+  (name: string, message: string): Check =>
+  (text) =>
+    matchesFormat(name, text) ? [] : [message];
+
+const checks: Readonly<Record<string, Check>> = {
+  dns1123Label,
+  dns1123Subdomain,
+  dns1035Label,
+  qualifiedName,
+  dns1123LabelPrefix: asPrefix(dns1123Label),
+  dns1123SubdomainPrefix: asPrefix(dns1123Subdomain),
+  dns1035LabelPrefix: asPrefix(dns1035Label),
+  labelValue: labelValueErrors,
+  uri: (text) => [parseRequestUri(text)].filter((result) => typeof result === 'string'),
+  uuid: ofSchemas('uuid', 'does not match the UUID format'),
+  byte: ofSchemas('byte', 'invalid base64'),
+  date: ofSchemas('date', 'invalid date'),
+  datetime: ofSchemas('datetime', 'invalid datetime'),
+};
+const formats = Object.fromEntries(Object.entries(checks).map(([name, check]) => [name, new Format(check)]));
+
+export const namedFormats: Library = {
+  ...forEach(Object.entries(formats), ([name, format]) => ({ [`format.${name}(): ${type}`]: () => format })),
+  [`format.named(string): optional_type(${type})`]: (name: string) => new Optional(own(formats, name)),
+  [`(${type}).validate(string): optional_type(list(string))`]: {
+    run: ({ check }: Format, text: string) => {
+      const errors = check(text);
+      return new Optional(errors.length === 0 ? undefined : errors);
+    },
+    // As for a pattern of 128 characters.
+    cost: (_, text) => 32 * reading(text.most),
+  },
+};

@@ -1,0 +1,7 @@
+const maxMessageBytes = 5 * 1024;
+
+/** What a `messageExpression` has made, if that is one short line of text. */
+export function messageLine(value: unknown): string | undefined {
+  const text = typeof value === 'string' ? value.trim() : '';
+  return text === '' || text.includes('\n') || Buffer.byteLength(text) > maxMessageBytes ? undefined : text;
+}

@@ -1,0 +1,45 @@
+import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { own } from '../../apimachinery/own-keys.ts';
+import { equalJson } from '../patch/json-value.ts';
+import { isJsonObject, type JsonSchema } from './json-schema.ts';
+
+/**
+ * A value of an update beside what it was. Rules compare the two, and what was wrong before and has not been touched does not stop
+ * the update (KEP-4008, "ratcheting").
+ */
+export class Correlation {
+  /** Undefined: there was none, or nobody can tell which it was. */
+  readonly old: unknown;
+  readonly #value: unknown;
+  readonly #parent: Correlation | undefined;
+  #isUnchanged: boolean | undefined;
+  #oldItems: ReadonlyMap<string, unknown> | undefined;
+
+  constructor(value: unknown, old: unknown, parent?: Correlation) {
+    this.#value = value;
+    this.old = old;
+    this.#parent = parent;
+  }
+
+  /** What has no former self is unchanged when the list that holds it is. */
+  get isUnchanged(): boolean {
+    this.#isUnchanged ??=
+      this.old === undefined ? this.#parent?.isUnchanged === true : equalJson(this.#value, this.old);
+    return this.#isUnchanged;
+  }
+
+  field(name: string, value: unknown): Correlation {
+    return new Correlation(value, isJsonObject(this.old) ? own(this.old, name) : undefined, this);
+  }
+
+  /** Only a list that its `schema` declares to be a map says which element is which. */
+  item(value: unknown, schema: JsonSchema): Correlation {
+    const keys = schema['x-kubernetes-list-type'] === 'map' ? schema['x-kubernetes-list-map-keys'] : undefined;
+    if (keys === undefined || !Array.isArray(this.old)) return new Correlation(value, undefined, this);
+    const keyOf = (item: unknown) =>
+      stringifyExact(isJsonObject(item) ? keys.map((key) => own(item, key) ?? null) : null);
+    // Of two with the same key the first counts.
+    this.#oldItems ??= new Map(this.old.toReversed().map((item) => [keyOf(item), item]));
+    return new Correlation(value, this.#oldItems.get(keyOf(value)), this);
+  }
+}

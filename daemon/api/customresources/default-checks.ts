@@ -1,0 +1,41 @@
+import { equalJson } from '../patch/json-value.ts';
+import { type Errors, forbidden, invalid } from '../validation/field-error.ts';
+import { prunedCopy } from './coerce.ts';
+import { validateEmbedded } from './embedded-resources.ts';
+import { isJsonObject, type JsonSchema, schemasBelow } from './json-schema.ts';
+import { validateRules } from './rules.ts';
+import { validateValue } from './schema-validation.ts';
+
+/** A default is a value that its own schema would accept, and says nothing of what the object is or is called. */
+export function validateDefaults(root: JsonSchema, rootPath: string, errors: Errors): void {
+  const walk = (schema: JsonSchema, path: string, ownedBy: string | undefined): void => {
+    if (schema.default !== undefined) {
+      if (ownedBy !== undefined) forbidden(errors, `${path}.default`, `must not be set in top-level ${ownedBy}`);
+      checkDefault(schema.default, schema, `${path}.default`, schema === root, errors);
+    }
+    for (const [step, below] of schemasBelow(schema)) {
+      const field = schema === root ? /^properties\[(metadata|kind|apiVersion)\]$/.exec(step)?.[1] : undefined;
+      walk(below, `${path}.${step}`, ownedBy ?? field);
+    }
+  };
+  walk(root, rootPath, undefined);
+}
+
+function checkDefault(value: unknown, schema: JsonSchema, at: string, isRoot: boolean, errors: Errors): void {
+  const isResource = isRoot || schema['x-kubernetes-embedded-resource'] === true;
+  if (typeof value === 'object' && !equalJson(prunedCopy(value, schema, isResource), value)) {
+    invalid(errors, at, value, 'must not have unknown fields');
+  }
+  const own: Errors = [];
+  if (isJsonObject(value)) validateEmbedded(value, schema, '', own);
+  if (own.length === 0) validateValue(value, schema, '', own);
+  // It must do where it stays as it was, and where it is new.
+  for (const old of [value, undefined])
+    if (own.length === 0) validateRules(value, old, schema, own, { isResource, isNew: true });
+  for (const { type, field, detail } of own) {
+    const isWhole = field === '<nil>';
+    // What is said of the value itself names it by nothing.
+    const text = isWhole ? detail.replace(/: in body /, ':  in body ') : detail;
+    errors.push({ type, field: isWhole ? at : `${at}.${field.replace(/^\./, '')}`, detail: text });
+  }
+}
