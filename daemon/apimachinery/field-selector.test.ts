@@ -19,7 +19,7 @@ t.test('errors', async (t) => {
   const cases: Record<string, string> = {
     foo: "invalid selector: 'foo'; can't understand 'foo'",
     'a=b,foo': "invalid selector: 'a=b,foo'; can't understand 'foo'",
-    'a=b=c': 'invalid field selector: unescaped character in value: =',
+    'a=b=c': 'invalid field selector: unescaped character in value: 61',
     'a=\\x': 'invalid field selector: invalid escape sequence: \\x',
     'a=b\\': 'invalid field selector: invalid escape sequence: \\',
   };

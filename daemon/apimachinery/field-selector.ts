@@ -92,7 +92,7 @@ function unescaped(value: string): string {
       }
       result += next;
     } else if (char === ',' || char === '=') {
-      throw new FieldSelectorError(`invalid field selector: unescaped character in value: ${char}`);
+      throw new FieldSelectorError(`invalid field selector: unescaped character in value: ${char.codePointAt(0)}`);
     } else {
       result += char;
     }

@@ -49,8 +49,6 @@ t.test('errors', async (t) => {
     'a,': "found '', expected: identifier after ','",
     ',a': "found ',', expected: !, identifier, or 'end of string'",
     'a in b': "unable to parse requirement: found 'b' expected: '('",
-    'a in ()':
-      "unable to parse requirement: values: Invalid value: []: for 'in', 'notin' operators, values set can't be empty",
     'a in (x': "unable to parse requirement: found '', expected: ',' or ')'",
     '!': "unable to parse requirement: found '', expected: identifier",
     'a==(b': "unable to parse requirement: found '(', expected: identifier",

@@ -288,7 +288,7 @@ class Parser {
     const first = this.#peek();
     if (first.token === ')') {
       this.#take();
-      return [];
+      return [''];
     }
     if (first.token !== 'identifier' && first.token !== ',') {
       throw new SelectorError(`found '${first.text}', expected: ',', ')' or identifier`);

@@ -18,6 +18,8 @@ export interface Resource<T extends KubernetesObject = KubernetesObject> {
   /** Plural, lower-case name, as in the URL. */
   readonly resource: string;
   readonly kind: string;
+  /** Of a custom resource, which may name it; see `listKindOf`. */
+  readonly listKind?: string | undefined;
   readonly namespaced: boolean;
   readonly verbs: readonly string[];
   readonly subresources: readonly string[];
@@ -26,6 +28,8 @@ export interface Resource<T extends KubernetesObject = KubernetesObject> {
   /** Never set: carries the object's type. */
   readonly __object?: T;
 }
+
+export const listKindOf = ({ kind, listKind }: Resource): string => listKind ?? `${kind}List`;
 
 export interface ObjectList<T> {
   apiVersion: string;

@@ -8,7 +8,13 @@ import type { WriteRequest } from '../api/registry/write-request.ts';
 import type { ResourceApi } from '../api/resource-api.ts';
 import type { ResourceRow } from '../api/resources/resource-row.ts';
 import { noSuchResource } from '../api/status-errors.ts';
-import { apiVersionOf, type KubernetesObject, type ObjectList, type Resource } from '../apimachinery/resource.ts';
+import {
+  apiVersionOf,
+  type KubernetesObject,
+  listKindOf,
+  type ObjectList,
+  type Resource,
+} from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
 import { StoreError } from '../store/store.ts';
 import type {
@@ -58,7 +64,7 @@ export class InProcessClient implements ApiClient {
     const items: T[] = [];
     await inTurns(page.items, (stored) => items.push(stored.object as T));
     return {
-      kind: `${row.handle.kind}List`,
+      kind: listKindOf(row.handle),
       apiVersion: apiVersionOf(row.handle),
       metadata: {
         resourceVersion: String(page.revision),

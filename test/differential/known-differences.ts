@@ -39,7 +39,11 @@ const newer: readonly KnownDifference[] = [
     title: /(ServiceAccount#|Node#.*nodeInfo).* as a table/,
     line: /^\.(columnDefinitions|rows)/,
   },
-  { why: 'the generation that a binding has seen', title: /^pods:/, line: /conditions\[\d\]\.observedGeneration/ },
+  {
+    why: 'the generation that a binding has seen',
+    title: /^(pods|watches):/,
+    line: /conditions\[\d\]\.observedGeneration/,
+  },
   {
     why: 'words for missing values',
     line: /^\w+ cause \S*(maxReplicas:|(spec|limitResponse)\.type: (Required|Unsupported value: "": .*"(Exempt|Queue)")|(river|rivers\[\d\]\.name|attacher): Invalid value: "")/,
@@ -117,6 +121,16 @@ const meant: readonly KnownDifference[] = [
     line: /^verdict: missing cause 500/,
   },
   {
+    why: 'a list or map whose last entry an apply takes away is empty, where the original makes it null and refuses that',
+    title: /^Thing# history/,
+    line: /^verdict: missing cause \S+ Invalid value: "null"|is \{\}, not null$/,
+  },
+  {
+    why: 'no warnings come of an attempt that was made on an old state of the object',
+    title: /^PodTemplate# history/,
+    line: /^missing warning .*duplicate port/,
+  },
+  {
     why: 'no cell without a column',
     title: / IPAddress#.* as a table/,
     line: /^\.rows\[0\]\.cells is (\[.*)\], not \1,"<age>"\]$/,
@@ -184,6 +198,7 @@ const left: readonly KnownDifference[] = [
       /^expressions: .*(self\.i = |& self\.b$|"a" 1|\(,\)|== "(a|\\d")$|#|`|find\("\(|"1\.2\.[x3]"\)\.\w+\(\) == \d$|authorizer)/,
     line: otherWords,
   },
+  { why: 'a webhook that changes the kind is not heard', title: /^matching: .*"\/kind"/, line: any },
   { why: 'a part of an apply configuration may be named as any other', title: /^policies: > misnamed/, line: any },
   {
     why: 'both refuse, with more causes or other words',
@@ -199,6 +214,7 @@ const left: readonly KnownDifference[] = [
 
         'clientConfig.service',
         'spec.variables',
+        '^served: GET /apis/apps/v1 accept',
         '^policies: > (missing$|.*JSONPatch\\{z)',
         '^definitions: > metadata: .*kind:',
 

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { compareCatalogue } from './catalogue.ts';
 import { runControlPlane } from './control-plane.ts';
 import { compareFields } from './fields.ts';
+import { compareHistories } from './histories.ts';
 import { type Pair, startPair } from './pair.ts';
 import { programPath } from './programs.ts';
 import { compareScripts } from './scripts.ts';
@@ -13,6 +14,7 @@ const parts: Readonly<Record<string, (pair: Pair, only: RegExp) => Promise<void>
   scripts: compareScripts,
   'control-plane': runControlPlane,
   fields: compareFields,
+  histories: compareHistories,
 };
 
 const [wanted, only = ''] = process.argv.slice(2);

@@ -8,7 +8,8 @@ import { writeRecording } from './recordings.ts';
 
 /**
  * A script in `scripts/` has a request on each line: `VERB path [name:value ...] [body in YAML]`. `name:value` is a header; `as:` and `in:`
- * impersonate a user and a group. `$name = text` names a text. `$uid`, `$rv`, `$continue` and `$token` are from the last answer that had one.
+ * impersonate a user and a group. `$name = text` names a text. `$uid`, `$rv`, `$continue` and `$token` are from the last answer that had one;
+ * `$mark` is the version of the object that is named `first`.
  * A line `> text` is the request that `$each` names, with that text for `$it`.
  * A line that begins with `~` depends on what a server does a moment later, and can be sent again.
  */
@@ -81,8 +82,14 @@ export class Script {
   }
 
   remember({ body }: Answer): void {
-    const { uid, resourceVersion: rv, continue: more } = body?.metadata ?? {};
-    for (const [name, text] of Object.entries({ uid, rv, continue: more, token: body?.status?.token }))
+    const { name: object, uid, resourceVersion: rv, continue: more } = body?.metadata ?? {};
+    for (const [name, text] of Object.entries({
+      uid,
+      rv,
+      mark: object === 'first' && rv,
+      continue: more,
+      token: body?.status?.token,
+    }))
       if (text) this.#texts[name] = text;
   }
 }

@@ -8,8 +8,14 @@ import type { WriteRequest } from '../registry/write-request.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './admission.ts';
 
-/** Updates that can use more than before; those of other kinds cannot. */
-const growing: ReadonlySet<string> = new Set(['services', 'persistentvolumeclaims', 'pods/resize', 'resourceclaims']);
+/** Updates that can use more than before, or come into another scope; those of other kinds cannot. */
+const growing: ReadonlySet<string> = new Set([
+  'pods',
+  'services',
+  'persistentvolumeclaims',
+  'pods/resize',
+  'resourceclaims',
+]);
 /** What every container must state once a quota limits it. */
 const toBeStated = /^((requests|limits)\.)?(cpu|memory)$/;
 
@@ -76,7 +82,9 @@ function concerns(request: AdmissionRequest, quota: ResourceQuota): boolean {
   return (
     claimOf(request, quota).size > 0 ||
     missingAmounts(request, quota) !== '' ||
-    names.some((name) => quota.status?.used?.[name] === undefined)
+    // An update of a pod that asks for nothing more does not wait for the quota to be counted.
+    ((request.old === undefined || row.handle.resource !== 'pods') &&
+      names.some((name) => quota.status?.used?.[name] === undefined))
   );
 }
 
@@ -86,7 +94,8 @@ function claimOf({ row, object, old }: AdmissionRequest, quota: ResourceQuota): 
   const now = new Date();
   const claim: Usage = new Map();
   if (object === undefined || !inScope(quota.spec, handle, object)) return claim;
-  const before = old === undefined ? new Map<string, Quantity>() : usageOf(handle, old, now);
+  const before =
+    old === undefined || !inScope(quota.spec, handle, old) ? new Map<string, Quantity>() : usageOf(handle, old, now);
   for (const [name, amount] of usageOf(handle, object, now)) {
     if (quota.status?.hard?.[name] === undefined) continue;
     const more = amount.sub(before.get(name) ?? zeroQuantity);

@@ -16,7 +16,7 @@ import type { ForeignDocuments, OpenApi } from '../openapi/openapi.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
-import { type ExtensionTarget, targetOf, type Unavailable } from './availability.ts';
+import { type ExtensionTarget, locallyAvailable, targetOf, type Unavailable } from './availability.ts';
 import { readOpenApi } from './extension-openapi.ts';
 
 const resyncMs = 30_000;
@@ -169,11 +169,11 @@ export class Aggregator {
 
   async #checkAll(): Promise<void> {
     const row = this.#registry.require('apiregistration.k8s.io', 'v1', 'apiservices');
-    const services = this.#registry.hub
+    const all = this.#registry.hub
       .cacheOf(row)
       .list('')
-      .map((stored) => stored.object as APIService)
-      .filter(({ spec }) => spec?.service !== undefined && spec.group !== undefined);
+      .map((stored) => stored.object as APIService);
+    const services = all.filter(({ spec }) => spec?.service !== undefined && spec.group !== undefined);
     const names = new Set(services.map(({ spec }) => `${spec.group}/${spec.version}`));
     for (const [name, { agent }] of this.#extensions) {
       if (names.has(name)) continue;
@@ -185,6 +185,11 @@ export class Aggregator {
     }
     await Promise.all(services.map((service) => this.#checkOne(service)));
     this.#discovery.setForeign([...this.#documents.values()]);
+    // What was said of its Service no longer holds for one that has none.
+    for (const local of all.filter(
+      ({ spec, status }) => spec?.service === undefined && status?.conditions !== undefined,
+    ))
+      await this.#writeCondition(local, locallyAvailable);
   }
 
   async #checkOne(service: APIService): Promise<void> {

@@ -10,6 +10,14 @@ export interface ExtensionTarget {
   readonly servername: string;
 }
 
+/** The condition of an APIService that this server answers itself. */
+export const locallyAvailable: APIServiceCondition = {
+  type: 'Available',
+  status: 'True',
+  reason: 'Local',
+  message: 'Local APIServices are always available',
+};
+
 export type Unavailable = Pick<APIServiceCondition, 'reason' | 'message'>;
 
 /** The Service of an APIService as a target, or why it is none. */

@@ -4,6 +4,7 @@ import type { Logger } from '../../log/logger.ts';
 import { ensure, selfWrite } from '../bootstrap/bootstrap.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
+import { locallyAvailable } from './availability.ts';
 
 const group = 'apiregistration.k8s.io';
 const managed = 'kube-aggregator.kubernetes.io/automanaged';
@@ -66,10 +67,9 @@ export class CustomApiServices {
         { row, namespace: '', name: `${version}.${name}`, subresource: 'status' },
         (current) => {
           const next = copyJson(current) as APIService;
-          const message = 'Local APIServices are always available';
           const lastTransitionTime = next.metadata.creationTimestamp!;
           next.status = {
-            conditions: [{ type: 'Available', status: 'True', reason: 'Local', message, lastTransitionTime }],
+            conditions: [{ ...locallyAvailable, lastTransitionTime }],
           };
           return next;
         },

@@ -1,6 +1,7 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
+import { locallyAvailable } from '../aggregation/availability.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
@@ -67,15 +68,7 @@ export async function publishApiServices(
 function available(current: KubernetesObject): KubernetesObject {
   const next = copyJson(current) as APIService;
   next.status = {
-    conditions: [
-      {
-        type: 'Available',
-        status: 'True',
-        reason: 'Local',
-        message: 'Local APIServices are always available',
-        lastTransitionTime: formatTime(),
-      },
-    ],
+    conditions: [{ ...locallyAvailable, lastTransitionTime: formatTime() }],
   };
   return next;
 }

@@ -57,7 +57,7 @@ function pruneKnown(value: unknown, schema: JsonSchema, isResource: boolean, pat
 }
 
 const forbidsNull = (value: unknown, schema: JsonSchema | undefined): boolean =>
-  value === null && schema !== undefined && schema.nullable !== true && schema['x-kubernetes-int-or-string'] !== true;
+  value === null && schema !== undefined && schema.nullable !== true;
 
 /** Takes out, in place, nulls of fields that may be none: a default fills them, or they count as absent. */
 export function dropNulls(value: unknown, schema: JsonSchema | undefined): void {

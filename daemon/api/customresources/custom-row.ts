@@ -30,6 +30,7 @@ function handleOf(crd: CustomResourceDefinition, version: CustomResourceDefiniti
     version: version.name,
     resource: names.plural,
     kind: names.kind,
+    listKind: names.listKind,
     namespaced: crd.spec.scope === 'Namespaced',
     verbs: customVerbs,
     subresources: [
@@ -47,7 +48,8 @@ function keepAllButStatus(object: KubernetesObject, old: KubernetesObject): void
   const managedFields = object.metadata?.managedFields;
   for (const name of Object.keys(next)) delete next[name];
   Object.assign(next, copyJson(old));
-  if (managedFields !== undefined) object.metadata!.managedFields = managedFields;
+  if (managedFields === undefined) delete object.metadata!.managedFields;
+  else object.metadata!.managedFields = managedFields;
   if (status === undefined) delete next['status'];
   else next['status'] = status;
 }

@@ -60,7 +60,7 @@ export function componentStatuses(store: Store): VirtualResource {
       const items = await all();
       if (name === '') return { kind: 'ComponentStatusList', apiVersion: 'v1', metadata: {}, items };
       const found = items.find(({ metadata }) => metadata.name === name);
-      if (found === undefined) throw notFound(kind, name);
+      if (found === undefined) throw notFound({ group: '', resource: 'componentstatus' }, name);
       return { kind: 'ComponentStatus', apiVersion: 'v1', ...found };
     },
   };

@@ -1,5 +1,5 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
-import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
+import { apiVersionOf, type KubernetesObject, listKindOf } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, joinBytes } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { fillMessage } from '../protobuf/encode.ts';
@@ -52,7 +52,7 @@ function withoutType({ kind: _kind, apiVersion: _apiVersion, ...rest }: Kubernet
 export function listObject(page: ListPage): object {
   const { handle } = page.row;
   return {
-    kind: `${handle.kind}List`,
+    kind: listKindOf(handle),
     apiVersion: apiVersionOf(handle),
     metadata: ownListMeta(page),
     items: page.items.map(({ object }) => (saysItemTypes(page) ? object : withoutType(object))),

@@ -1,4 +1,4 @@
-import { apiVersionOf } from '../../apimachinery/resource.ts';
+import { apiVersionOf, listKindOf } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, byteTextOf } from '../codec/byte-text.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
 import { listHead } from '../protobuf/envelope.ts';
@@ -58,7 +58,7 @@ function formOfList(page: ListPage, representation: Representation, include: Inc
   const { as, format } = representation;
   const { row } = page;
   const metadata = as === '' ? ownListMeta(page) : listMeta(page);
-  const list = as === '' ? `${row.handle.kind}List` : as;
+  const list = as === '' ? listKindOf(row.handle) : as;
   const apiVersion = as === '' ? apiVersionOf(row.handle) : 'meta.k8s.io/v1';
   if (format === 'protobuf') {
     const meta = encodeMessage(`${metaV1}.ListMeta`, metadata);

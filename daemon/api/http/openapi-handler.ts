@@ -1,7 +1,7 @@
 import { type OpenApi, type OpenApiDocument, openApiV2Protobuf, openApiV2ProtobufAsked } from '../openapi/openapi.ts';
 import type { Exchange } from './exchange.ts';
 import type { PathHandler } from './front-door.ts';
-import { commonHeaders, sendBytes, sendText } from './response.ts';
+import { commonHeaders, sendBytes } from './response.ts';
 
 /** Clients keep a document under its hash: one asked for by its present hash never changes. */
 const foreverHeaders = { 'Cache-Control': 'public, immutable', Expires: new Date(Date.UTC(2100, 0)).toUTCString() };
@@ -23,16 +23,19 @@ export function createOpenApiHandler(openApi: OpenApi): PathHandler {
     if (path === '/openapi/v2') {
       const accept = exchange.headers.accept ?? '';
       const protobuf = accept.includes(openApiV2ProtobufAsked) || accept.includes(openApiV2Protobuf);
-      send(
-        exchange,
-        openApi.v2(protobuf ? 'protobuf' : 'json'),
-        protobuf ? openApiV2Protobuf : 'application/json',
-        null,
-      );
+      if (!protobuf && !/^$|\*\/\*|application\/(json|\*)/.test(accept))
+        exchange.respond(406, commonHeaders(exchange), '');
+      else
+        send(
+          exchange,
+          openApi.v2(protobuf ? 'protobuf' : 'json'),
+          protobuf ? openApiV2Protobuf : 'application/json',
+          null,
+        );
       return true;
     }
     const document = path === '/openapi/v3' ? openApi.v3Index() : openApi.v3(path.slice('/openapi/v3/'.length));
-    if (document === undefined) sendText(exchange, 404, '404 page not found\n');
+    if (document === undefined) exchange.respond(404, commonHeaders(exchange), '');
     else send(exchange, document, 'application/json', info.query.get('hash'));
     return true;
   };

@@ -48,7 +48,7 @@ function mergeLists(live: readonly unknown[], config: readonly unknown[], shape:
 
 /**
  * Takes from `value`, in place, what an applier owned (`last`) and neither it nor anyone else owns any more (`owned`, of
- * all managers and the new configuration). An entry of a list goes when nobody owns the entry itself, a field when nobody
+ * all managers and the new configuration). An entry of a list or a map goes when nobody owns the entry itself, a field when nobody
  * owns anything in it.
  */
 export function pruneUnowned(value: JsonObject, last: FieldSet, owned: FieldSet, shape: Shape): void {
@@ -60,10 +60,11 @@ export function pruneUnowned(value: JsonObject, last: FieldSet, owned: FieldSet,
     if (current === undefined) continue;
     const ownedNode = owned[element];
     const { shape: child } = fieldOf(shape, name);
-    if (ownedNode === undefined) delete value[name];
-    else if (isObject(current)) pruneUnowned(current, lastNode, ownedNode, child);
+    const isEntry = shape.kind !== 'struct' || !shape.fields.has(name);
+    if (isEntry ? isMember(lastNode) && !isMember(ownedNode) : ownedNode === undefined) delete value[name];
+    else if (isObject(current)) pruneUnowned(current, lastNode, ownedNode ?? emptySet, child);
     else if (Array.isArray(current) && (child.kind === 'keyed' || child.kind === 'set')) {
-      value[name] = pruneList(current, lastNode, ownedNode, child);
+      value[name] = pruneList(current, lastNode, ownedNode ?? emptySet, child);
     }
   }
 }

@@ -66,7 +66,7 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
   const shape = shapeOfDefinition(definition);
   const { config, fields } = typedPatch(request.config, request.sent ?? request.config, definition, shape);
   const managers = decodeManagers(live?.metadata?.managedFields);
-  adoptUnmanaged(managers, live, definition, reset, now);
+  adoptUnmanaged(managers, request);
   const identity = { name, operation: 'Apply' as const, apiVersion, subresource };
   const id = identify(identity);
   const last = managers.get(id)?.fields ?? emptySet;
@@ -102,10 +102,7 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
 /** An object from before its fields were managed: what is there belongs to someone who came before. */
 function adoptUnmanaged(
   managers: Map<string, Manager>,
-  live: KubernetesObject | undefined,
-  definition: string,
-  reset: ResetFields,
-  now: Date,
+  { live, definition, subresource, reset, now }: ApplyRequest<KubernetesObject>,
 ): void {
   if (live === undefined || managers.size > 0) return;
   const shape = shapeOfDefinition(definition);
@@ -116,8 +113,8 @@ function adoptUnmanaged(
     name: 'before-first-apply',
     operation: 'Update',
     apiVersion: live.apiVersion ?? '',
-    subresource: '',
-    time: stamp(now, ''),
+    subresource,
+    time: stamp(now, subresource),
     fields,
   };
   managers.set(identify(manager), manager);

@@ -11,8 +11,10 @@ export function enforceOrder(
   mergeKey: string,
 ): unknown[] {
   const keyOf = (item: unknown) => (mergeKey !== '' && isObject(item) ? item[mergeKey] : item);
-  const orderIndex = new Map(order.map((item, index) => [keyOf(item), index]));
-  const originalIndex = new Map(original.map((item, index) => [keyOf(item), index]));
+  // Of two with one key, such as a port for TCP and for UDP, the first says where both are.
+  const indexOf = (list: readonly unknown[]) =>
+    new Map(list.map((item, index) => [keyOf(item), index] as const).reverse());
+  const [orderIndex, originalIndex] = [indexOf(order), indexOf(original)];
   const place = (index: Map<unknown, number>, item: unknown) => index.get(keyOf(item)) ?? Number.MAX_SAFE_INTEGER;
   const named = merged.filter((item) => orderIndex.has(keyOf(item)));
   const others = merged.filter((item) => !orderIndex.has(keyOf(item)));

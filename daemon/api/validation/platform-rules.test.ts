@@ -133,7 +133,7 @@ t.test('policies that change objects', (t) => {
   const rule = (operation: string) => ({
     resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: [operation], resources: ['pods'] }],
   });
-  const mutation = { patchType: 'JSONPatch', jsonPatch: { expression: '[]' } };
+  const mutation = { patchType: 'JSONPatch', jsonPatch: { expression: '[JSONPatch{}]' } };
   const policy = (spec: object) =>
     create(
       'mutatingadmissionpolicies',

@@ -7,6 +7,7 @@ import type {
   PersistentVolume,
   PersistentVolumeClaim,
   Pod,
+  PodTemplate,
   PodTemplateSpec,
   Secret,
   Service,
@@ -15,6 +16,7 @@ import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import { equalJson } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { warnOfAddress, warnOfRange } from './address-warnings.ts';
 import { keyPairProblem } from './key-pair-warnings.ts';
@@ -179,7 +181,8 @@ const byResource: Readonly<Record<string, Warn>> = {
     ),
   // Whoever changes pods is hardly ever a person.
   '/pods': (pod: Pod, old: Pod | undefined) => (old === undefined ? podWarnings(pod) : []),
-  '/podtemplates': ({ template }: { template?: PodTemplateSpec }) => templateWarnings(template, 'template'),
+  '/podtemplates': ({ template }: PodTemplate, old?: PodTemplate) =>
+    equalJson(template, old?.template) ? [] : templateWarnings(template, 'template'),
   '/replicationcontrollers': ofWorkload(ofTemplate),
   '/secrets': ofSecret,
   '/serviceaccounts': (account: KubernetesObject) =>

@@ -36,7 +36,9 @@ export function reviewRequest(request: AdmissionRequest, shown: ResourceRow): Re
   const view = objectView(request, shown);
   const kindOf = ({ group, version, kind }: ObjectKind) => ({ group, version, kind });
   const resourceOf = ({ handle: { group, version, resource } }: ResourceRow) => ({ group, version, resource });
-  const { subresource, name, namespace } = request;
+  const { subresource, name } = request;
+  // A namespace is said to be in itself.
+  const namespace = row.storage === 'namespaces' ? name : request.namespace;
   return {
     uid: randomUUID(),
     kind: kindOf(view.kind),
@@ -71,21 +73,23 @@ export function reviewRequest(request: AdmissionRequest, shown: ResourceRow): Re
 /** Checks an answer; throws with the words after `received invalid webhook response: `. */
 export function readResponse(answer: unknown, uid: string, version: string, mayPatch: boolean): ReviewResponse {
   if (!isJsonObject(answer)) throw new Error('webhook response is no object');
+  const { response } = answer;
+  // Webhooks from before v1 need say neither what their answer is nor what it is to.
+  if (version === 'v1beta1' && isJsonObject(response))
+    return { ...(response as unknown as ReviewResponse), patchType: 'JSONPatch', ...(!mayPatch && { patch: '' }) };
   const expected = `admission.k8s.io/${version}`;
-  if (answer['apiVersion'] !== expected || answer['kind'] !== 'AdmissionReview') {
+  if (version === 'v1' && (answer['apiVersion'] !== expected || answer['kind'] !== 'AdmissionReview')) {
     throw new Error(
       `expected webhook response of ${expected}, Kind=AdmissionReview, got ${String(answer['apiVersion'] ?? '')}, Kind=${String(answer['kind'] ?? '')}`,
     );
   }
-  const { response } = answer;
   if (!isJsonObject(response)) throw new Error('webhook response was absent');
-  const { patch, patchType } = response;
+  const { patch, patchType = null } = response;
   if (response['uid'] !== uid)
     throw new Error(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response['uid'] ?? '')}`);
   if (patch && !mayPatch) throw new Error('validating webhook may not return response.patch');
-  if (patch && patchType === undefined) throw new Error('webhook returned response.patch but not response.patchType');
-  if (patch && patchType !== 'JSONPatch') {
-    throw new Error(`webhook returned invalid response.patchType of ${JSON.stringify(patchType)}`);
-  }
+  if (patchType !== null && !mayPatch) throw new Error('validating webhook may not return response.patchType');
+  if (patch && patchType === null) throw new Error('webhook returned response.patch but not response.patchType');
+  if (!patch && patchType !== null) throw new Error('webhook returned response.patchType but not response.patch');
   return response as unknown as ReviewResponse;
 }

@@ -36,8 +36,7 @@ export class WebhookClient {
 
   /** POSTs `body` and yields the parsed answer. Throws a `WebhookCallError`. */
   async post(config: WebhookClientConfig, body: object, timeoutMs: number, query = true): Promise<unknown> {
-    const target = this.#target(config);
-    if (query) target.url.searchParams.set('timeout', `${Math.round(timeoutMs / 1000)}s`);
+    const target = this.#target(config, query ? `?timeout=${Math.round(timeoutMs / 1000)}s` : '');
     const fail = (why: string) => new WebhookCallError(`Post "${target.url.href}": ${why}`);
     const { code, text } = await this.#send(target, config.caBundle, stringifyExact(body), timeoutMs, fail);
     if (code < 200 || code > 299) {
@@ -54,19 +53,18 @@ export class WebhookClient {
     }
   }
 
-  #target({ url, service }: WebhookClientConfig): Target {
+  #target({ url, service }: WebhookClientConfig, query: string): Target {
     if (url !== undefined) {
-      const parsed = new URL(url);
+      const parsed = new URL(url + query);
       const host = parsed.hostname.replace(/^\[|\]$/g, '');
       return { url: parsed, host, servername: isIP(host) === 0 ? host : '' };
     }
     if (service === undefined) throw new WebhookCallError('neither url nor service is given');
     const { name, namespace, path = '', port = 443 } = service;
     const servername = `${name}.${namespace}.svc`;
-    const target = new URL(`https://${servername}:${port}${path.startsWith('/') ? '' : '/'}${path}`);
     const row = this.#registry.require('', 'v1', 'services');
     const object = this.#registry.hub.cacheOf(row).get(`${namespace}/${name}`)?.object as Service | undefined;
-    const shown = `https://${servername}:${port}${path.startsWith('/') ? '' : '/'}${path}`;
+    const shown = `https://${servername}:${port}${path.startsWith('/') ? '' : '/'}${path}${query}`;
     if (object === undefined) throw new WebhookCallError(`Post ${JSON.stringify(shown)}: service "${name}" not found`);
     const { spec } = object;
     if (spec?.type !== 'ExternalName' && !spec?.ports?.some((one) => one.port === port)) {
@@ -76,7 +74,7 @@ export class WebhookClient {
     if (host === '' || host === 'None') {
       throw new WebhookCallError(`Post ${JSON.stringify(shown)}: no endpoints available for service "${name}"`);
     }
-    return { url: target, host, servername };
+    return { url: new URL(shown), host, servername };
   }
 
   #agent(caBundle: string | undefined): Agent {

@@ -230,7 +230,10 @@ t.test('admission webhooks', async (t) => {
 
     await make('Validating', 'broken', broken('Fail', { service: { namespace: 'default', name: 'none' } }));
     const noService = await http.post(collection, configMap('c3'));
-    t.match(noService.body.message, /Post "https:\/\/none\.default\.svc:443\/": service "none" not found$/);
+    t.match(
+      noService.body.message,
+      /Post "https:\/\/none\.default\.svc:443\/\?timeout=10s": service "none" not found$/,
+    );
     await http.delete(`${base}/validatingwebhookconfigurations/broken`);
 
     await make('Validating', 'broken', broken('Fail', { ...webhook.config('/judge'), caBundle: undefined }));

@@ -1,5 +1,4 @@
 import { ApiError } from '../../../apimachinery/api-error.ts';
-import { parseExact } from '../../../apimachinery/exact-json.ts';
 import type {
   MatchCondition,
   MutatingWebhook,
@@ -8,10 +7,12 @@ import type {
   ValidatingWebhookConfiguration,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
+import { plainNumbers } from '../../../apimachinery/written-numbers.ts';
 import type { Logger } from '../../../log/logger.ts';
 import { DecodeError } from '../../codec/decode.ts';
+import { parseJson } from '../../http/body.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
-import { copyJson, equalJson } from '../../patch/json-value.ts';
+import { copyJson, equalJson, jsonKind } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import { forbidden, internalError } from '../../status-errors.ts';
@@ -141,15 +142,14 @@ export class Webhooks {
       this.#take(webhook, response, request);
       if (!response.allowed) throw denied(webhook.name, response.status);
       if (!response.patch || request.object === undefined || request.operation === 'CONNECT') return;
-      this.#applyPatch(webhook, request, shown, response.patch);
+      this.#applyPatch(webhook, request, shown, operationsOf(webhook, response));
     });
     return true;
   }
 
-  #applyPatch(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceRow, patch: string): void {
+  #applyPatch(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceRow, operations: unknown[]): void {
     const view = objectView(request, shown);
     try {
-      const operations = parseExact(Buffer.from(patch, 'base64').toString());
       view.take(applyJsonPatch(view.show(request.object), operations));
     } catch (error) {
       throw internalError(
@@ -239,7 +239,8 @@ export class Webhooks {
 
   /** What an answer says beside yes or no. */
   #take({ name }: AnyWebhook, response: ReviewResponse, request: AdmissionRequest): void {
-    for (const warning of response.warnings ?? []) request.warn(warning);
+    // No header could carry the others.
+    for (const warning of response.warnings ?? []) if (/^\P{Cc}+$/u.test(warning)) request.warn(warning);
     for (const [key, value] of Object.entries(response.auditAnnotations ?? {})) {
       request.notes?.annotate(`${name}/${key}`, value);
     }
@@ -265,6 +266,16 @@ export class Webhooks {
       throw failed(`received invalid webhook response: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
+}
+
+/** The patch of an answer. One that cannot be read is a failure of the call, which a failure policy may ignore. */
+function operationsOf({ name }: AnyWebhook, { patch = '', patchType }: ReviewResponse): unknown[] {
+  const failed = (why: string) => new FailedCall(`failed calling webhook ${JSON.stringify(name)}: ${why}`);
+  if (patchType !== 'JSONPatch') throw failed(`unsupported patch type ${JSON.stringify(patchType)}`);
+  const undecodable = (why: string) => failed(`received undecodable patch in webhook response: ${why}`);
+  const operations = plainNumbers(parseJson(Buffer.from(String(patch), 'base64').toString(), undecodable)) ?? [];
+  if (Array.isArray(operations)) return operations;
+  throw undecodable(`json: cannot unmarshal ${jsonKind(operations)} into Go value of type jsonpatch.Patch`);
 }
 
 /** A webhook could not be asked, or answered nonsense. */
