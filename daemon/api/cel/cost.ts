@@ -20,40 +20,62 @@ export const reading = (length: number): number => Math.ceil(length * 0.1);
 export const matching = (length: number, pattern: number): number =>
   times(reading(length + 1), Math.ceil(pattern * 0.25));
 
+/**
+ * Kubernetes' model counts next to nothing for some things that take long, such as compiling a pattern that an expression has put together.
+ * There that keeps one thread of many busy. Here time ends too, well after steps that are counted fairly would have.
+ */
+const objectMs = 3000;
+
 /** What is left for all expressions about one object. */
 export class CostBudget {
   #left: number;
+  #msLeft: number;
 
-  constructor(limit: number = objectLimit) {
+  constructor(limit: number = objectLimit, ms: number = objectMs) {
     this.#left = limit;
+    this.#msLeft = ms;
   }
 
   get isSpent(): boolean {
-    return this.#left < 0;
+    return this.#left < 0 || this.#msLeft < 0;
   }
 
-  charge(cost: number): void {
+  get msLeft(): number {
+    return this.#msLeft;
+  }
+
+  charge(cost: number, ms: number): void {
     this.#left -= cost;
+    this.#msLeft -= ms;
   }
 }
 
 /** Of the expression that is being evaluated: that never waits, so there is one at a time. */
 let spent = 0;
+let deadline = Number.POSITIVE_INFINITY;
+let calls = 0;
+const callsPerGlance = 64;
 
 /** Counts steps, and ends the evaluation at its limit. To be called before the work is done. */
 export function spend(cost: number): void {
   spent += cost;
   if (spent > callLimit) throw new CelCostError();
+  if (++calls < callsPerGlance) return;
+  calls = 0;
+  if (performance.now() > deadline) throw new CelCostError();
 }
 
 /** Runs one evaluation, which may be within another, and charges `budget` with it. */
-export function metered<T>(evaluate: () => T, budget: CostBudget | undefined): T {
-  const outer = spent;
+export function metered<T>(evaluate: () => T, budget: CostBudget = new CostBudget()): T {
+  const outer = { spent, deadline };
+  const began = performance.now();
   spent = 0;
+  deadline = Math.min(deadline, began + budget.msLeft);
   try {
     return evaluate();
   } finally {
-    budget?.charge(spent);
-    spent = outer;
+    // The time of an inner one is part of that of the outer.
+    budget.charge(spent, outer.deadline === Number.POSITIVE_INFINITY ? performance.now() - began : 0);
+    ({ spent, deadline } = outer);
   }
 }

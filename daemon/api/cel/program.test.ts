@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { metered } from './cost.ts';
+import { CostBudget, metered } from './cost.ts';
 import { CelCompileError, CelCostError, CelRuntimeError } from './errors.ts';
 import { fromCel, toCel } from './json-values.ts';
 import { standardFunctions } from './library/standard.ts';
@@ -110,7 +110,7 @@ t.test('an expression ends at the limit of what it may cost, whatever is around 
 });
 
 t.test('messages are maps, and what is optional and not there is left out', async (t) => {
-  const json = (expression: string) => metered(() => fromCel(evaluate(expression, { a: 'x', n: 1 })), undefined);
+  const json = (expression: string) => metered(() => fromCel(evaluate(expression, { a: 'x', n: 1 })));
   t.strictSame(json('Object{spec: Object.spec{replicas: self.n + 1, names: ["a, b: {"]}}'), {
     spec: { replicas: 2, names: ['a, b: {'] },
   });
@@ -132,6 +132,14 @@ t.test('what doubles ends at the limit too, long before the heap is full', async
     `"%s".format(${doubled('dyn(1)', 'dyn([x, x])')})`,
   ];
   for (const expression of costly) t.throws(() => evaluate(expression), new CelCostError(), expression.slice(0, 50));
+});
+
+t.test('an expression ends when its time is over, however few steps it has taken', async (t) => {
+  const program = new Program('lists.range(1000).all(a, "a".matches("a{" + string(a) + "}") || true)', environment);
+  const budget = new CostBudget(undefined, 1);
+  t.throws(() => program.evaluate({}, budget), new CelCostError());
+  t.ok(budget.isSpent);
+  t.equal(evaluate('lists.range(1000).all(a, a >= 0)'), true, 'the next has its own time');
 });
 
 t.test('what is too deep or too large is refused, not tried', async (t) => {

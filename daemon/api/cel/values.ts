@@ -216,8 +216,12 @@ export function equal(left: Value, right: Value): boolean {
 
 const order = <T>(left: T, right: T): number => (left < right ? -1 : left > right ? 1 : 0);
 
-/** JavaScript orders texts by their halves of code points. */
-const beyondFirstPlane = /[\ud800-\udfff]/;
+/** By code points. JavaScript puts those that it keeps in two halves before some that it does not. */
+function compareTexts(left: string, right: string): number {
+  let at = 0;
+  while (at < left.length && left.charCodeAt(at) === right.charCodeAt(at)) at++;
+  return (left.codePointAt(at) ?? -1) - (right.codePointAt(at) ?? -1);
+}
 
 /** Below, at or above zero. Fails for values without an order; a NaN among numbers yields NaN unless it `mustOrder`. */
 export function compare(left: Value, right: Value, mustOrder = true): number {
@@ -229,8 +233,6 @@ export function compare(left: Value, right: Value, mustOrder = true): number {
   if (typeOfValue(left) !== typeOfValue(right)) fail('no such overload');
   if (left instanceof Count) return order(left.value, (right as Count).value);
   if (left instanceof Uint8Array) return Buffer.compare(left, right as Uint8Array);
-  if (typeof left === 'string' && beyondFirstPlane.test(left + right)) {
-    return Buffer.compare(Buffer.from(left), Buffer.from(right as string));
-  }
+  if (typeof left === 'string') return compareTexts(left, right as string);
   return typeof left === 'object' ? fail('no such overload') : order<unknown>(left, right);
 }

@@ -7,7 +7,7 @@ const glanceEvery = 16;
 
 export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** The share of the thread that one long piece of work has: all that is left over, and about a third of a busy one. */
+/** The share of the thread that one long piece of work has: all that is left over, and about a seventh of a busy one. */
 export class Turns {
   #until = performance.now() + turnMs;
   #items = 0;
@@ -26,8 +26,8 @@ export class Turns {
       before = now;
       await nextTurn();
       now = performance.now();
-    } while (now - before > shortTurnMs / 4 && now - began < turnMs);
-    this.#until = now + Math.min(turnMs, Math.max(shortTurnMs, (now - began) / 2));
+    } while (now - before > shortTurnMs / 4 && now - began < 3 * turnMs);
+    this.#until = now + Math.min(turnMs, Math.max(shortTurnMs, (now - began) / 6));
   }
 }
 

@@ -34,6 +34,8 @@ function charAt(text: string, index: bigint): string {
 const search = (method: 'indexOf' | 'lastIndexOf') => (text: string, wanted: string, from?: bigint) => {
   if (from !== undefined && from < 0n) fail(`index out of range: ${from}`);
   if (from !== undefined && from >= lengthOf(text)) return wanted === '' ? BigInt(lengthOf(text)) : -1n;
+  // Backwards, V8 tries every place in turn.
+  if (method === 'lastIndexOf') spend(Math.floor((text.length * wanted.length) / 1000));
   const found = text[method](wanted, from === undefined ? undefined : substring(text, 0n, from).length);
   return BigInt(found < 0 ? found : lengthOf(text.slice(0, found)));
 };
@@ -61,6 +63,7 @@ function replacedSize(text: Extent, old: Extent, fresh: Extent): number {
 }
 
 function join(list: readonly Value[], separator = ''): string {
+  spend(Math.floor(list.length / 20));
   const odd = list.find((item) => typeof item !== 'string');
   return odd === undefined ? list.join(separator) : fail(`join: invalid input: ${longTypeName(typeOfValue(odd))}`);
 }
@@ -101,6 +104,7 @@ function findAll(text: string, pattern: string, most = -1n): string[] {
   const found: string[] = [];
   let end = -1;
   while ((most < 0n || found.length < most) && matcher.find()) {
+    spend(1);
     // An empty match right after another is none.
     if (matcher.end() > end) found.push(matcher.group() ?? '');
     end = matcher.end();
