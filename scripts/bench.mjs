@@ -34,7 +34,7 @@ let failures = 0;
 for (const name of benches) {
   console.log(`\n== ${name}`);
   const program = bundled.includes(name)
-    ? ['--enable-source-maps', join(root, 'dist/bench', `${name}.js`)]
+    ? ['--v8-pool-size=0', '--enable-source-maps', join(root, 'dist/bench', `${name}.js`)]
     : ['--import=tsx', join(root, 'test/bench', `${name}.ts`)];
   const result = spawnSync(process.execPath, [...program, ...options], {
     cwd: root,

@@ -10,7 +10,8 @@ if (process.getuid() !== 0) {
 setup(['build', 'run']);
 const daemon = spawn(
   process.execPath,
-  [fileURLToPath(new URL('../dist/balsad.js', import.meta.url)), ...process.argv.slice(2)],
+  // As deploy/debian/balsad does, which says why.
+  ['--v8-pool-size=0', fileURLToPath(new URL('../dist/balsad.js', import.meta.url)), ...process.argv.slice(2)],
   {
     stdio: 'inherit',
   },

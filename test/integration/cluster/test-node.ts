@@ -48,7 +48,7 @@ export interface Programs {
 }
 
 export const builtPrograms: Programs = {
-  balsad: [process.execPath, join(root, 'dist/balsad.js')],
+  balsad: [process.execPath, '--v8-pool-size=0', join(root, 'dist/balsad.js')],
   balsactl: [process.execPath, join(root, 'dist/balsactl.js')],
 };
 
