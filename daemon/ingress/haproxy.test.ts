@@ -16,17 +16,16 @@ const routing: Routing = {
   problems: [],
 };
 
+const settings = { httpPort: 80, httpsPort: 0, metricsPort: 0, defaultCertificate: '' };
+
 t.test('a host without haproxy is warned of once, and nothing fails', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'balsa-haproxy-'));
   t.teardown(() => rmSync(dataDir, { recursive: true }));
   const lines: string[] = [];
   const haproxy = new Haproxy({
+    ...settings,
     dataDir,
     runDir: dataDir,
-    httpPort: 80,
-    httpsPort: 0,
-    metricsPort: 0,
-    defaultCertificate: '',
     binary: join(dataDir, 'no-such-program'),
     onLost: () => t.fail('nothing ran'),
     logger: pino({ level: 'warn' }, { write: (line: string) => lines.push(line) }),
@@ -49,12 +48,9 @@ t.test('a process is in the pid file before it has answered, and no longer when 
   const script = `[ "$1" = -c ] && exit 0\nuntil grep -qsx $$ ${pidFile}; do sleep 0.01; done\necho found > ${dataDir}/seen\n`;
   writeFileSync(binary, `#!/bin/sh\n${script}`, { mode: 0o700 });
   const haproxy = new Haproxy({
+    ...settings,
     dataDir,
     runDir: dataDir,
-    httpPort: 80,
-    httpsPort: 0,
-    metricsPort: 0,
-    defaultCertificate: '',
     binary,
     onLost: () => t.fail('nothing served'),
     logger: pino({ level: 'silent' }),

@@ -146,7 +146,10 @@ await t.test('the unpacked balsad becomes Ready, says so to systemd, and answers
   const wires = new Switch(`balsa-sw-deb-${process.pid % 10_000}`, `10.78.${process.pid % 250}`);
   // The wrappers name /usr/lib/balsa; these are the same files where they were unpacked.
   const asInstalled = (name: string): string[] => ['node', inPackage(`usr/lib/balsa/${name}.js`)];
-  t.match(readFileSync(inPackage('usr/bin/balsad'), 'utf8'), /^exec "\$node" \/usr\/lib\/balsa\/balsad\.js "\$@"$/m);
+  t.match(
+    readFileSync(inPackage('usr/bin/balsad'), 'utf8'),
+    /^exec "\$node" --v8-pool-size=0 \/usr\/lib\/balsa\/balsad\.js "\$@"$/m,
+  );
   const node = new TestNode(wires.plug(`balsa-deb-${process.pid % 10_000}`), [], {
     balsad: ['env', `NOTIFY_SOCKET=${socket}`, 'WATCHDOG_USEC=2000000', ...asInstalled('balsad')],
     balsactl: asInstalled('balsactl'),
