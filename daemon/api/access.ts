@@ -51,7 +51,9 @@ export function bearerTokens(
       ...(tokenFile === undefined ? [] : [staticTokens(readFileSync(tokenFile, 'utf8'), tokenFile)]),
       bootstrapTokens((name) => secrets.get(`kube-system/${name}`)?.object as Secret | undefined),
       ...(issuer === undefined ? [] : [openIdConnect(issuer)]),
-      ...(tokenWebhook === undefined ? [] : [webhookTokens(new ReviewWebhook(tokenWebhook, () => tokenReviewTtlMs))]),
+      ...(tokenWebhook === undefined
+        ? []
+        : [webhookTokens(new ReviewWebhook(tokenWebhook, () => tokenReviewTtlMs), audiences)]),
     ],
     audiences,
   );

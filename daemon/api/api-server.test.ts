@@ -428,7 +428,7 @@ t.test('a profile and the metrics of the store', async (t) => {
   t.ok(profile.body.nodes.length > 1);
   const { text } = await http.get('/metrics');
   t.match(text, /^apiserver_storage_objects\{resource="configmaps"\} [1-9]/m);
-  t.match(text, /^etcd_request_duration_seconds_count\{operation="update",type="configmaps"\} [1-9]/m);
+  t.match(text, /^etcd_request_duration_seconds_count\{operation="create",group="",resource="configmaps"\} [1-9]/m);
 });
 
 t.test('watch', async (t) => {

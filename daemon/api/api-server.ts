@@ -25,7 +25,7 @@ import { parseAuditPolicy } from './audit/policy.ts';
 import { ClientCertificateAuthenticator, type ClientTrust } from './authentication/client-certificate.ts';
 import { legacyTokens } from './authentication/legacy-token.ts';
 import { RequestHeaderAuthenticator } from './authentication/request-header.ts';
-import { type LiveUid, ServiceAccountTokens, serviceAccountTokens } from './authentication/service-account-token.ts';
+import { ServiceAccountTokens, serviceAccountTokens } from './authentication/service-account-token.ts';
 import type { AuthorizerChain } from './authorization/authorizer.ts';
 import { NodeAuthorizer } from './authorization/node.ts';
 import { RbacAuthorizer } from './authorization/rbac.ts';
@@ -57,7 +57,8 @@ import { trackUpdate } from './patch/managed-fields.ts';
 import type { Fence } from './registry/fence.ts';
 import { Registry } from './registry/registry.ts';
 import { followServiceRanges, reserveForServices } from './registry/service-reservations.ts';
-import { countObjects, measuredStore } from './registry/storage-metrics.ts';
+import { measuredStore, measureStorage } from './registry/storage-metrics.ts';
+import { cacheKey } from './registry/stored-object.ts';
 import { ResourceApi, type VirtualResource } from './resource-api.ts';
 import { resourceMetrics } from './resourcemetrics/resource-metrics.ts';
 import { NodeUsage, type StatsSummary } from './resourcemetrics/usage.ts';
@@ -132,7 +133,7 @@ const compactEveryMs = 5 * 60_000;
 /** Starts the API server and resolves when it serves. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { logger } = options;
-  const measured = measuredStore(options.store);
+  const measured = measuredStore(options.store, resourceRows);
   const encryptionLogger = logger.child({ part: 'encryption' });
   const keys =
     options.encryptionConfig === undefined
@@ -192,14 +193,14 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const webhookClient: WebhookClient = new WebhookClient(registry);
   const admissionVariables: AdmissionVariables = new AdmissionVariables(registry, authorizer);
 
-  const liveUid: LiveUid = (resource, namespace, name) => {
-    const object = cacheOf('', resource).get(namespace === '' ? name : `${namespace}/${name}`)?.object;
-    const { uid, deletionTimestamp } = object?.metadata ?? {};
-    // A finalizer keeps the object, but its tokens only for another minute.
-    return deletionTimestamp !== undefined && Date.now() > Date.parse(deletionTimestamp) + 60_000 ? undefined : uid;
-  };
   const { issuer } = options.serviceAccount;
-  const tokens = new ServiceAccountTokens({ ...options.serviceAccount, liveUid });
+  const tokens = new ServiceAccountTokens({
+    ...options.serviceAccount,
+    objects: {
+      metadataOf: (resource, namespace, name) => cacheOf('', resource).get(cacheKey(namespace, name))?.object.metadata,
+      catchUp: () => registry.reads.reach(undefined),
+    },
+  });
   const audiences = [issuer];
   const bearers = bearerTokens(
     access,
@@ -239,7 +240,6 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
         resource,
       ]),
     ),
-    creators: new Map(),
     readElsewhere: (path, identity) => aggregator.read(path, identity),
     connect: async (context, row) => {
       // Reading a log is a read.
@@ -338,6 +338,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       fairness,
     }),
     fairness,
+    isServed: (resource) => api.serves(resource),
     seatsOf: (info) => seatsOf(info, registry),
     requestTimeoutMs,
     aggregated: (context) => aggregator.serve(context),
@@ -381,7 +382,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     logger.warn({ err: error }, 'cannot register the API services'),
   );
   const stopFollowing = keys?.follow();
-  const stopCounting = countObjects(registry);
+  const stopCounting = measureStorage(registry, store);
   const stopCompaction = compactRegularly(store, logger);
   const url = `https://${bracketed(options.listen.host === '0.0.0.0' || options.listen.host === '::' ? options.advertiseAddress : options.listen.host)}:${port}`;
   logger.info({ url, ms: Math.round(performance.now() - startedAt) }, 'the API server is ready');

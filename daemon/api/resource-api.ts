@@ -1,12 +1,13 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
+import { apiVersionOf, type KubernetesObject } from '../apimachinery/resource.ts';
 import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';
 import type { Identity, PatchType } from '../client/api-client.ts';
 import type { AdmissionRequest } from './admission/admission.ts';
 import type { AuthorizerChain } from './authorization/authorizer.ts';
 import type { RbacAuthorizer } from './authorization/rbac.ts';
-import type { RequestBody } from './codec/decode-body.ts';
+import type { BodyKind, RequestBody } from './codec/decode-body.ts';
 import { decodeBody, strictWarnings } from './codec/decode-body.ts';
+import type { ResourceRequest } from './http/request-info.ts';
 import type { HandlerContext } from './http/resource-handler.ts';
 import { applyServerSide } from './patch/apply.ts';
 import { withManagedFields } from './patch/managers.ts';
@@ -30,8 +31,6 @@ export interface SubresourceCreate {
   readonly body: KubernetesObject;
   readonly write: WriteRequest;
 }
-
-type BodyKind = Pick<Resource, 'group' | 'version' | 'kind' | 'definition'>;
 
 /** A subresource that is created (POST) rather than read and replaced: `pods/binding`. */
 export interface CreatedSubresource {
@@ -65,21 +64,11 @@ export interface VirtualResource {
   readonly verbs?: readonly string[];
 }
 
-/** A create that needs more than the registry does by itself: `services` take an address. */
-export type Creator = (request: {
-  readonly api: ResourceApi;
-  readonly row: ResourceRow;
-  readonly namespace: string;
-  readonly body: RequestBody;
-  readonly write: WriteRequest;
-}) => Promise<StoredObject>;
-
 export interface ResourceApiTables {
   /** By `pods/binding`. */
   readonly subresources: ReadonlyMap<string, CreatedSubresource>;
   /** By `authorization.k8s.io/v1/subjectaccessreviews`. */
   readonly virtual: ReadonlyMap<string, VirtualResource>;
-  readonly creators: ReadonlyMap<string, Creator>;
   readonly connect: (context: HandlerContext, row: ResourceRow) => Promise<void>;
   /** GETs what an extension server serves; undefined when none serves the path. */
   readonly readElsewhere: (path: string, identity: Identity) => Promise<object | undefined>;
@@ -92,7 +81,6 @@ export class ResourceApi {
   readonly rbac: RbacAuthorizer;
   readonly subresources: ResourceApiTables['subresources'];
   readonly virtual: ResourceApiTables['virtual'];
-  readonly creators: ResourceApiTables['creators'];
   readonly connect: ResourceApiTables['connect'];
   readonly readElsewhere: ResourceApiTables['readElsewhere'];
   readonly scale: ScaleApi;
@@ -103,10 +91,15 @@ export class ResourceApi {
     this.rbac = rbac;
     this.subresources = tables.subresources;
     this.virtual = tables.virtual;
-    this.creators = tables.creators;
     this.connect = tables.connect;
     this.readElsewhere = tables.readElsewhere;
     this.scale = new ScaleApi(registry);
+  }
+
+  serves({ group, version, resource, subresource }: ResourceRequest): boolean {
+    const row = this.registry.row(group, version, resource);
+    if (row === undefined) return subresource === '' && this.virtual.has(`${group}/${version}/${resource}`);
+    return subresource === '' || row.handle.subresources.includes(subresource);
   }
 
   /** POST to a subresource: admission is asked about what is posted, not about the writes that follow from it. */

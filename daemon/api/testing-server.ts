@@ -1,11 +1,17 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLogger } from '../log/logger.ts';
 import { MemoryStore } from '../store/memory.ts';
 import type { Store } from '../store/store.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from './api-server.ts';
+import {
+  clientCertificate,
+  newAuthority,
+  newKey,
+  servingCertificate,
+  type TestingPair,
+} from './testing-certificates.ts';
 
 /** An API server over a store in memory with throwaway certificates, for tests and benches. */
 export interface TestingServer {
@@ -23,65 +29,20 @@ export interface TestingServer {
   stop(): Promise<void>;
 }
 
-function openssl(args: readonly string[], directory: string): void {
-  execFileSync('openssl', args, { cwd: directory, stdio: ['ignore', 'ignore', 'ignore'] });
-}
-
 export async function startTestingServer(
   options: {
     readonly store?: Store;
     readonly logLevel?: string;
+    readonly authority?: TestingPair;
     /** What else differs from the defaults below. */
     readonly settings?: Partial<ApiServerOptions>;
   } = {},
 ): Promise<TestingServer> {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-api-'));
-  const read = (file: string) => readFileSync(join(directory, file), 'utf8');
-  const newKey = (name: string) =>
-    openssl(['ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', `${name}.key`], directory);
-  newKey('ca');
-  openssl(
-    ['req', '-x509', '-new', '-key', 'ca.key', '-subj', '/CN=balsa-test-ca', '-days', '2', '-out', 'ca.crt'],
-    directory,
-  );
-  let serial = 1;
-  const certificate = (subject: string, extensions: string) => {
-    const name = `c${serial++}`;
-    newKey(name);
-    writeFileSync(join(directory, `${name}.ext`), extensions);
-    openssl(['req', '-new', '-key', `${name}.key`, '-subj', subject, '-out', `${name}.csr`], directory);
-    openssl(
-      [
-        'x509',
-        '-req',
-        '-in',
-        `${name}.csr`,
-        '-CA',
-        'ca.crt',
-        '-CAkey',
-        'ca.key',
-        '-set_serial',
-        String(serial),
-        '-days',
-        '2',
-        '-extfile',
-        `${name}.ext`,
-        '-out',
-        `${name}.crt`,
-      ],
-      directory,
-    );
-    return { cert: read(`${name}.crt`), key: read(`${name}.key`) };
-  };
-  const serving = certificate(
-    '/CN=kube-apiserver',
-    'subjectAltName=IP:127.0.0.1,DNS:localhost\nextendedKeyUsage=serverAuth\n',
-  );
-  const clientCertificate = (name: string, groups: readonly string[]) =>
-    certificate(`${groups.map((group) => `/O=${group}`).join('')}/CN=${name}`, 'extendedKeyUsage=clientAuth\n');
-  const admin = clientCertificate('admin', ['system:masters']);
-  newKey('sa');
-  const ca = read('ca.crt');
+  const { authority = newAuthority('balsa-test-ca') } = options;
+  const serving = servingCertificate(authority, 'IP:127.0.0.1,DNS:localhost');
+  const admin = clientCertificate(authority, 'admin', ['system:masters']);
+  const ca = authority.cert;
   const store = options.store ?? new MemoryStore();
   const api = await startApiServer({
     store,
@@ -89,12 +50,12 @@ export async function startTestingServer(
     advertiseAddress: '192.0.2.1',
     tls: { cert: serving.cert, key: serving.key, clientCa: ca },
     serviceAccount: {
-      signingKey: read('sa.key'),
+      signingKey: newKey(),
       verificationKeys: [],
       issuer: 'https://kubernetes.default.svc.cluster.local',
     },
     kubeletClient: { ...admin, ca },
-    proxyClient: clientCertificate('front-proxy-client', []),
+    proxyClient: clientCertificate(authority, 'front-proxy-client'),
     serviceCidr: '10.96.0.0/12',
     nodePortRange: { from: 30000, to: 32767 },
     clusterDomain: 'cluster.local',
@@ -124,9 +85,8 @@ export async function startTestingServer(
     store,
     ca,
     admin,
-    clientCertificate,
-    servingCertificate: (address) =>
-      certificate('/CN=kubelet', `subjectAltName=IP:${address}\nextendedKeyUsage=serverAuth\n`),
+    clientCertificate: (name, groups) => clientCertificate(authority, name, groups),
+    servingCertificate: (address) => servingCertificate(authority, `IP:${address}`),
     kubeconfig,
     async stop() {
       await api.stop();

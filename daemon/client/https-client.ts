@@ -333,7 +333,7 @@ function identityOf(cert: string | undefined): Identity {
   const parts = new X509Certificate(cert).subject.split('\n');
   const valuesOf = (field: string): string[] =>
     parts.filter((part) => part.startsWith(`${field}=`)).map((part) => part.slice(field.length + 1));
-  return { name: valuesOf('CN')[0] ?? '', groups: valuesOf('O') };
+  return { name: valuesOf('CN').at(-1) ?? '', groups: valuesOf('O') };
 }
 
 /** A client of one or more API servers over HTTP/2 and TLS, with a certificate or a token. */

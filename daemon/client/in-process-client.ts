@@ -142,13 +142,7 @@ export class InProcessClient implements ApiClient {
     // As over HTTP, the name of what is to be created does not count.
     this.#authorize('create', resource, namespace, '', options.subresource);
     return this.#call(async () => {
-      const write = this.#write(options);
-      const creator = this.#api.creators.get(`${resource.group}/${resource.resource}`);
-      const body = { value: object };
-      const stored =
-        creator === undefined
-          ? await this.#api.registry.writes.create(row, namespace, body, write)
-          : await creator({ api: this.#api, row, namespace, body, write });
+      const stored = await this.#api.registry.writes.create(row, namespace, { value: object }, this.#write(options));
       return stored.object as T;
     });
   }

@@ -11,6 +11,7 @@ import { type Http2Stream, ignoring, type StreamHandler } from '../http2/stream.
 import type { Logger } from '../log/logger.ts';
 import { followRenewals, type Renewals } from '../tls/renewals.ts';
 import { isClientRevoked, type Revocations } from '../tls/revocations.ts';
+import { commonNameOf } from '../tls/subject.ts';
 import { frame, Unframer } from './framing.ts';
 import { type CallStatus, encodeMessage, GrpcError, grpcStatus, statusOf, unimplemented } from './status.ts';
 
@@ -243,8 +244,7 @@ class SocketCaller implements Caller {
   }
 
   get commonName(): string | undefined {
-    const name = this.#socket instanceof TLSSocket ? this.#socket.getPeerCertificate()?.subject?.CN : undefined;
-    return Array.isArray(name) ? name[0] : name;
+    return this.#socket instanceof TLSSocket ? commonNameOf(this.#socket.getPeerCertificate()?.subject) : undefined;
   }
 
   get gone(): AbortSignal {

@@ -1,6 +1,7 @@
 import type { Answer } from '../../daemon/api/testing-http.ts';
 import { comparable, setDifferences, valueDifferences } from './differences.ts';
 import type { Pair } from './pair.ts';
+import { withoutProse } from './surveys/publication.ts';
 
 type Json = Answer['body'];
 
@@ -39,8 +40,8 @@ const defaultObjects = [
 
 /** What a new server has and says of itself: discovery, the schemas of OpenAPI, default roles and other objects. */
 export async function compareCatalogue(pair: Pair): Promise<void> {
-  const compare = async (path: string, view: (body: Json) => unknown): Promise<Json[]> => {
-    const bodies = (await pair.send({ method: 'GET', path })).map((answer) => comparable(answer).body);
+  const compare = async (path: string, view: (body: Json) => unknown, headers = {}): Promise<Json[]> => {
+    const bodies = (await pair.send({ method: 'GET', path, headers })).map((answer) => comparable(answer).body);
     pair.report.add(path, valueDifferences(view(bodies[0]), view(bodies[1])));
     return bodies;
   };
@@ -60,6 +61,25 @@ export async function compareCatalogue(pair: Pair): Promise<void> {
               : value,
         ),
       ),
+    );
+  }
+  await compare('/openapi/v3', ({ paths }) => byName(Object.keys(paths), String));
+  for (const path of ['/openapi/v2', '/openapi/v3/api/v1', '/openapi/v3/apis/apps/v1', '/openapi/v3/version'])
+    await compare(path, (document) => withoutProse(document.paths, document));
+  const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+  for (const path of ['/api', '/apis']) {
+    const resourcesOf = ({ resources, ...version }: Json) => ({
+      ...version,
+      ...byName(resources, ({ resource }) => resource),
+    });
+    await compare(
+      path,
+      ({ items }) =>
+        byName(
+          items.map((item: Json) => ({ ...item, versions: item.versions.map(resourcesOf) })),
+          ({ metadata }) => metadata.name,
+        ),
+      { accept },
     );
   }
   for (const path of defaultObjects) {

@@ -57,6 +57,10 @@ function withoutOrderAndProse(key: string, value: unknown): unknown {
 const withoutDumps = (message: string) =>
   message.replace(/value: (\[?\{.*\}\]?|\[\]|null)(?=: |$)/, 'value: {...}').replace(/\n@@ .*/s, '');
 
+/** A value without what two servers cannot agree on. */
+export const settledValue = (value: unknown): Answer['body'] =>
+  JSON.parse(settled(JSON.stringify(value)), withoutOrderAndProse);
+
 /** What is compared of an answer. */
 export interface Comparable {
   readonly code: number;
@@ -68,14 +72,13 @@ export interface Comparable {
 }
 
 export function comparable({ code, headers, text, body: sent }: Answer): Comparable {
-  const read = (value: unknown) => JSON.parse(settled(JSON.stringify(value)), withoutOrderAndProse);
   const events = text.startsWith('{"type":')
     ? text
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line))
     : undefined;
-  const body = read(events ?? sent ?? text);
+  const body = settledValue(events ?? sent ?? text);
   const answer = {
     code,
     type: headers['content-type'],
@@ -84,7 +87,7 @@ export function comparable({ code, headers, text, body: sent }: Answer): Compara
   };
   if (body.status !== 'Failure') return { ...answer, causes: [] };
   const [, refusal, echo] = /^(.*: echo )(\{.*)/.exec(body.message) ?? [];
-  if (echo !== undefined) return { ...answer, causes: [refusal!], body: read(JSON.parse(echo)) };
+  if (echo !== undefined) return { ...answer, causes: [refusal!], body: settledValue(JSON.parse(echo)) };
   const causes: { field?: string; message: string }[] = code === 422 ? (body.details?.causes ?? []) : [];
   if (causes.length === 0) return { ...answer, causes: [`${code} ${body.message}`] };
   // The rest of the message lists the causes.

@@ -22,8 +22,14 @@ const managers = /\.metadata\.managedFields/;
 const newer: readonly KnownDifference[] = [
   {
     why: 'fields, kinds and required fields',
-    title: /^\/openapi|^\/apis\/admissionreg/,
+    title: /^\/openapi|^\/apis(\/admissionreg|$)/,
     line: /^\S+ is \{.*, not undefined$|\.required is|\.enum is \[|list-type is undefined/,
+  },
+  { why: 'shards of lists', title: /openapi|^publication/, line: /\.shardSelector is/ },
+  {
+    why: 'pods with a user namespace may unmask /proc',
+    title: /^standards/,
+    line: /^missing warning .*baseline:latest\S+ procMount/,
   },
   { why: 'stored versions', line: /storageVersionHash/ },
   { why: 'rules for restarting containers', title: /restartPolicyRules/, line: any },
@@ -135,7 +141,18 @@ const meant: readonly KnownDifference[] = [
     title: / IPAddress#.* as a table/,
     line: /^\.rows\[0\]\.cells is (\[.*)\], not \1,"<age>"\]$/,
   },
-  { why: 'a list that the schema requires is empty, not null', line: /\.(limits|rules|drivers) is \[\], not null/ },
+  {
+    why: 'a list that the schema requires is empty, not null',
+    line: /\.(limits|\w*[rR]ules|drivers) is \[\], not null/,
+  },
+  { why: 'an ID token must name somebody', title: /^tokens: .*an empty name/, line: any },
+  { why: 'a webhook that fails is named', title: /^delegation: .*broken/, line: /status 400.*unknown reason/ },
+  { why: 'a path is passed on as it came', title: /^aggregation: a read/, line: /a%2Fb/ },
+  {
+    why: 'audit records say more of refused requests',
+    title: /^audit of/,
+    line: /^\.\w+\.(response(Status\.\w+|Object)|requestObject|objectRef\.name|\S+deprecated) is [{"].*, not undefined$/,
+  },
   {
     why: 'more is served: tables of subresources, selectors of ReplicaSets and nodes',
     title:
@@ -184,9 +201,9 @@ const left: readonly KnownDifference[] = [
     line: /^\.metadata/,
   },
   {
-    why: 'OpenAPI lacks types that no kind has',
+    why: 'OpenAPI does not say that options and events of watches are kinds of every group',
     title: /^\/openapi/,
-    line: /(DeleteOptions\S+kind|APIResource(List)?|WatchEvent|RawExtension) is undefined/,
+    line: /(DeleteOptions|WatchEvent)\S+kind is undefined/,
   },
   {
     why: 'permissions for features that Balsa lacks',
@@ -197,6 +214,31 @@ const left: readonly KnownDifference[] = [
     title:
       /^expressions: .*(self\.i = |& self\.b$|"a" 1|\(,\)|== "(a|\\d")$|#|`|find\("\(|"1\.2\.[x3]"\)\.\w+\(\) == \d$|authorizer)/,
     line: otherWords,
+  },
+  {
+    why: 'why a token is refused is said in other words',
+    title: /^tokens: .*(forged|odd|not valid yet|in words)/,
+    line: /^\.review\.error is ".*", not "/,
+  },
+  {
+    why: "critical extensions of a client's own certificate are not looked at",
+    title: /^certificates: .*critical/,
+    line: any,
+  },
+  {
+    why: 'dumps of priority levels do not show what is being served',
+    title: /^fairness: dump_(requests|queues of queued)/,
+    line: any,
+  },
+  {
+    why: 'headers that no client reads',
+    title: /^(audit of|aggregation: a re[df])/,
+    line: /^\.headers\.(x-content-type-options|vary|cache-control is "public"|x-kubernetes-pf)/,
+  },
+  {
+    why: 'audit records show options, empty values and unknown fields of a patch otherwise',
+    title: /^audit of/,
+    line: /\.requestObject(\.(kind|apiVersion|metadata(\.managedFields|\S+behavior)?|spec\.expirationSeconds) is| is undefined.*Gadget)|mutated\\":false/,
   },
   { why: 'a webhook that changes the kind is not heard', title: /^matching: .*"\/kind"/, line: any },
   { why: 'a part of an apply configuration may be named as any other', title: /^policies: > misnamed/, line: any },

@@ -35,11 +35,20 @@ export interface KubeApiserver {
   stop(): Promise<void>;
 }
 
-/** Kubernetes' own API server, ready, set up as `beside` is. `etcd`: `host:port`. `hasMutatingPolicies`: in v1beta1, which Balsa does not serve. */
+/** By their names without dashes. */
+export type Flags = Readonly<Record<string, string | number | boolean>>;
+
+/** The original has them in v1beta1, which Balsa does not serve. */
+export const mutatingPolicyFlags: Flags = {
+  'feature-gates': [...featureGates, 'MutatingAdmissionPolicy'].map((gate) => `${gate}=true`).join(),
+  'runtime-config': 'admissionregistration.k8s.io/v1beta1=true',
+};
+
+/** Kubernetes' own API server, ready, set up as `beside` is but for `more`. `etcd`: `host:port`. */
 export async function startKubeApiserver(
   beside: TestingServer,
   etcd: string,
-  hasMutatingPolicies = false,
+  more: Flags = {},
 ): Promise<KubeApiserver> {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-original-'));
   const file = (name: string, text: string) => {
@@ -64,10 +73,8 @@ export async function startKubeApiserver(
     'authorization-mode': 'Node,RBAC',
     'enable-admission-plugins': 'NodeRestriction',
     'allow-privileged': true,
-    'feature-gates': [...featureGates, ...(hasMutatingPolicies ? ['MutatingAdmissionPolicy'] : [])]
-      .map((gate) => `${gate}=true`)
-      .join(),
-    'runtime-config': `admissionregistration.k8s.io/v1beta1=${hasMutatingPolicies}`,
+    'feature-gates': featureGates.map((gate) => `${gate}=true`).join(),
+    ...more,
   };
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const program = startProgram('kube-apiserver', args, directory);

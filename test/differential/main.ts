@@ -1,20 +1,36 @@
 // npm run test:differential [-- <part> [<pattern>]]: tells Balsa and Kubernetes' own API server the same, and prints how their answers differ.
 
 import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { compareAudit } from './audit.ts';
 import { compareCatalogue } from './catalogue.ts';
 import { runControlPlane } from './control-plane.ts';
 import { compareFields } from './fields.ts';
+import { compareHandover } from './handover.ts';
 import { compareHistories } from './histories.ts';
-import { type Pair, startPair } from './pair.ts';
+import { mutatingPolicyFlags } from './kube-apiserver.ts';
+import { type Pair, type Part, type Setup, startPair } from './pair.ts';
 import { programPath } from './programs.ts';
+import { Report } from './report.ts';
 import { compareScripts } from './scripts.ts';
+import { compareSurveys } from './surveys.ts';
 
-const parts: Readonly<Record<string, (pair: Pair, only: RegExp) => Promise<void>>> = {
-  catalogue: compareCatalogue,
-  scripts: compareScripts,
-  'control-plane': runControlPlane,
-  fields: compareFields,
-  histories: compareHistories,
+const onPair =
+  (compare: (pair: Pair, only: RegExp) => Promise<void>, setup: Setup = {}): Part =>
+  ({ withPair, only }) =>
+    withPair(setup, (pair) => compare(pair, only));
+
+const parts: Readonly<Record<string, Part>> = {
+  catalogue: onPair(compareCatalogue),
+  scripts: onPair(compareScripts, { flags: mutatingPolicyFlags }),
+  audit: compareAudit,
+  surveys: compareSurveys,
+  handover: compareHandover,
+  'control-plane': onPair(runControlPlane),
+  fields: onPair(compareFields),
+  histories: onPair(compareHistories),
 };
 
 const [wanted, only = ''] = process.argv.slice(2);
@@ -36,12 +52,20 @@ if (process.env['BALSA_ISOLATED'] === undefined) {
 
 for (const name of wanted === undefined ? Object.keys(parts) : [wanted]) {
   console.log(`== ${name}`);
-  const pair = await startPair(name === 'scripts');
+  const report = new Report();
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-differential-'));
   try {
-    await parts[name]!(pair, new RegExp(only));
+    await parts[name]!({
+      only: new RegExp(only),
+      directory,
+      async withPair(setup, use) {
+        const pair = await startPair(setup, report);
+        await use(pair).finally(() => pair.stop());
+      },
+    });
   } finally {
-    await pair.stop();
+    rmSync(directory, { recursive: true });
   }
-  pair.report.printSummary();
-  if (!pair.report.isClean) process.exitCode = 1;
+  report.printSummary();
+  if (!report.isClean) process.exitCode = 1;
 }

@@ -1,9 +1,13 @@
+import type { ApiServerOptions } from '../../daemon/api/api-server.ts';
+import type { TestingPair } from '../../daemon/api/testing-certificates.ts';
 import { type Answer, TestingHttp } from '../../daemon/api/testing-http.ts';
 import { startTestingServer, type TestingServer } from '../../daemon/api/testing-server.ts';
+import { createLogger } from '../../daemon/log/logger.ts';
+import { ExternalStore } from '../../daemon/store/external.ts';
 import { startDebianEtcd } from '../integration/cluster/debian-etcd.ts';
 import { comparable, differencesOf } from './differences.ts';
-import { startKubeApiserver } from './kube-apiserver.ts';
-import { Report } from './report.ts';
+import { type Flags, startKubeApiserver } from './kube-apiserver.ts';
+import type { Report } from './report.ts';
 
 export interface Request {
   readonly method: string;
@@ -18,6 +22,7 @@ export type Both<T> = readonly [T, T];
 /** Two API servers without controllers that are told the same. */
 export interface Pair {
   readonly balsa: TestingServer;
+  readonly original: TestingServer;
   readonly report: Report;
   /** Asks both. `request` as a function makes one for each side, by its place in `Both`. */
   send(request: Request | ((side: 0 | 1) => Request)): Promise<Both<Answer>>;
@@ -26,15 +31,28 @@ export interface Pair {
   stop(): Promise<void>;
 }
 
-/** `hasMutatingPolicies`: the original has them too, and is asked in the version that it has them in. */
-export async function startPair(hasMutatingPolicies = false): Promise<Pair> {
-  const [balsa, etcd] = await Promise.all([startTestingServer(), startDebianEtcd()]);
-  const original = await startKubeApiserver(balsa, etcd.endpoint, hasMutatingPolicies).catch(async (error: unknown) => {
+/** The same, said to Balsa and to the original. */
+export interface Setup {
+  readonly settings?: Partial<ApiServerOptions>;
+  readonly flags?: Flags;
+  readonly authority?: TestingPair;
+}
+
+/** One part of the comparison. `only`: which of its cases are wanted. `directory`: for its files. `withPair`: starts a pair for `use`. */
+export type Part = (given: {
+  readonly only: RegExp;
+  readonly directory: string;
+  withPair(setup: Setup, use: (pair: Pair) => Promise<void>): Promise<void>;
+}) => Promise<void>;
+
+export async function startPair({ flags, ...own }: Setup, report: Report): Promise<Pair> {
+  const [balsa, etcd] = await Promise.all([startTestingServer(own), startDebianEtcd()]);
+  const original = await startKubeApiserver(balsa, etcd.endpoint, flags).catch(async (error: unknown) => {
     await Promise.all([balsa.stop(), etcd.stop()]);
     throw error;
   });
+  const store = new ExternalStore({ endpoints: [etcd.endpoint], logger: createLogger('store', 'error') });
   const clients = [new TestingHttp(balsa), new TestingHttp(original.server)] as const;
-  const report = new Report();
   const send: Pair['send'] = (request) => {
     const ask = (side: 0 | 1) => {
       const { method, path, body, headers } = typeof request === 'function' ? request(side) : request;
@@ -49,6 +67,7 @@ export async function startPair(hasMutatingPolicies = false): Promise<Pair> {
   await send({ method: 'DELETE', path: '/apis/storage.k8s.io/v1/storageclasses/local-path' });
   return {
     balsa,
+    original: { ...original.server, store },
     report,
     send,
     async compare(title, request) {
@@ -59,6 +78,7 @@ export async function startPair(hasMutatingPolicies = false): Promise<Pair> {
     async stop() {
       await Promise.all(clients.map((client) => client.close()));
       await Promise.all([original.stop(), balsa.stop()]);
+      await store.stop();
       await etcd.stop();
     },
   };

@@ -2,8 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parse } from 'yaml';
 import type { Answer } from '../../daemon/api/testing-http.ts';
+import { comparable, differencesOf } from './differences.ts';
 import { startEchoWebhook } from './echo-webhook.ts';
-import type { Pair, Request } from './pair.ts';
+import type { Both, Pair, Request } from './pair.ts';
 import { writeRecording } from './recordings.ts';
 
 /**
@@ -97,18 +98,38 @@ export class Script {
 /** The original reads policies anew once a second. */
 const momentMs = 1300;
 
-export async function compareScripts(pair: Pair, only: RegExp): Promise<void> {
+/** Both servers' answers to a line of a script. */
+export interface Played {
+  readonly script: string;
+  readonly line: string;
+  readonly answers: Both<Answer>;
+}
+
+export async function playScripts(pair: Pair, only: RegExp): Promise<Played[]> {
   const webhook = await startEchoWebhook(pair.balsa);
-  for (const name of scriptNames().filter((one) => only.test(one))) {
-    const sides = [new Script(name, webhook.texts), new Script(name, webhook.texts)] as const;
-    const recording: [string, Answer][] = [];
+  const played: Played[] = [];
+  for (const script of scriptNames().filter((one) => only.test(one))) {
+    const sides = [new Script(script, webhook.texts), new Script(script, webhook.texts)] as const;
     for (const step of sides[0].steps) {
       await delay(step.isLate ? momentMs : 10);
-      const answers = await pair.compare(`${name}: ${step.line}`, (side) => sides[side].request(step));
+      const answers = await pair.send((side) => sides[side].request(step));
       for (const side of [0, 1] as const) sides[side].remember(answers[side]);
-      recording.push([step.line, answers[1]]);
+      played.push({ script, line: step.line, answers });
     }
-    writeRecording(name, recording);
   }
   webhook.stop();
+  return played;
+}
+
+export async function compareScripts(pair: Pair, only: RegExp): Promise<void> {
+  const played = await playScripts(pair, only);
+  for (const { script, line, answers } of played)
+    pair.report.add(`${script}: ${line}`, differencesOf(comparable(answers[0]), comparable(answers[1])));
+  for (const name of new Set(played.map(({ script }) => script))) {
+    const own = played.filter(({ script }) => script === name);
+    writeRecording(
+      name,
+      own.map(({ line, answers }) => [line, comparable(answers[1])]),
+    );
+  }
 }

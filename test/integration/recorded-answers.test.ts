@@ -1,7 +1,7 @@
 import t from 'tap';
 import { TestingHttp } from '../../daemon/api/testing-http.ts';
 import { startTestingServer } from '../../daemon/api/testing-server.ts';
-import { comparable, differencesOf } from '../differential/differences.ts';
+import { type Comparable, comparable, differencesOf } from '../differential/differences.ts';
 import { startEchoWebhook } from '../differential/echo-webhook.ts';
 import { reasonFor } from '../differential/known-differences.ts';
 import { readRecording } from '../differential/recordings.ts';
@@ -22,7 +22,7 @@ t.teardown(async () => {
 for (const name of scriptNames()) {
   t.test(name, async (t) => {
     const script = new Script(name, webhook.texts);
-    const recording = readRecording(name);
+    const recording = readRecording<Comparable>(name);
     t.same(
       recording.map(([line]) => line),
       script.steps.map(({ line }) => line),

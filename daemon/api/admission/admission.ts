@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
-import { observeStep } from './metrics.ts';
+import { type AdmissionStep, type Timing, timingOf } from './metrics.ts';
 
 export type AdmissionOperation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';
 
@@ -17,8 +17,8 @@ export interface ObjectKind {
 
 /** What admission tells of a request to those who keep records of it. */
 export interface RequestNotes {
-  /** Goes into the audit log's record. */
-  annotate(key: string, value: string): void;
+  /** Goes into the audit log's record; what `showsContent` of an object, only where that is recorded too. */
+  annotate(key: string, value: string, showsContent?: boolean): void;
   /** Webhooks took so many milliseconds. */
   waited(ms: number): void;
 }
@@ -74,9 +74,41 @@ export interface AdmissionPlugin {
   readonly validate?: (request: AdmissionRequest) => void | Promise<void>;
 }
 
-interface Selected {
-  readonly admit: readonly NonNullable<AdmissionPlugin['admit']>[];
-  readonly validate: readonly NonNullable<AdmissionPlugin['validate']>[];
+/** The plug-ins that have a part in one step of a request. */
+interface Step {
+  readonly timing: Timing;
+  readonly parts: readonly { readonly run: NonNullable<AdmissionPlugin['admit']>; readonly timing: Timing }[];
+}
+
+type Selected = Readonly<Record<AdmissionStep, Step>>;
+
+function stepOf(plugins: readonly AdmissionPlugin[], type: AdmissionStep, operation: AdmissionOperation): Step {
+  const parts = plugins.flatMap(({ name, [type]: run }) =>
+    run === undefined ? [] : [{ run, timing: timingOf(type, operation, name) }],
+  );
+  return { timing: timingOf(type, operation), parts };
+}
+
+/** All are asked once more when one says that it has changed the object. */
+async function take({ timing, parts }: Step, request: AdmissionRequest): Promise<void> {
+  const started = performance.now();
+  let since = started;
+  let isChanged = false;
+  for (const again of [false, true]) {
+    for (const part of parts) {
+      try {
+        const result = part.run(request, again);
+        if ((result instanceof Promise ? await result : result) === true) isChanged = true;
+      } catch (error) {
+        part.timing.observe(true, since);
+        timing.observe(true, started);
+        throw error;
+      }
+      since = part.timing.observe(false, since);
+    }
+    if (!isChanged) break;
+  }
+  timing.observe(false, started);
 }
 
 /** The plug-ins in their order. */
@@ -88,38 +120,12 @@ export class AdmissionChain {
     this.#plugins = plugins;
   }
 
-  async admit(request: AdmissionRequest): Promise<void> {
-    const started = performance.now();
-    try {
-      if (await this.#admitAll(request, false)) await this.#admitAll(request, true);
-      observeStep('admit', request.operation, false, started);
-    } catch (error) {
-      observeStep('admit', request.operation, true, started);
-      throw error;
-    }
+  admit(request: AdmissionRequest): Promise<void> {
+    return take(this.#select(request).admit, request);
   }
 
-  async #admitAll(request: AdmissionRequest, again: boolean): Promise<boolean> {
-    let isChanged = false;
-    for (const step of this.#select(request).admit) {
-      const result = step(request, again);
-      if ((result instanceof Promise ? await result : result) === true) isChanged = true;
-    }
-    return isChanged;
-  }
-
-  async validate(request: AdmissionRequest): Promise<void> {
-    const started = performance.now();
-    try {
-      for (const step of this.#select(request).validate) {
-        const result = step(request);
-        if (result !== undefined) await result;
-      }
-      observeStep('validate', request.operation, false, started);
-    } catch (error) {
-      observeStep('validate', request.operation, true, started);
-      throw error;
-    }
+  validate(request: AdmissionRequest): Promise<void> {
+    return take(this.#select(request).validate, request);
   }
 
   #select({ operation, row, objectKind }: AdmissionRequest): Selected {
@@ -135,10 +141,7 @@ export class AdmissionChain {
           (!isOther || plugin.seesAll === true) &&
           (plugin.resources === undefined || plugin.resources.includes(name)),
       );
-      selected = {
-        admit: plugins.flatMap((plugin) => (plugin.admit === undefined ? [] : [plugin.admit])),
-        validate: plugins.flatMap((plugin) => (plugin.validate === undefined ? [] : [plugin.validate])),
-      };
+      selected = { admit: stepOf(plugins, 'admit', operation), validate: stepOf(plugins, 'validate', operation) };
       this.#selected.set(row, known.set(key, selected));
     }
     return selected;

@@ -10,7 +10,14 @@ const steps = 'apiserver_admission_step_admission_duration_seconds';
 publishHistogram(
   steps,
   'Admission sub-step latency histogram in seconds, broken out for each operation and API resource and step type (validate or admit).',
-  () => series.flatMap(({ labels, buckets }) => buckets.samples(steps, labels)),
+  () => samplesOf(steps, false),
+);
+
+const controllers = 'apiserver_admission_controller_admission_duration_seconds';
+publishHistogram(
+  controllers,
+  'Admission controller latency histogram in seconds, identified by name and broken out for each operation and API resource and type (validate or admit).',
+  () => samplesOf(controllers, true),
 );
 
 const webhooks = new Histogram({
@@ -51,23 +58,41 @@ const checks = new Counter({
 
 const seconds = (started: number) => (performance.now() - started) / 1000;
 const stepBounds = [0.005, 0.025, 0.1, 0.5, 1, 2.5];
-const series: {
-  readonly labels: Readonly<Record<'type' | 'operation' | 'rejected', string>>;
-  readonly buckets: Buckets;
-}[] = [];
+/** How long a step, or one plug-in's part of it, takes. */
+export class Timing {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly passed: Buckets = new Buckets(stepBounds);
+  rejected: Buckets | undefined;
 
-/** `started`: by the clock of `performance`. */
-export function observeStep(type: AdmissionStep, operation: string, isRejected: boolean, started: number): void {
-  const rejected = String(isRejected);
-  let found = series.find(
-    ({ labels }) => labels.operation === operation && labels.type === type && labels.rejected === rejected,
-  );
-  if (found === undefined) {
-    found = { labels: { type, operation, rejected }, buckets: new Buckets(stepBounds) };
-    series.push(found);
+  constructor(labels: Readonly<Record<string, string>>) {
+    this.labels = labels;
   }
-  found.buckets.observe(seconds(started));
+
+  /** `started`: by the clock of `performance`. Yields the present time. */
+  observe(isRejected: boolean, started: number): number {
+    const now = performance.now();
+    if (isRejected) this.rejected ??= new Buckets(stepBounds);
+    (isRejected ? this.rejected! : this.passed).observe((now - started) / 1000);
+    return now;
+  }
 }
+
+const timings = new Map<string, Timing>();
+
+/** `name`: of a plug-in; absent: the whole step. */
+export function timingOf(type: AdmissionStep, operation: string, name?: string): Timing {
+  const key = `${type} ${operation} ${name}`;
+  if (!timings.has(key)) timings.set(key, new Timing({ type, operation, ...(name && { name }) }));
+  return timings.get(key)!;
+}
+
+const samplesOf = (metric: string, ofPlugins: boolean) =>
+  [...timings.values()]
+    .filter(({ labels }) => 'name' in labels === ofPlugins)
+    .flatMap(({ labels, passed, rejected }) => [
+      ...passed.samples(metric, { ...labels, rejected: 'false' }),
+      ...(rejected?.samples(metric, { ...labels, rejected: 'true' }) ?? []),
+    ]);
 
 /** How a call of a webhook ended: `code` is that of the answer to the user, 200 when the webhook let the request through. */
 export function observeWebhook(

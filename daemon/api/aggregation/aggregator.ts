@@ -129,7 +129,13 @@ export class Aggregator {
       path: exchange.url,
       refusesRedirects: true,
       agent,
-      headers: { ...identityHeaders(identity), host: `${target.servername}:${target.port}` },
+      headers: {
+        ...identityHeaders(identity),
+        host: `${target.servername}:${target.port}`,
+        'x-forwarded-host': String(exchange.headers.host ?? exchange.headers[':authority'] ?? ''),
+        'x-forwarded-proto': 'https',
+        'x-forwarded-uri': info.path,
+      },
     };
     const upgrade = exchange.headers.upgrade !== undefined && exchange.http1?.head !== undefined;
     await (upgrade ? passUpgrade(exchange, upstream) : passThrough(exchange, upstream));
@@ -207,6 +213,7 @@ export class Aggregator {
     this.#documents.set(name, {
       group: spec.group!,
       version: spec.version!,
+      priorities: spec,
       resources: resources !== undefined && 'list' in resources ? resources.list : known,
       isStale: problem !== undefined,
     });

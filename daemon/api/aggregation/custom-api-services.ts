@@ -2,6 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import type { Logger } from '../../log/logger.ts';
 import { ensure, selfWrite } from '../bootstrap/bootstrap.ts';
+import { customPriorities } from '../discovery/priorities.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { locallyAvailable } from './availability.ts';
@@ -60,7 +61,7 @@ export class CustomApiServices {
       if (cache.get(`${version}.${name}`) !== undefined) continue;
       const object: APIService = {
         metadata: { name: `${version}.${name}`, labels: { [managed]: 'true' } },
-        spec: { group: name, version, groupPriorityMinimum: 1000, versionPriority: 100 },
+        spec: { group: name, version, ...customPriorities },
       };
       await ensure(this.#registry, group, 'v1', 'apiservices', object);
       await this.#registry.writes.update(

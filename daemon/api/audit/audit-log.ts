@@ -1,20 +1,23 @@
 import { randomUUID } from 'node:crypto';
 import { createWriteStream, type WriteStream } from 'node:fs';
+import { ApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
+import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { Logger } from '../../log/logger.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { isConnection, type RequestInfo } from '../http/request-info.ts';
-import { decodeObject } from '../protobuf/envelope.ts';
+import { isLongRunning, type RequestInfo } from '../http/request-info.ts';
+import { auditIdOf } from '../http/response.ts';
+import { decodeObject, isEnvelope } from '../protobuf/envelope.ts';
+import { eventLine, originOf, referenceOf, userOf } from './event.ts';
 import { countEvent, countLevel, countLostEvent } from './metrics.ts';
 import { type AuditNotes, openNotes } from './notes.ts';
 import { type AuditDecision, type AuditPolicy, type AuditStage, decide } from './policy.ts';
 
 /** Larger responses are left out: a record must not cost more than its request. */
 const maxResponseBytes = 1 << 20;
-const idForm = /^[\x21-\x7e]{1,64}$/;
 
 export interface AuditLog {
   /** Begins the record of a request whose sender is known, or (undefined) has been refused as nobody. */
@@ -75,15 +78,12 @@ export function openAuditLog(policy: AuditPolicy, path: string, logger: Logger):
         user: userOf(identity),
         sourceIPs: ['127.0.0.1'],
         userAgent: 'balsad',
-        ...referenceOf(info, body),
+        objectRef: referenceOf(info, body),
         requestReceivedTimestamp: formatMicroTime(new Date()),
       };
-      const hasRequest = decision.level === 'Request' || decision.level === 'RequestResponse';
-      const requestObject = hasRequest ? recordedObject(body, decision) : undefined;
-      const record = (stage: AuditStage, code: number, object?: unknown): void => {
+      const record = (stage: AuditStage, code: number, responseObject?: unknown): void => {
         if (decision.omitStages.has(stage)) return;
-        const responseObject = decision.level === 'RequestResponse' ? recordedObject(object, decision) : undefined;
-        write(eventLine(decision, stage, fixed, { code, requestObject, responseObject, annotations: {} }));
+        write(eventLine(decision, stage, fixed, { code, requestObject: body, responseObject }));
       };
       record('RequestReceived', 0);
       return {
@@ -102,7 +102,8 @@ class AuditRecord implements AuditedRequest {
   readonly #fixed: Record<string, unknown>;
   readonly #notes: AuditNotes;
   readonly #write: (line: string) => void;
-  #responseBody: Buffer | undefined;
+  /** It lasts, and the record does not say yet that it has begun. */
+  #isToStart: boolean;
 
   constructor(
     exchange: Exchange,
@@ -115,27 +116,17 @@ class AuditRecord implements AuditedRequest {
     this.#decision = decision;
     this.#write = write;
     this.#info = info;
-    this.#notes = openNotes(exchange);
-    const { headers, socket, url } = exchange;
-    const forwarded = String(headers['x-forwarded-for'] ?? '')
-      .split(',')
-      .map((address) => address.trim());
-    const agent = headers['user-agent'];
-    // The response names the record: it takes the id from the request's headers.
-    const given = headers['audit-id'];
-    const auditID = typeof given === 'string' && idForm.test(given) ? given : randomUUID();
-    headers['audit-id'] = auditID;
+    this.#notes = openNotes(exchange, decision.level);
     this.#fixed = {
-      auditID,
-      requestURI: url,
+      auditID: auditIdOf(exchange),
+      requestURI: exchange.url,
       verb: info.verb,
       user: caller === nobody ? {} : userOf(caller),
-      sourceIPs: [...forwarded, socket.remoteAddress ?? ''].filter((address) => address !== ''),
-      ...(agent === undefined ? {} : { userAgent: agent }),
+      ...originOf(exchange),
       requestReceivedTimestamp: formatMicroTime(new Date()),
     };
-    if (info.verb === 'watch' || isConnection(info)) this.#noteStart();
-    if (decision.level === 'RequestResponse') this.#keepResponse();
+    this.#isToStart = isLongRunning(info);
+    if (this.#isToStart) this.#noteStart();
   }
 
   /** Of what lasts it counts that it has begun: its end may be far away. */
@@ -154,115 +145,56 @@ class AuditRecord implements AuditedRequest {
     };
   }
 
-  #keepResponse(): void {
-    const exchange = this.#exchange;
-    const respond = exchange.respond.bind(exchange);
-    exchange.respond = (status, headers, body, encoding) => {
-      this.#responseBody = typeof body === 'string' ? Buffer.from(body, encoding) : body;
-      respond(status, headers, body, encoding);
-    };
-  }
-
   impersonates(identity: Identity): void {
     this.#fixed['impersonatedUser'] = userOf(identity);
   }
 
   end(): void {
+    if (this.#isToStart) this.write('ResponseStarted');
     this.write('ResponseComplete');
   }
 
   write(stage: AuditStage): void {
+    if (stage === 'ResponseStarted') this.#isToStart = false;
     if (this.#decision.omitStages.has(stage)) return;
-    const code = this.#exchange.status || 200;
-    const { annotations, sent } = this.#notes;
-    const failure = this.#failure();
-    const requestObject =
-      this.#decision.level === 'Metadata' ? undefined : recordedObject(plainNumbers(sent), this.#decision);
-    const responseObject = this.#objectOf(this.#responseBody);
-    const about = { ...this.#fixed, ...referenceOf(this.#info, sent) };
-    this.#write(eventLine(this.#decision, stage, about, { code, failure, requestObject, responseObject, annotations }));
+    const { annotations, sent, answer, level } = this.#notes;
+    const about = { ...this.#fixed, objectRef: referenceOf(this.#info, sent) };
+    const outcome = {
+      code: this.#exchange.status || 200,
+      status: this.#status(),
+      requestObject: level === 'Metadata' ? undefined : requestObjectOf(this.#notes),
+      responseObject: Buffer.isBuffer(answer) ? objectOf(answer) : answer,
+      annotations,
+    };
+    this.#write(eventLine(this.#decision, stage, about, outcome));
   }
 
   /** The refusal of a patch quotes the whole object. Of a Secret that is recorded only where responses are. */
-  #failure(): AuditNotes['failure'] {
-    const { failure } = this.#notes;
-    if (this.#info.resource?.resource !== 'secrets' || this.#decision.level === 'RequestResponse') return failure;
-    return failure && { ...failure, message: undefined, details: undefined };
-  }
-
-  /** The body as JSON; undefined when it is compressed, YAML or too large. */
-  #objectOf(body: Buffer | undefined): object | undefined {
-    if (body === undefined || body.length === 0 || body.length > maxResponseBytes) return undefined;
-    let parsed: unknown;
-    try {
-      parsed = body.toString('latin1', 0, 4) === 'k8s\0' ? decodeObject(body) : JSON.parse(body.toString());
-    } catch {
-      // Neither: the record says who did what, without the content.
-      return undefined;
-    }
-    return recordedObject(parsed, this.#decision);
+  #status(): Status | undefined {
+    const { status, level } = this.#notes;
+    if (this.#info.resource?.resource !== 'secrets' || level === 'RequestResponse') return status;
+    return status?.status === 'Failure' ? { ...status, message: undefined, details: undefined } : status;
   }
 }
 
-/** An object as the record shows it; the one that is given stays as it is. */
-function recordedObject(value: unknown, { omitManagedFields }: AuditDecision): object | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  const { metadata } = value as { metadata?: { managedFields?: unknown } };
-  if (!omitManagedFields || metadata?.managedFields === undefined) return value;
-  const { managedFields: _managedFields, ...others } = metadata;
-  return { ...value, metadata: others };
+function requestObjectOf({ sent, decode }: AuditNotes): unknown {
+  try {
+    return plainNumbers(decode === undefined ? sent : decode());
+  } catch (error) {
+    // The request was refused for it, and the record says so.
+    if (error instanceof ApiError) return undefined;
+    throw error;
+  }
 }
 
-/** What is created has its name in the body. */
-function referenceOf({ resource, verb }: RequestInfo, body: unknown): object {
-  if (resource === undefined) return {};
-  const isObject = verb === 'create' || verb === 'update';
-  const { name, uid, resourceVersion } = (isObject && (body as KubernetesObject | undefined)?.metadata) || {};
-  const said = Object.entries({ name, uid, resourceVersion }).filter(([, value]) => typeof value === 'string' && value);
-  return {
-    objectRef: {
-      resource: resource.resource,
-      ...Object.fromEntries(said),
-      ...(resource.namespace === '' ? {} : { namespace: resource.namespace }),
-      ...(resource.name === '' ? {} : { name: resource.name }),
-      ...(resource.group === '' ? {} : { apiGroup: resource.group }),
-      apiVersion: resource.version,
-      ...(resource.subresource === '' ? {} : { subresource: resource.subresource }),
-    },
-  };
-}
-
-function eventLine(
-  decision: AuditDecision,
-  stage: AuditStage,
-  fixed: object,
-  outcome: {
-    readonly code: number;
-    readonly failure?: AuditNotes['failure'];
-    readonly requestObject: object | undefined;
-    readonly responseObject: object | undefined;
-    readonly annotations: Readonly<Record<string, string>>;
-  },
-): string {
-  const { code, requestObject, responseObject, annotations } = outcome;
-  const { status, message, reason, details } = outcome.failure ?? {};
-  const event = {
-    kind: 'Event',
-    apiVersion: 'audit.k8s.io/v1',
-    level: decision.level,
-    stage,
-    ...fixed,
-    ...(stage === 'RequestReceived'
-      ? {}
-      : { responseStatus: { metadata: {}, status, message, reason, details, code } }),
-    ...(requestObject === undefined ? {} : { requestObject }),
-    ...(stage !== 'ResponseComplete' || responseObject === undefined ? {} : { responseObject }),
-    stageTimestamp: formatMicroTime(new Date()),
-    ...(Object.keys(annotations).length === 0 ? {} : { annotations }),
-  };
-  return `${JSON.stringify(event)}\n`;
-}
-
-function userOf({ name, uid, groups, extra }: Identity): object {
-  return { username: name, ...(uid ? { uid } : {}), groups, ...(extra === undefined ? {} : { extra }) };
+/** Undefined when the body is too large, or no object of the API. */
+function objectOf(body: Buffer): object | undefined {
+  if (body.length > maxResponseBytes) return undefined;
+  try {
+    const object: KubernetesObject = isEnvelope(body) ? decodeObject(body) : JSON.parse(body.toString());
+    return object.kind === undefined ? undefined : object;
+  } catch {
+    // Text: the record says who did what, without the content.
+    return undefined;
+  }
 }

@@ -23,6 +23,7 @@ rules:
     resources: [{ group: '', resources: [configmaps] }]
   - level: Request
     resources: [{ group: apps, resources: ['deployments/*'], resourceNames: [web] }]
+  - { level: Metadata, resources: [{ group: '*', resources: ['*/status'] }] }
   - { level: Metadata, namespaces: [default] }
 `;
 
@@ -38,7 +39,8 @@ t.test('the first rule that matches decides', async (t) => {
   t.equal(level('GET', '/healthz/ping'), 'None');
   const web = '/apis/apps/v1/namespaces/other/deployments/web';
   t.equal(level('PUT', `${web}/scale`), 'Request');
-  t.equal(level('PUT', web), 'None', 'a pattern of subresources is not the resource');
+  t.equal(level('PUT', web), 'Request', 'as in Kubernetes, a pattern of subresources is the resource too');
+  t.equal(level('PUT', '/apis/example.com/v1/boxes/a/status'), 'Metadata', 'of any group');
   t.throws(() => parseAuditPolicy('apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Some}]'), {
     message:
       'rules[0].level: Unsupported value: "Some": supported values: "None", "Metadata", "Request", "RequestResponse"',
@@ -194,9 +196,9 @@ t.test('refusals are recorded with their reasons, and bodies in whatever form th
       annotations: { [decision]: 'allow' },
     },
     { requestObject: object, responseObject: object },
+    { requestObject: { kind: 'ConfigMap' } },
     { requestObject: undefined },
     { requestObject: undefined },
-    { requestObject: { a: 1 } },
   ]);
 });
 

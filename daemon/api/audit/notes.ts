@@ -1,35 +1,49 @@
-import type { ApiError } from '../../apimachinery/api-error.ts';
+import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { RequestNotes } from '../admission/admission.ts';
 import type { Decision } from '../authorization/authorizer.ts';
 import type { Exchange } from '../http/exchange.ts';
+import { qualifiedName } from '../validation/names.ts';
+import type { AuditLevel } from './policy.ts';
 
 /** What those who serve a request have to tell its record. */
 export interface AuditNotes {
+  readonly level: AuditLevel;
   readonly annotations: Record<string, string>;
   /** The body, parsed from whichever form it came in. */
   sent?: unknown;
-  failure?: ApiError['status'];
+  /** The body as an object of its kind, with defaults; fails with an `ApiError` where it is none. Absent: it is a patch. */
+  decode?: (() => object) | undefined;
+  /** The body of the response: a value, or the bytes that were ready. */
+  answer?: unknown;
+  status?: Status;
 }
 
 const recorded = new WeakMap<Exchange, AuditNotes>();
 
 /** Opens the notes of a request that is being recorded. */
-export function openNotes(exchange: Exchange): AuditNotes {
-  const notes = { annotations: {} };
+export function openNotes(exchange: Exchange, level: AuditLevel): AuditNotes {
+  const notes = { level, annotations: {} };
   recorded.set(exchange, notes);
   return notes;
 }
 
-/** Yields `body`. */
-export function noteBody<T extends { readonly value: unknown }>(exchange: Exchange, body: T): T {
+export function noteBody(exchange: Exchange, sent: unknown, decode?: () => object): void {
   const notes = recorded.get(exchange);
-  if (notes !== undefined) notes.sent = body.value;
-  return body;
+  if (notes !== undefined) Object.assign(notes, { sent, decode });
 }
 
-export function noteFailure(exchange: Exchange, { status }: ApiError): void {
+export function noteAnswer(exchange: Exchange, value: unknown): void {
   const notes = recorded.get(exchange);
-  if (notes !== undefined) notes.failure = status;
+  if (notes === undefined) return;
+  notes.answer = value;
+  if ((value as Status).kind === 'Status') notes.status = value as Status;
+}
+
+/** Counts only where the value that they were made of is not known. */
+export function noteAnswerBytes(exchange: Exchange, body: Buffer | string, encoding?: BufferEncoding): void {
+  const notes = recorded.get(exchange);
+  if (notes?.level === 'RequestResponse')
+    notes.answer ??= typeof body === 'string' ? Buffer.from(body, encoding) : body;
 }
 
 export function noteDecision(exchange: Exchange, { allowed, reason }: Decision): void {
@@ -42,10 +56,11 @@ export function noteDecision(exchange: Exchange, { allowed, reason }: Decision):
 /** Takes what admission notes: for the audit log's record of the request, if there is one, and for its metrics. */
 export function notesOn(exchange: Exchange): RequestNotes {
   return {
-    annotate(key, value) {
-      const annotations = recorded.get(exchange)?.annotations;
+    annotate(key, value, showsContent = false) {
+      const notes = recorded.get(exchange);
+      if (notes === undefined || (showsContent && notes.level === 'Metadata') || qualifiedName(key).length > 0) return;
       // What was noted first stays.
-      if (annotations !== undefined) annotations[key] ??= value;
+      notes.annotations[key] ??= value;
     },
     waited(ms) {
       exchange.waitedMs += ms;

@@ -1,6 +1,7 @@
 import { parse as parseYaml } from 'yaml';
 import type { Identity } from '../../client/api-client.ts';
-import type { RequestInfo } from '../http/request-info.ts';
+import type { AuthorizedResource } from '../authorization/authorizer.ts';
+import { type RequestInfo, selectedResource } from '../http/request-info.ts';
 
 export const auditLevels = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 export type AuditLevel = (typeof auditLevels)[number];
@@ -96,7 +97,7 @@ const isIn = (list: readonly string[] | undefined, value: string): boolean =>
   list === undefined || list.length === 0 || list.includes(value);
 
 function matches(rule: AuditRule, identity: Identity | undefined, info: RequestInfo): boolean {
-  const { resource } = info;
+  const resource = selectedResource(info);
   if (!isIn(rule.users, identity?.name ?? '') || !isIn(rule.verbs, info.verb)) return false;
   const groups = rule.userGroups ?? [];
   if (groups.length > 0 && !groups.some((group) => identity?.groups.includes(group))) return false;
@@ -117,12 +118,9 @@ function matchesUrl(pattern: string, path: string): boolean {
   return pattern.endsWith('*') ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
 }
 
-/** `pods`, `pods/log`, `pods/*` (every subresource), `*\/scale`, `*`. */
-function matchesResource(
-  kind: GroupResources,
-  { group, resource, subresource, name }: NonNullable<RequestInfo['resource']>,
-): boolean {
-  if ((kind.group ?? '') !== group) return false;
+/** `pods`, `pods/log`, `pods/*` (pods and every subresource), `*\/scale`, `*`. */
+function matchesResource(kind: GroupResources, { group, resource, subresource, name }: AuthorizedResource): boolean {
+  if (kind.group !== '*' && (kind.group ?? '') !== group) return false;
   const names = kind.resources ?? [];
   if (names.length === 0) return true;
   const full = subresource === '' ? resource : `${resource}/${subresource}`;
@@ -130,7 +128,8 @@ function matchesResource(
     (pattern) =>
       pattern === '*' ||
       pattern === full ||
-      (subresource !== '' && (pattern === `${resource}/*` || pattern === `*/${subresource}`)),
+      pattern === `${resource}/*` ||
+      (subresource !== '' && pattern === `*/${subresource}`),
   );
   return found && isIn(kind.resourceNames, name);
 }

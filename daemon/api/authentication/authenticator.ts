@@ -24,6 +24,9 @@ export interface Authenticator {
 export const allAuthenticated = 'system:authenticated';
 export const allUnauthenticated = 'system:unauthenticated';
 
+/** The extra that says by which certificate or token someone is known. */
+export const credentialIdKey = 'authentication.kubernetes.io/credential-id';
+
 export const anonymous: Identity = { name: 'system:anonymous', groups: [allUnauthenticated] };
 
 /** Tries authenticators in order. 401 is `undefined`. */
@@ -49,6 +52,8 @@ export class AuthenticatorChain {
 
 /** The identity with the group that everyone has who proved to be someone. */
 export function authenticated(identity: Identity): Identity {
-  if (identity.groups.includes(allAuthenticated) || identity.groups.includes(allUnauthenticated)) return identity;
-  return { ...identity, groups: [...identity.groups, allAuthenticated] };
+  const { name, groups } = identity;
+  if (name === anonymous.name || groups.includes(allAuthenticated) || groups.includes(allUnauthenticated))
+    return identity;
+  return { ...identity, groups: [...groups, allAuthenticated] };
 }

@@ -72,10 +72,8 @@ export class BearerAuthenticator implements Authenticator {
   }
 
   async authenticate({ header }: Credentials): Promise<Authenticated> {
-    const authorization = header('authorization');
-    if (authorization === undefined || !/^bearer /i.test(authorization)) return undefined;
-    const token = authorization.slice(7).trim();
-    if (token === '') return undefined;
+    const [scheme, token] = header('authorization')?.trim().split(' ') ?? [];
+    if (scheme?.toLowerCase() !== 'bearer' || !token) return undefined;
     const verified = await this.#tokens.verify(token, this.#tokens.apiAudiences);
     return 'error' in verified ? 'invalid' : verified.identity;
   }

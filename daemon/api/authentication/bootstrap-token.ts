@@ -1,4 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
+import { parseTime } from '../../apimachinery/time.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { authenticated } from './authenticator.ts';
 import type { TokenSource } from './bearer-token.ts';
@@ -28,7 +29,7 @@ export function bootstrapTokens(secretOf: (name: string) => Secret | undefined):
       if (!isValid) return undefined;
       const expiration = field('expiration');
       // One that cannot be read is not one that never comes.
-      if (expiration !== '' && !(Date.parse(expiration) > Date.now())) return undefined;
+      if (expiration !== '' && (parseTime(expiration) ?? 0) <= Date.now()) return undefined;
       const extra = field('auth-extra-groups')
         .split(',')
         .filter((group) => group !== '');

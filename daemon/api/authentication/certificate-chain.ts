@@ -28,11 +28,13 @@ function validityOf(chain: readonly X509Certificate[]): Validity {
 
 /**
  * When all certificates are valid that lead from the peer's to one of the authorities. Undefined: none lead there, or they are
- * not for clients.
+ * not for clients. `isAuthorized`: OpenSSL has found no fault in the handshake. Only that knows the limits which authorities put on
+ * names and on the length of paths, so no intermediate one counts without.
  */
 export function chainValidity(
   peer: DetailedPeerCertificate,
   authorities: readonly X509Certificate[],
+  isAuthorized: boolean,
 ): Validity | undefined {
   const chain = [new X509Certificate(peer.raw)];
   for (let sent = peer; chain.length <= longestChain; sent = sent.issuerCertificate) {
@@ -42,7 +44,7 @@ export function chainValidity(
     const ways = authorities.filter((each) => hasIssued(each, last)).map((each) => validityOf([...chain, each]));
     if (ways.length > 0) return ways.sort((a, b) => b.to - a.to).find((way) => isWithin(way, Date.now())) ?? ways[0];
     const raw = sent.issuerCertificate?.raw;
-    if (raw === undefined || raw.equals(sent.raw)) return undefined;
+    if (!isAuthorized || raw === undefined || raw.equals(sent.raw)) return undefined;
     const issuer = new X509Certificate(raw);
     if (!issuer.ca || !hasIssued(issuer, last)) return undefined;
     chain.push(issuer);

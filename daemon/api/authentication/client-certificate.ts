@@ -4,7 +4,14 @@ import type { Identity } from '../../client/api-client.ts';
 import { Buckets } from '../../metrics/buckets.ts';
 import { publishHistogram } from '../../metrics/read-histogram.ts';
 import { certificatesOf } from '../../tls/bundle.ts';
-import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
+import { commonNameOf, valuesOf } from '../../tls/subject.ts';
+import {
+  type Authenticated,
+  type Authenticator,
+  authenticated,
+  type Credentials,
+  credentialIdKey,
+} from './authenticator.ts';
 
 import { chainValidity, isWithin, type Validity } from './certificate-chain.ts';
 
@@ -41,10 +48,8 @@ interface ShownCertificate extends HeldCertificate {
   readonly chain: Validity;
 }
 
-/** The values of a subject attribute: Node gives one as a string, several as an array. */
-function values(attribute: string | string[] | undefined): readonly string[] {
-  return attribute === undefined ? [] : Array.isArray(attribute) ? attribute : [attribute];
-}
+/** Kubernetes' own attribute of a subject, for the user's uid. */
+const uidAttribute = '1.3.6.1.4.1.57683.2';
 
 /**
  * x509 client certificates signed by the cluster's client CA: the common name is the user, organizations are groups. Looked
@@ -82,15 +87,17 @@ export class ClientCertificateAuthenticator implements Authenticator {
     const { clientCa } = this.#trust;
     if (clientCa !== this.#authorities.pem)
       this.#authorities = { pem: clientCa, certificates: certificatesOf(clientCa) };
-    const chain = chainValidity(certificate, this.#authorities.certificates);
+    const chain = chainValidity(certificate, this.#authorities.certificates, socket.authorized);
     if (chain === undefined) return { ...none, identity: 'invalid' };
-    const name = values(certificate.subject.CN)[0];
+    const name = commonNameOf(certificate.subject);
     const validFrom = Date.parse(certificate.valid_from);
     const validTo = Date.parse(certificate.valid_to);
     if (name === undefined || name === '') return { ...none, identity: 'invalid' };
     const fingerprint = certificate.fingerprint256.replaceAll(':', '').toLowerCase();
-    const extra = { 'authentication.kubernetes.io/credential-id': [`X509SHA256=${fingerprint}`] };
-    const identity = authenticated({ name, groups: [...values(certificate.subject.O)], extra });
-    return { identity, node: values(certificate.subject.OU)[0], validFrom, validTo, chain };
+    const extra = { [credentialIdKey]: [`X509SHA256=${fingerprint}`] };
+    const [uid, ...moreUids] = valuesOf((certificate.subject as unknown as Record<string, string>)[uidAttribute]);
+    if (moreUids.length > 0) return { ...none, identity: 'invalid' };
+    const identity = authenticated({ name, ...(uid && { uid }), groups: valuesOf(certificate.subject.O), extra });
+    return { identity, node: valuesOf(certificate.subject.OU)[0], validFrom, validTo, chain };
   }
 }

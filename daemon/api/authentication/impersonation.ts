@@ -1,10 +1,16 @@
 import type { Identity } from '../../client/api-client.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { badRequest } from '../status-errors.ts';
+import { dns1123Label, dns1123Subdomain } from '../validation/names.ts';
 import { allAuthenticated, allUnauthenticated, type Credentials } from './authenticator.ts';
 
 const extraPrefix = 'impersonate-extra-';
-const serviceAccountPrefix = 'system:serviceaccount:';
+
+/** Undefined: no service account could have that user name. */
+function serviceAccountOf(user: string): { readonly namespace: string; readonly name: string } | undefined {
+  const [, namespace = '', name = ''] = /^system:serviceaccount:([^:]*):([^:]*)$/.exec(user) ?? [];
+  return dns1123Label(namespace).length + dns1123Subdomain(name).length === 0 ? { namespace, name } : undefined;
+}
 
 /**
  * The identity that the `Impersonate-*` headers ask for, once the caller proves allowed to take each part of it. Fails
@@ -41,10 +47,8 @@ export async function impersonate(
     await authorizer.prepare(attributes);
     authorizer.require(attributes);
   };
-  const account = name.startsWith(serviceAccountPrefix)
-    ? name.slice(serviceAccountPrefix.length).split(':')
-    : undefined;
-  if (account?.length === 2) await require('', 'serviceaccounts', account[0]!, account[1]!);
+  const account = serviceAccountOf(name);
+  if (account !== undefined) await require('', 'serviceaccounts', account.namespace, account.name);
   else await require('', 'users', '', name);
   for (const group of groups) await require('', 'groups', '', group);
   for (const [key, values] of Object.entries(extra)) {
@@ -52,8 +56,8 @@ export async function impersonate(
   }
   if (uid !== '') await require('authentication.k8s.io', 'uids', '', uid);
   const all = [...groups];
-  if (account?.length === 2 && groups.length === 0) {
-    all.push('system:serviceaccounts', `system:serviceaccounts:${account[0]!}`);
+  if (account !== undefined && groups.length === 0) {
+    all.push('system:serviceaccounts', `system:serviceaccounts:${account.namespace}`);
   }
   if (name === 'system:anonymous') {
     if (!all.includes(allUnauthenticated)) all.push(allUnauthenticated);

@@ -1,5 +1,6 @@
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { certificatesOf } from '../../tls/bundle.ts';
+import { commonNameOf } from '../../tls/subject.ts';
 import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
 import { chainValidity, isWithin, type Validity } from './certificate-chain.ts';
 import { extraKey } from './impersonation.ts';
@@ -38,7 +39,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
     const uid = header('x-remote-uid');
     return authenticated({
       name,
-      groups: [...headers('x-remote-group')],
+      groups: headers('x-remote-group').filter((group) => group !== ''),
       ...(uid === undefined ? {} : { uid }),
       ...(Object.keys(extra).length === 0 ? {} : { extra }),
     });
@@ -48,9 +49,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
     const peer = socket.getPeerCertificate(true) as DetailedPeerCertificate | Record<string, never>;
     if (peer === null || peer['raw'] === undefined) return undefined;
     const certificate = peer as DetailedPeerCertificate;
-    const name = certificate.subject.CN as string | string[] | undefined;
-    const first = Array.isArray(name) ? name[0] : name;
-    if (first === undefined || !this.#names.includes(first)) return undefined;
-    return chainValidity(certificate, certificatesOf(this.#trust.requestHeaderCa ?? ''));
+    if (!this.#names.includes(commonNameOf(certificate.subject) ?? '')) return undefined;
+    return chainValidity(certificate, certificatesOf(this.#trust.requestHeaderCa ?? ''), socket.authorized);
   }
 }

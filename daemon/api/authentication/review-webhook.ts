@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto';
 import { Agent } from 'node:https';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { KubeconfigContext } from '../../client/kubeconfig.ts';
-import { requestJson } from './https-json.ts';
+import { NoAnswerError, requestJson } from './https-json.ts';
 
 const maxCached = 4096;
+/** As kube-apiserver waits for a webhook that has stumbled. */
+const retryAfterMs = [500, 750, 1125, 1688];
 
 /**
  * A server that answers reviews (TokenReview, SubjectAccessReview), named by a kubeconfig file. Answers are kept for as long as
@@ -28,9 +31,7 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
     const question = digestOf(review);
     const known = this.#answers.get(question);
     if (known !== undefined && known.until > performance.now()) return known.answer;
-    const { server, token } = this.#target;
-    const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-    const answer = requestJson(server, { agent: this.#agent, headers }, review) as Promise<Review>;
+    const answer = this.#send(review);
     const entry: { answer: Promise<Review>; found?: Review; until: number } = {
       answer,
       until: Number.POSITIVE_INFINITY,
@@ -45,6 +46,19 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
       () => this.#answers.delete(question),
     );
     return answer;
+  }
+
+  async #send(review: Review): Promise<Review> {
+    const { server, token } = this.#target;
+    const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return ((await requestJson(server, { agent: this.#agent, headers }, review)) ?? {}) as Review;
+      } catch (error) {
+        if (!(error instanceof NoAnswerError && error.isPassing) || attempt === retryAfterMs.length) throw error;
+      }
+      await delay(retryAfterMs[attempt]);
+    }
   }
 
   /** What is known without asking. */

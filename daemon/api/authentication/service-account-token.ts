@@ -2,14 +2,16 @@ import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import {
   calculateJwkThumbprint,
   decodeProtectedHeader,
+  errors,
   exportJWK,
   type JWK,
   type JWTPayload,
   jwtVerify,
   SignJWT,
 } from 'jose';
+import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
 import type { Identity } from '../../client/api-client.ts';
-import { authenticated } from './authenticator.ts';
+import { authenticated, credentialIdKey } from './authenticator.ts';
 import { isFrom, type TokenSource } from './bearer-token.ts';
 
 /** The object that a token lives and dies with. */
@@ -19,30 +21,43 @@ export interface BoundObject {
   readonly uid: string;
 }
 
+interface Reference {
+  readonly name?: string;
+  readonly uid?: string;
+}
+
 interface KubernetesClaims {
   readonly namespace?: string;
-  readonly serviceaccount?: { readonly name?: string; readonly uid?: string };
-  readonly pod?: { readonly name?: string; readonly uid?: string };
-  readonly secret?: { readonly name?: string; readonly uid?: string };
-  readonly node?: { readonly name?: string; readonly uid?: string };
+  readonly serviceaccount?: Reference;
+  readonly pod?: Reference;
+  readonly secret?: Reference;
+  readonly node?: Reference;
   readonly warnafter?: number;
 }
 
-/** Looks up the uid of an object that a token refers to; undefined: it is gone (or being deleted too long). */
-export type LiveUid = (
-  kind: 'serviceaccounts' | 'pods' | 'secrets' | 'nodes',
-  namespace: string,
-  name: string,
-) => string | undefined;
+/** The objects that tokens refer to. */
+export interface TokenObjects {
+  /** Undefined: there is none. `namespace`: empty for a node. */
+  metadataOf(
+    resource: 'serviceaccounts' | 'pods' | 'secrets' | 'nodes',
+    namespace: string,
+    name: string,
+  ): ObjectMeta | undefined;
+  /** Resolves when `metadataOf` knows of all that was written before, through whichever server. */
+  catchUp(): Promise<void>;
+}
 
 export interface VerifiedToken {
   readonly identity: Identity;
   readonly audiences: readonly string[];
   readonly expiresAt: number;
-  /** Whether what it is bound to still exists is asked each time. */
-  readonly alive: () => boolean;
+  /** Why it counts no more: whether what it is bound to still exists is asked each time. */
+  readonly problem: () => string | undefined;
 }
 
+/** The clocks of servers may differ by so much. What is being deleted keeps its tokens for as long, too. */
+const leewayMs = 60_000;
+const invalidated = 'service account token has been invalidated';
 const userPrefix = 'system:serviceaccount:';
 const groupAll = 'system:serviceaccounts';
 const maxCached = 4096;
@@ -61,7 +76,7 @@ export class ServiceAccountTokens {
   readonly issuer: string;
   readonly #signingKey: KeyObject;
   readonly #verificationKeys: readonly KeyObject[];
-  readonly #liveUid: LiveUid;
+  readonly #objects: TokenObjects;
   #keys: Promise<ReadonlyMap<string, { key: KeyObject; jwk: JWK }>> | undefined;
   readonly #verified = new Map<string, VerifiedToken>();
 
@@ -70,7 +85,7 @@ export class ServiceAccountTokens {
     readonly signingKey: string;
     readonly verificationKeys: readonly string[];
     readonly issuer: string;
-    readonly liveUid: LiveUid;
+    readonly objects: TokenObjects;
   }) {
     this.issuer = options.issuer;
     this.#signingKey = createPrivateKey(options.signingKey);
@@ -78,7 +93,7 @@ export class ServiceAccountTokens {
       createPublicKey(this.#signingKey),
       ...options.verificationKeys.map((pem) => createPublicKey(pem)),
     ];
-    this.#liveUid = options.liveUid;
+    this.#objects = options.objects;
   }
 
   async sign(options: {
@@ -87,9 +102,11 @@ export class ServiceAccountTokens {
     readonly uid: string;
     readonly audiences: readonly string[];
     readonly expiresInSeconds: number;
+    /** Of one that lasts longer than was asked for: what was. */
+    readonly askedSeconds?: number | undefined;
     readonly bound?: BoundObject;
     readonly node?: { readonly name: string; readonly uid: string };
-  }): Promise<{ token: string; expiresAt: Date }> {
+  }): Promise<{ token: string; expiresAt: Date; credentialId: string }> {
     const { namespace, name, uid, bound, node } = options;
     const now = Math.floor(Date.now() / 1000);
     const expiry = now + options.expiresInSeconds;
@@ -98,7 +115,9 @@ export class ServiceAccountTokens {
       serviceaccount: { name, uid },
       ...(bound === undefined ? {} : { [bound.kind.toLowerCase()]: { name: bound.name, uid: bound.uid } }),
       ...(node === undefined || bound?.kind === 'Node' ? {} : { node }),
+      ...(options.askedSeconds === undefined ? {} : { warnafter: now + options.askedSeconds }),
     };
+    const jti = crypto.randomUUID();
     const token = await this.signClaims({
       'kubernetes.io': claims,
       iss: this.issuer,
@@ -107,9 +126,9 @@ export class ServiceAccountTokens {
       iat: now,
       nbf: now,
       exp: expiry,
-      jti: crypto.randomUUID(),
+      jti,
     });
-    return { token, expiresAt: new Date(expiry * 1000) };
+    return { token, expiresAt: new Date(expiry * 1000), credentialId: `JTI=${jti}` };
   }
 
   async signClaims(claims: JWTPayload): Promise<string> {
@@ -117,13 +136,17 @@ export class ServiceAccountTokens {
     return new SignJWT(claims).setProtectedHeader({ alg: algorithmOf(this.#signingKey), kid }).sign(this.#signingKey);
   }
 
-  /** `undefined`: not a token of ours, or no longer valid. */
+  /** `undefined`: not a token of ours. Throws when it was one. */
   async verify(token: string): Promise<VerifiedToken | undefined> {
     const cached = this.#verified.get(token);
     const result = cached ?? (await this.#check(token));
-    if (result === undefined || Date.now() >= result.expiresAt || !result.alive()) {
-      if (cached !== undefined) this.#verified.delete(token);
-      return undefined;
+    if (result === undefined) return undefined;
+    if (Date.now() >= result.expiresAt + leewayMs) throw new Error('service account token has expired');
+    if (result.problem() !== undefined) {
+      // Another server may have issued it for what this one has not heard of yet.
+      await this.#objects.catchUp();
+      const problem = result.problem();
+      if (problem !== undefined) throw new Error(problem);
     }
     if (cached === undefined) {
       if (this.#verified.size >= maxCached) this.#verified.clear();
@@ -132,7 +155,7 @@ export class ServiceAccountTokens {
     return result;
   }
 
-  /** What a token of that issuer says, if one of these keys has signed it. */
+  /** What a token of that issuer says, if one of these keys has signed it. Throws when it has expired. */
   async signedClaims(token: string, issuer: string): Promise<JWTPayload | undefined> {
     try {
       const { kid } = decodeProtectedHeader(token);
@@ -144,8 +167,9 @@ export class ServiceAccountTokens {
         candidates.map(({ key }) => key),
         issuer,
       );
-    } catch {
-      // Not a JWT, a bad signature, another issuer, expired: all are one 401 to the client.
+    } catch (error) {
+      if (error instanceof errors.JWTExpired) throw new Error('service account token has expired');
+      // Not a JWT, a bad signature, another issuer: all are one 401 to the client.
       return undefined;
     }
   }
@@ -160,7 +184,7 @@ export class ServiceAccountTokens {
     if (payload.sub !== `${userPrefix}${namespace}:${account.name}`) return undefined;
     const { name, uid } = account;
     const extra: Record<string, string[]> = {};
-    if (payload.jti !== undefined) extra['authentication.kubernetes.io/credential-id'] = [`JTI=${payload.jti}`];
+    if (payload.jti !== undefined) extra[credentialIdKey] = [`JTI=${payload.jti}`];
     if (claims?.pod !== undefined) {
       extra['authentication.kubernetes.io/pod-name'] = [claims.pod.name ?? ''];
       extra['authentication.kubernetes.io/pod-uid'] = [claims.pod.uid ?? ''];
@@ -174,18 +198,34 @@ export class ServiceAccountTokens {
       // The node of a pod's token is information only.
       return reference === undefined || (kind === 'node' && claims?.pod !== undefined) ? [] : [{ kind, reference }];
     });
-    const alive = (): boolean =>
-      this.#liveUid('serviceaccounts', namespace, name) === uid &&
-      bound.every(
-        ({ kind, reference }) =>
-          this.#liveUid(`${kind}s`, kind === 'node' ? '' : namespace, reference.name ?? '') === reference.uid,
-      );
+    const problem = (): string | undefined => {
+      let found = this.#problemOf('serviceaccount', namespace, account);
+      for (const { kind, reference } of bound) found ??= this.#problemOf(kind, namespace, reference);
+      return found;
+    };
     return {
       identity: { ...serviceAccountIdentity(namespace, name, uid), extra },
       audiences: typeof payload.aud === 'string' ? [payload.aud] : (payload.aud ?? []),
       expiresAt: (payload.exp ?? 0) * 1000,
-      alive,
+      problem,
     };
+  }
+
+  #problemOf(
+    kind: 'serviceaccount' | 'pod' | 'secret' | 'node',
+    namespace: string,
+    { name = '', uid }: Reference,
+  ): string | undefined {
+    const isAccount = kind === 'serviceaccount';
+    const found = this.#objects.metadataOf(`${kind}s`, kind === 'node' ? '' : namespace, name);
+    if (found === undefined) return isAccount ? `serviceaccounts "${name}" not found` : invalidated;
+    if (found.uid !== uid) {
+      const [what, claim] = isAccount ? ['service account', 'claim'] : [kind, `service account ${kind} ref claim`];
+      return `${what} UID (${found.uid}) does not match ${claim} (${uid})`;
+    }
+    if (found.deletionTimestamp === undefined || Date.now() <= Date.parse(found.deletionTimestamp) + leewayMs)
+      return undefined;
+    return isAccount ? `service account ${namespace}/${name} has been deleted` : invalidated;
   }
 
   /** `/openid/v1/jwks` */
@@ -229,8 +269,9 @@ async function firstThatVerifies(token: string, keys: readonly KeyObject[], issu
   let failure: unknown = new Error('no key');
   for (const key of keys) {
     try {
-      return (await jwtVerify(token, key, { issuer })).payload;
+      return (await jwtVerify(token, key, { issuer, clockTolerance: leewayMs / 1000 })).payload;
     } catch (error) {
+      if (error instanceof errors.JWTExpired) throw error;
       failure = error;
     }
   }

@@ -3,22 +3,23 @@ import type { TokenSource, TokenUser } from './bearer-token.ts';
 
 /** Splits a line of CSV; a quoted field may hold commas, and two quotes for one. */
 function fieldsOf(line: string): string[] {
-  return [...line.matchAll(/(?:^|,)\s*(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(([, quoted, plain]) =>
-    quoted === undefined ? (plain ?? '').trim() : quoted.replaceAll('""', '"'),
+  return [...`,${line}`.matchAll(/,(?:\s*"((?:[^"]|"")*)"|([^,]*))/g)].map(([, quoted, plain]) =>
+    quoted === undefined ? plain! : quoted.replaceAll('""', '"'),
   );
 }
 
 /** Tokens of a file: `token,user,uid,"group1,group2"` in each line. Throws on a line that is none. */
 export function staticTokens(text: string, path: string): TokenSource {
   const users = new Map<string, TokenUser>();
-  for (const [index, line] of text.split('\n').entries()) {
+  for (const [index, line] of text.split(/\r?\n/).entries()) {
     if (line.trim() === '' || line.startsWith('#')) continue;
     const [token = '', name = '', uid = '', groups = ''] = fieldsOf(line);
-    if (token === '' || name === '' || fieldsOf(line).length < 3) {
+    if (name === '' || fieldsOf(line).length < 3) {
       throw new Error(`${path}:${index + 1}: a line has at least token, user name and user uid`);
     }
     const names = groups.split(',').filter((group) => group !== '');
-    users.set(token, { identity: authenticated({ name, ...(uid === '' ? {} : { uid }), groups: names }) });
+    if (token !== '')
+      users.set(token, { identity: authenticated({ name, ...(uid === '' ? {} : { uid }), groups: names }) });
   }
   return { name: 'static-token', authenticate: (token) => users.get(token) };
 }

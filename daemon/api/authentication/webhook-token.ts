@@ -6,8 +6,8 @@ import type { ReviewWebhook } from './review-webhook.ts';
 /** kube-apiserver's `--authentication-token-webhook-cache-ttl`. */
 export const tokenReviewTtlMs = 120_000;
 
-/** Asks another server who a token is. */
-export function webhookTokens(webhook: ReviewWebhook<TokenReview>): TokenSource {
+/** Asks another server who a token is. `apiAudiences`: what it means where it names none. */
+export function webhookTokens(webhook: ReviewWebhook<TokenReview>, apiAudiences: readonly string[]): TokenSource {
   return {
     name: 'webhook-token',
     async authenticate(token, audiences) {
@@ -17,6 +17,8 @@ export function webhookTokens(webhook: ReviewWebhook<TokenReview>): TokenSource 
         metadata: {},
         spec: { token, audiences: [...audiences] },
       });
+      const meant = status?.audiences?.length ? status.audiences : apiAudiences;
+      if (!meant.some((audience) => audiences.includes(audience))) return undefined;
       if (status?.authenticated !== true) {
         if (status?.error) throw new Error(status.error);
         return undefined;
@@ -28,7 +30,7 @@ export function webhookTokens(webhook: ReviewWebhook<TokenReview>): TokenSource 
         ...(uid ? { uid } : {}),
         ...(extra === undefined ? {} : { extra }),
       });
-      return { identity, ...(status.audiences === undefined ? {} : { audiences: status.audiences }) };
+      return { identity, audiences: meant };
     },
   };
 }

@@ -3,42 +3,54 @@ import type { Identity } from '../../client/api-client.ts';
 import { forbidden } from '../status-errors.ts';
 import { pathSegment } from '../validation/names.ts';
 
+export interface AuthorizedResource {
+  readonly group: string;
+  readonly version: string;
+  readonly resource: string;
+  readonly subresource: string;
+  /** Empty: cluster-scoped, or all namespaces. */
+  readonly namespace: string;
+  /** Also of a list or watch that selects one object by its name: see `selecting`. */
+  readonly name: string;
+  /** Of a list, watch or deletecollection: the node authorizer looks at it. */
+  readonly fieldSelector?: string;
+  /** Of the same, for webhooks. */
+  readonly labelSelector?: string;
+}
+
 /** What a request wants to do, as `SubjectAccessReview` names it. */
 export interface Attributes {
   readonly identity: Identity;
   readonly verb: string;
   /** Set for a request of a resource; else `path` is. */
-  readonly resource?: {
-    readonly group: string;
-    readonly version: string;
-    readonly resource: string;
-    readonly subresource: string;
-    /** Empty: cluster-scoped, or all namespaces. */
-    readonly namespace: string;
-    /** Also of a list or watch that selects one object by its name: see `selecting`. */
-    readonly name: string;
-    /** Of a list, watch or deletecollection: the node authorizer looks at it. */
-    readonly fieldSelector?: string;
-  };
+  readonly resource?: AuthorizedResource;
   readonly path?: string;
 }
 
 /** What a request is about: a list or watch that selects a name is about that object, as RBAC's resourceNames want it. */
 export function selecting(
   verb: string,
-  resource: NonNullable<Attributes['resource']>,
+  resource: AuthorizedResource,
   fieldSelector: string | undefined,
-): NonNullable<Attributes['resource']> {
+  labelSelector?: string,
+): AuthorizedResource {
   // A selector that does not narrow what the request does must not narrow what is asked for.
-  if (fieldSelector === undefined || resource.name !== '') return resource;
-  if (verb === 'deletecollection') return { ...resource, fieldSelector };
+  if (!(fieldSelector || labelSelector) || resource.name !== '') return resource;
+  const selected = { ...resource, ...(fieldSelector && { fieldSelector }), ...(labelSelector && { labelSelector }) };
+  if (verb === 'deletecollection') return selected;
   if (verb !== 'list' && verb !== 'watch') return resource;
   const name = selectedValue(fieldSelector, 'metadata.name') ?? '';
-  return { ...resource, fieldSelector, name: pathSegment(name).length === 0 ? name : '' };
+  return { ...selected, name: pathSegment(name).length === 0 ? name : '' };
 }
 
-/** `isFinal`: a refusal that no other authorizer can overrule. */
-export type Decision = { readonly allowed: boolean; readonly reason: string; readonly isFinal?: boolean };
+export interface Decision {
+  readonly allowed: boolean;
+  readonly reason: string;
+  /** A refusal that no other authorizer can overrule. */
+  readonly isFinal?: boolean;
+  /** Why an authorizer could not decide. */
+  readonly error?: string | undefined;
+}
 
 export interface Authorizer {
   /** `undefined`: no opinion; the next authorizer is asked. */
@@ -50,26 +62,29 @@ export interface Authorizer {
 /** Asks authorizers in turn; the first that allows wins, and all reasons are told when none does. */
 export class AuthorizerChain {
   readonly #authorizers: readonly Authorizer[];
-  readonly #asksOthers: boolean;
+  /** Whether a webhook is among them. */
+  readonly asksOthers: boolean;
 
   constructor(authorizers: readonly Authorizer[]) {
     this.#authorizers = authorizers;
-    this.#asksOthers = authorizers.some(({ prepare }) => prepare !== undefined);
+    this.asksOthers = authorizers.some(({ prepare }) => prepare !== undefined);
   }
 
   authorize(attributes: Attributes): Decision {
     const reasons: string[] = [];
+    let error: string | undefined;
     for (const authorizer of this.#authorizers) {
       const decision = authorizer.authorize(attributes);
       if (decision?.allowed || decision?.isFinal) return decision;
       if (decision !== undefined && decision.reason !== '') reasons.push(decision.reason);
+      error ??= decision?.error;
     }
-    return { allowed: false, reason: reasons.join('\n') };
+    return { allowed: false, reason: reasons.join('\n'), error };
   }
 
   /** To be awaited before `authorize` where others are asked; undefined: there is nothing to wait for. */
   prepare(attributes: Attributes): Promise<void> | undefined {
-    if (!this.#asksOthers) return undefined;
+    if (!this.asksOthers) return undefined;
     return (async () => {
       for (const authorizer of this.#authorizers) {
         await authorizer.prepare?.(attributes);

@@ -1,4 +1,3 @@
-import { escapeFieldValue } from '../../apimachinery/field-selector.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { SelfSubjectReview } from '../../apimachinery/types/authentication-v1.ts';
@@ -15,15 +14,16 @@ import type { ResourceApi, VirtualResource } from '../resource-api.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import { type Errors, invalid as invalidField } from '../validation/field-error.ts';
 import type { Attributes } from './authorizer.ts';
+import { fieldSelectorOf, labelSelectorOf, type SelectorRequirement } from './selector-attributes.ts';
 
 const authorization = { group: 'authorization.k8s.io', version: 'v1' };
 
 interface SelectorAttributes {
   readonly rawSelector?: string;
-  readonly requirements?: readonly { readonly key: string; readonly operator: string; readonly values?: string[] }[];
+  readonly requirements?: readonly SelectorRequirement[];
 }
 
-/** A field selector as a request would have it; one that says it both ways is refused. */
+/** A selector as a request would have it; one that says it both ways is refused. */
 function selectorOf(selector: SelectorAttributes | undefined, field: string, kind: string): string | undefined {
   if (selector === undefined) return undefined;
   const { rawSelector = '', requirements = [] } = selector;
@@ -46,12 +46,7 @@ function selectorOf(selector: SelectorAttributes | undefined, field: string, kin
           },
     ]);
   }
-  if (rawSelector !== '') return rawSelector;
-  // What authorizers do not understand narrows nothing.
-  return requirements
-    .filter(({ operator, values }) => (operator === 'In' || operator === 'NotIn') && values?.length === 1)
-    .map(({ key, operator, values }) => `${key}${operator === 'In' ? '=' : '!='}${escapeFieldValue(values![0]!)}`)
-    .join(',');
+  return rawSelector || (field === 'fieldSelector' ? fieldSelectorOf : labelSelectorOf)(requirements);
 }
 
 interface AccessSpec {
@@ -116,15 +111,15 @@ function attributesOf(identity: Identity, spec: AccessSpec, kind: string): Attri
 
   if (wanted === undefined) return { identity, verb: path!.verb ?? '', path: path!.path ?? '' };
   const fieldSelector = selectorOf(wanted.fieldSelector, 'fieldSelector', kind);
-  // No authorizer here looks at labels, but what cannot be is refused.
-  selectorOf(wanted.labelSelector, 'labelSelector', kind);
+  const labelSelector = selectorOf(wanted.labelSelector, 'labelSelector', kind);
   return {
     identity,
     verb: wanted.verb ?? '',
     resource: {
       ...(fieldSelector === undefined ? {} : { fieldSelector }),
+      ...(labelSelector === undefined ? {} : { labelSelector }),
       group: wanted.group ?? '',
-      version: wanted.version ?? '',
+      version: wanted.version || '*',
       resource: wanted.resource ?? '',
       subresource: wanted.subresource ?? '',
       namespace: wanted.namespace ?? '',
@@ -140,6 +135,7 @@ async function answer(api: ResourceApi, attributes: Attributes) {
     allowed: decision.allowed,
     ...(decision.isFinal ? { denied: true } : {}),
     ...(decision.reason === '' ? {} : { reason: decision.reason }),
+    evaluationError: decision.error,
   };
 }
 
@@ -212,7 +208,11 @@ const selfSubjectRulesReviews: VirtualResource = {
     const { spec } = body as SelfSubjectRulesReview;
     const namespace = spec?.namespace ?? '';
     if (namespace === '') throw badRequest('no namespace on request');
-    const { rules, errors } = api.rbac.rulesFor(write.identity, namespace);
+    const { rules, errors: unresolved } = api.rbac.rulesFor(write.identity, namespace);
+    const errors = [
+      ...unresolved,
+      ...(api.authorizer.asksOthers ? ['webhook authorizer does not support user rule resolution'] : []),
+    ];
     const resourceRules: ResourceRule[] = [];
     const nonResourceRules: NonResourceRule[] = [];
     for (const rule of rules) {
@@ -250,7 +250,7 @@ const selfSubjectReviews: VirtualResource = {
       metadata: { creationTimestamp: formatTime() },
       status: {
         userInfo: {
-          username: name,
+          username: name || undefined,
           ...(uid === undefined ? {} : { uid }),
           groups: [...groups],
           ...(extra === undefined ? {} : { extra: extra as Record<string, string[]> }),

@@ -4,6 +4,7 @@ import { estimateCost, type SizeAt } from './estimate.ts';
 import { type Evaluate, evaluatorOf } from './evaluator.ts';
 import { standardFunctions } from './library/standard.ts';
 import { literalProblems } from './literal-checks.ts';
+import { compilations, evaluations } from './metrics.ts';
 import { parse } from './parser.ts';
 import { messageAt } from './source-message.ts';
 import { type Expression, type Problem, partsOf, SyntaxProblem } from './syntax.ts';
@@ -37,6 +38,7 @@ export class Program {
 
   /** Throws a `CelCompileError`. */
   constructor(source: string, { variables, message, functions = standardFunctions(), hasBind, isStored }: Environment) {
+    const started = performance.now();
     try {
       this.#tree = parse(source, hasBind === true);
     } catch (error) {
@@ -46,6 +48,7 @@ export class Program {
     if (problems.length === 0 && isStored !== true) problems.push(...literalProblems(this.#tree));
     if (problems.length > 0) throw refusal(problems, source);
     this.#names = [...variables.keys()];
+    compilations.observe((performance.now() - started) / 1000);
   }
 
   /** Of what it yields. */
@@ -68,7 +71,12 @@ export class Program {
   evaluate(variables: Variables, budget?: CostBudget): Value {
     this.#evaluate ??= evaluatorOf(this.#tree, this.#names);
     const evaluate = this.#evaluate;
-    return metered(() => evaluate(this.#names.map((name) => variables[name])), budget);
+    const started = performance.now();
+    try {
+      return metered(() => evaluate(this.#names.map((name) => variables[name])), budget);
+    } finally {
+      evaluations.observe((performance.now() - started) / 1000);
+    }
   }
 }
 

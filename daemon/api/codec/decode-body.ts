@@ -20,7 +20,7 @@ export interface RequestBody {
   readonly strictErrors?: readonly string[];
 }
 
-type BodyKind = Pick<Resource, 'group' | 'version' | 'kind' | 'definition'> & {
+export type BodyKind = Pick<Resource, 'group' | 'version' | 'kind' | 'definition'> & {
   /** Versions of the same shape that are no longer served and that old clients still send. */
   readonly alsoAccepts?: readonly string[];
 };

@@ -29,10 +29,10 @@ t.test('a kind that takes any field says nothing of its fields to readers of Ope
 
 t.test('says which fields can be selected by, of objects and lists', (t) => {
   const definition = crd({ type: 'object' }, { selectableFields: [{ jsonPath: '.spec.color' }] });
-  for (const name of ['Widget', 'WidgetList']) {
+  for (const name of ['Widget', 'Widgets']) {
     t.match(schemaIn('v3', definition, name), { 'x-kubernetes-selectable-fields': [{ fieldPath: 'spec.color' }] });
   }
-  t.match(schemaIn('v2', definition, 'WidgetList'), {
+  t.match(schemaIn('v2', definition, 'Widgets'), {
     description: 'Widgets is a list of Widget',
     properties: { items: { description: /^List of widgets\. More info: / } },
   });

@@ -6,6 +6,7 @@ import type { SubresourceFacts } from '../codec/schema.ts';
 import type { CustomGroupVersion } from '../openapi/openapi.ts';
 import type { Flavour, Json } from '../openapi/schemas.ts';
 import type { ServedKind } from '../openapi/served-kinds.ts';
+import { equalJson } from '../patch/json-value.ts';
 import { customVerbs } from './custom-row.ts';
 import { type JsonSchema, schemaOf } from './json-schema.ts';
 
@@ -56,11 +57,18 @@ const metadataOf = (flavour: Flavour): Json => {
   return { ...(flavour === 'v2' ? reference : { allOf: [reference] }), description: metadataText };
 };
 
-/** Says of every embedded resource what all resources have, in place. */
-function describeEmbedded(schema: Json, flavour: Flavour): void {
+/** Spells out what extensions imply, and takes away what the original forgets, in place. */
+function unfold(schema: Json, flavour: Flavour): void {
   const { properties, items, additionalProperties: values } = schema;
   for (const one of [...Object.values((properties ?? {}) as Json), items, values]) {
-    if (typeof one === 'object' && one !== null) describeEmbedded(one as Json, flavour);
+    if (typeof one === 'object' && one !== null) unfold(one as Json, flavour);
+  }
+  delete schema['example'];
+  delete schema['externalDocs'];
+  if (flavour === 'v3' && schema['x-kubernetes-int-or-string'] === true) {
+    const anyOf = [{ type: 'integer' }, { type: 'string' }];
+    if (schema['anyOf'] === undefined && !equalJson((schema['allOf'] as Json[] | undefined)?.[0], { anyOf }))
+      schema['anyOf'] = anyOf;
   }
   if (schema['x-kubernetes-embedded-resource'] !== true) return;
   if (flavour === 'v2' && schema['x-kubernetes-preserve-unknown-fields'] === true) return;
@@ -95,7 +103,7 @@ function resourceSchema(
     return { type: 'object', ...extensions };
   }
   const body = structuredClone(flavour === 'v2' ? forV2(schema) : schema) as Json;
-  describeEmbedded(body, flavour);
+  unfold(body, flavour);
   const { apiVersion: _apiVersion, kind: _kind, metadata: _metadata, ...own } = (body['properties'] ?? {}) as Json;
   return {
     ...body,
@@ -150,6 +158,7 @@ export function customOpenApi(
     if (served === undefined) continue;
     const { names, scope } = crd.spec;
     const definition = definitionName(group, version, names.kind);
+    const listDefinition = definitionName(group, version, names.listKind || `${names.kind}List`);
     const subresource = (kind: SubresourceFacts['kind']): SubresourceFacts => ({
       kind,
       verbs: ['get', 'patch', 'update'],
@@ -166,11 +175,12 @@ export function customOpenApi(
         ...(served.subresources?.scale === undefined ? {} : { scale: subresource(['autoscaling', 'v1', 'Scale']) }),
       },
       definition,
+      listDefinition,
       isCustom: true,
     });
     for (const flavour of ['v2', 'v3'] as const) {
       schemas[flavour].set(definition, resourceSchema(served, flavour, group, version, names.kind));
-      schemas[flavour].set(`${definition}List`, listSchema(crd, served, flavour));
+      schemas[flavour].set(listDefinition, listSchema(crd, served, flavour));
     }
   }
   return { kinds, schemas: (flavour) => schemas[flavour] };

@@ -4,31 +4,7 @@ import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { apiFacts, resourceFacts, type SubresourceFacts } from '../codec/schema.ts';
 import type { VirtualResource } from '../resource-api.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-
-/** The order in which Kubernetes lists its groups: clients take the first group that has a resource's name. */
-const groupOrder = [
-  '',
-  'apiregistration.k8s.io',
-  'apps',
-  'events.k8s.io',
-  'authentication.k8s.io',
-  'authorization.k8s.io',
-  'autoscaling',
-  'batch',
-  'certificates.k8s.io',
-  'networking.k8s.io',
-  'policy',
-  'rbac.authorization.k8s.io',
-  'storage.k8s.io',
-  'admissionregistration.k8s.io',
-  'apiextensions.k8s.io',
-  'scheduling.k8s.io',
-  'coordination.k8s.io',
-  'node.k8s.io',
-  'discovery.k8s.io',
-  'resource.k8s.io',
-  'flowcontrol.apiserver.k8s.io',
-];
+import { customPriorities, ownPriorities, type Priorities } from './priorities.ts';
 
 interface ApiResource {
   readonly name: string;
@@ -47,6 +23,7 @@ export interface GroupVersion {
   readonly group: string;
   readonly version: string;
   readonly resources: ApiResource[];
+  readonly priorities: Priorities;
 }
 
 /** A document as it is sent, and what names this state of it. */
@@ -96,22 +73,31 @@ export class Discovery {
     this.#aggregated.clear();
     const virtual = this.#virtual;
     const versions = new Map<string, GroupVersion>();
-    const add = (group: string, version: string, ...resources: ApiResource[]): void => {
+    const add = (group: string, version: string, priorities: Priorities, ...resources: ApiResource[]): void => {
       const key = `${group}/${version}`;
       let found = versions.get(key);
       if (found === undefined) {
-        found = { group, version, resources: [] };
+        found = { group, version, priorities, resources: [] };
         versions.set(key, found);
       }
       found.resources.push(...resources);
     };
-    for (const { group, version, resources } of this.#foreign) add(group, version, ...resources);
-    for (const row of rows) add(row.handle.group, row.handle.version, ...resourcesOf(row));
+    for (const { group, version, priorities, resources } of this.#foreign)
+      add(group, version, priorities, ...resources);
+    for (const row of rows) {
+      const { group, version, definition } = row.handle;
+      add(
+        group,
+        version,
+        isCustomDefinition(definition) ? customPriorities : ownPriorities(group, version),
+        ...resourcesOf(row),
+      );
+    }
     for (const { kind, verbs } of virtual) {
       // Another server may have taken it over.
-      if (this.#foreign.some(({ group, version }) => group === kind.group && version === kind.version)) continue;
+      if (this.#foreignOf(kind.group, kind.version) !== undefined) continue;
       const facts = resourceFacts(kind.group, kind.version, kind.resource);
-      add(kind.group, kind.version, {
+      add(kind.group, kind.version, ownPriorities(kind.group, kind.version), {
         name: kind.resource,
         singularName: kind.kind.toLowerCase(),
         namespaced: kind.namespaced,
@@ -121,6 +107,7 @@ export class Discovery {
       });
     }
     for (const { group, version, resources } of versions.values()) {
+      if (this.#foreignOf(group, version) !== undefined) continue;
       const placeOf = ({ name }: ApiResource): string => {
         const [resource = ''] = name.split('/');
         // Subresources of custom resources stand in an order of their own.
@@ -128,12 +115,7 @@ export class Discovery {
       };
       resources.sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : placeOf(a) > placeOf(b) ? 1 : 0));
     }
-    const rank = (group: string) => (groupOrder.includes(group) ? groupOrder.indexOf(group) : groupOrder.length);
-    this.#versions = [...versions.values()].sort(
-      (a, b) =>
-        rank(a.group) - rank(b.group) ||
-        (a.group < b.group ? -1 : a.group > b.group ? 1 : compareVersions(a.version, b.version)),
-    );
+    this.#versions = byPriority([...versions.values()]);
     const groups = new Map<string, GroupVersion[]>();
     for (const version of this.#versions) {
       const list = groups.get(version.group);
@@ -149,9 +131,8 @@ export class Discovery {
     this.update(this.#rows);
   }
 
-  #freshness({ group, version }: GroupVersion): string {
-    const foreign = this.#foreign.find((one) => one.group === group && one.version === version);
-    return foreign?.isStale === true ? 'Stale' : 'Current';
+  #foreignOf(group: string, version: string): ForeignVersion | undefined {
+    return this.#foreign.find((one) => one.group === group && one.version === version);
   }
 
   /** Every group and version, in order. */
@@ -217,11 +198,11 @@ export class Discovery {
     const items = [...this.#groups]
       .filter(([group]) => (group === '') === core)
       .map(([group, versions]) => ({
-        metadata: group === '' ? { creationTimestamp: null } : { name: group, creationTimestamp: null },
+        metadata: group === '' ? {} : { name: group },
         versions: versions.map((found) => ({
           version: found.version,
-          resources: aggregatedResources(found),
-          freshness: this.#freshness(found),
+          resources: found.resources.length === 0 ? undefined : aggregatedResources(found),
+          freshness: this.#foreignOf(found.group, found.version)?.isStale === true ? 'Stale' : 'Current',
         })),
       }));
     return { kind: 'APIGroupDiscoveryList', apiVersion: `apidiscovery.k8s.io/${version}`, metadata: {}, items };
@@ -237,6 +218,19 @@ export class Discovery {
     }
     return paths;
   }
+}
+
+function byPriority(versions: GroupVersion[]): GroupVersion[] {
+  const ranks = new Map<string, number>();
+  for (const { group, priorities } of versions)
+    ranks.set(group, Math.max(ranks.get(group) ?? 0, priorities.groupPriorityMinimum));
+  return versions.sort(
+    (a, b) =>
+      ranks.get(b.group)! - ranks.get(a.group)! ||
+      (a.group < b.group ? -1 : a.group > b.group ? 1 : 0) ||
+      b.priorities.versionPriority - a.priorities.versionPriority ||
+      compareVersions(a.version, b.version),
+  );
 }
 
 function resourcesOf(row: ResourceRow): ApiResource[] {
@@ -293,23 +287,27 @@ function connectVerbs(name: string): string[] {
   return name === 'proxy' ? ['create', 'delete', 'get', 'patch', 'update'] : ['create', 'get'];
 }
 
-function aggregatedResources({ group, version, resources }: GroupVersion): object[] {
-  const top = resources.filter((resource) => !resource.name.includes('/'));
-  return top.map((resource) => {
-    const below = resources.filter((candidate) => candidate.name.startsWith(`${resource.name}/`));
+function aggregatedResources({ resources, priorities, ...own }: GroupVersion): object[] {
+  // Only of custom resources does the original repeat where they are.
+  const { group, version } = priorities === customPriorities ? own : { group: '', version: '' };
+  // An extension server may have subresources alone, as those for custom metrics do.
+  const names = new Set(resources.map(({ name }) => name.split('/')[0]!));
+  return [...names].map((name) => {
+    const below = resources.filter((candidate) => candidate.name.startsWith(`${name}/`));
+    const resource = resources.find((candidate) => candidate.name === name);
     return {
-      resource: resource.name,
-      responseKind: { group, version, kind: resource.kind },
-      scope: resource.namespaced ? 'Namespaced' : 'Cluster',
-      singularResource: resource.singularName,
-      verbs: resource.verbs,
-      ...(resource.shortNames === undefined ? {} : { shortNames: resource.shortNames }),
-      ...(resource.categories === undefined ? {} : { categories: resource.categories }),
+      resource: name,
+      responseKind: { group, version, kind: resource?.kind ?? '' },
+      scope: (resource ?? below[0]!).namespaced ? 'Namespaced' : 'Cluster',
+      singularResource: resource?.singularName ?? '',
+      verbs: resource?.verbs ?? null,
+      shortNames: resource?.shortNames,
+      categories: resource?.categories,
       ...(below.length === 0
         ? {}
         : {
             subresources: below.map((subresource) => ({
-              subresource: subresource.name.slice(resource.name.length + 1),
+              subresource: subresource.name.slice(name.length + 1),
               responseKind: {
                 group: subresource.group ?? group,
                 version: subresource.version ?? version,

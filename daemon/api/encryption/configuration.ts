@@ -69,7 +69,7 @@ function transformersOf(provider: Provider, field: string): Transformer[] {
     });
   };
   if (provider.aesgcm !== undefined) return read(provider.aesgcm, aesGcm, [16, 24, 32], `${field}.aesgcm`);
-  if (provider.aescbc !== undefined) return read(provider.aescbc, aesCbc, [32], `${field}.aescbc`);
+  if (provider.aescbc !== undefined) return read(provider.aescbc, aesCbc, [16, 24, 32], `${field}.aescbc`);
   if (provider.identity !== undefined) return [identityTransformer];
   throw new EncryptionConfigurationError(
     `${field}: provider does not contain any of the expected providers: aesgcm, aescbc, identity`,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Logger } from '../../log/logger.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { parseEncryptionConfiguration } from './configuration.ts';
+import { type KeyringFor, parseEncryptionConfiguration } from './configuration.ts';
 import type { Keyring } from './transformer.ts';
 
 /** As often as kube-apiserver looks at the file. */
@@ -15,6 +15,7 @@ export class EncryptionKeys {
   readonly #logger: Logger;
   #text = '';
   #keyrings: ReadonlyMap<string, Keyring> = new Map();
+  #keyringFor: KeyringFor = () => undefined;
 
   /** Throws when the file cannot be read or breaks a rule. */
   constructor(path: string, rows: readonly Pick<ResourceRow, 'handle' | 'storage'>[], logger: Logger) {
@@ -32,6 +33,7 @@ export class EncryptionKeys {
       if (keyring !== undefined && !keyrings.has(storage)) keyrings.set(storage, keyring);
     }
     this.#keyrings = keyrings;
+    this.#keyringFor = keyringFor;
     this.#text = text;
   }
 
@@ -54,11 +56,12 @@ export class EncryptionKeys {
     return () => clearInterval(timer);
   }
 
-  /** A storage has one or two elements (`services/specs`), a custom one always two. Undefined: stored as it is. */
+  /** A storage has one or two elements (`services/specs`), a custom one its group and its resource. Undefined: stored as it is. */
   keyringOf(key: Buffer): Keyring | undefined {
     const path = key.toString();
     if (!path.startsWith(root)) return undefined;
     const [first = '', second = ''] = path.slice(root.length).split('/', 2);
-    return this.#keyrings.get(`${first}/${second}`) ?? this.#keyrings.get(first);
+    const builtIn = this.#keyrings.get(`${first}/${second}`) ?? this.#keyrings.get(first);
+    return builtIn ?? (first.includes('.') ? this.#keyringFor({ group: first, resource: second }) : undefined);
   }
 }

@@ -1,5 +1,5 @@
 import { formatMicroTime } from '../../apimachinery/time.ts';
-import type { PriorityLevel } from './priority-level.ts';
+import { expectedSeconds, type PriorityLevel } from './priority-level.ts';
 
 type Row = readonly (string | number | boolean)[];
 
@@ -35,8 +35,11 @@ const queueHead = [
   'Index',
   'PendingRequests',
   'ExecutingRequests',
-  'SeatsWaiting',
+  'SeatsInUse',
   'NextDispatchR',
+  'InitialSeatsSum',
+  'MaxSeatsSum',
+  'TotalWorkSum',
 ];
 const requestHead = [
   'PriorityLevelName',
@@ -46,8 +49,13 @@ const requestHead = [
   'FlowDistingsher',
   'ArriveTime',
   'InitialSeats',
+  'FinalSeats',
+  'AdditionalLatency',
+  'StartTime',
 ];
 const detailHead = ['UserName', 'Verb', 'APIPath', 'Namespace', 'Name', 'APIVersion', 'Resource', 'SubResource'];
+
+const work = (seatSeconds: number) => `${seatSeconds.toFixed(8)}ss`;
 
 type Dump = (levels: readonly PriorityLevel[], details: boolean) => string;
 
@@ -78,8 +86,11 @@ export const dumps: Readonly<Record<string, Dump>> = {
           index,
           queue.waiting.length,
           queue.executing,
+          queue.executingSeats,
+          work(queue.nextStart),
           queue.waitingSeats,
-          `${queue.nextStart.toFixed(8)}ss`,
+          queue.waitingSeats,
+          work(queue.waitingSeats * expectedSeconds),
         ]),
       ),
     ]),
@@ -96,6 +107,7 @@ export const dumps: Readonly<Record<string, Dump>> = {
             request.distinguisher,
             formatMicroTime(new Date(request.arrived)),
             request.seats,
+            ...[0, '0s', '0001-01-01T00:00:00Z'],
             ...(details ? request.describe() : []),
           ]),
         ),

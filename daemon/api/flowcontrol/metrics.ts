@@ -42,6 +42,11 @@ for (const [name, help, value] of byFlow) {
 
 const byLevel: readonly [name: string, help: string, value: (level: PriorityLevel) => number][] = [
   ['nominal_limit_seats', 'Nominal number of execution seats of each priority level.', (level) => level.nominalSeats],
+  [
+    'current_limit_seats',
+    'Number of execution seats that a priority level has now, with those that it has borrowed.',
+    (level) => Math.max(level.nominalSeats, level.seatsInUse),
+  ],
   ['lower_limit_seats', 'Lower bound on the seats that a priority level keeps.', (level) => level.lowerSeats],
   ['upper_limit_seats', 'Upper bound on the seats that a priority level may take.', (level) => level.upperSeats],
 ];

@@ -22,12 +22,13 @@ interface Queue {
   readonly waiting: Waiting[];
   waitingSeats: number;
   executing: number;
+  executingSeats: number;
   /** Virtual time at which its next request starts, in seat-seconds. */
   nextStart: number;
 }
 
 /** What a request is thought to take until it is known, in seconds. */
-const expectedSeconds = 0.003;
+export const expectedSeconds = 0.003;
 
 /**
  * One priority level (KEP-1040): how many seats it has, and fair queues for what does not fit. A flow is dealt a hand of queues by
@@ -144,6 +145,7 @@ export class PriorityLevel {
       if (next === undefined || request === undefined || !this.#hasRoom(request.seats)) return;
       this.withdraw(next, request);
       next.executing++;
+      next.executingSeats += request.seats;
       this.#virtualTime = next.nextStart;
       next.nextStart += expectedSeconds * request.seats;
       this.#take(request.seats);
@@ -154,13 +156,14 @@ export class PriorityLevel {
   /** A request that had waited is done: its queue pays for what it really took. */
   settle(queue: Queue, seats: number, seconds: number): void {
     queue.executing--;
+    queue.executingSeats -= seats;
     queue.nextStart += (seconds - expectedSeconds) * seats;
   }
 
   #queue(index: number): Queue {
     let queue = this.queues.get(index);
     if (queue === undefined) {
-      queue = { waiting: [], waitingSeats: 0, executing: 0, nextStart: 0 };
+      queue = { waiting: [], waitingSeats: 0, executing: 0, executingSeats: 0, nextStart: 0 };
       this.queues.set(index, queue);
     }
     return queue;

@@ -1,8 +1,16 @@
 import { parseExact } from '../../apimachinery/exact-json.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { parseWritten } from '../../apimachinery/written-numbers.ts';
 import { noteBody } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { labelOf, type RequestBody, refuseBody, unreadableBody } from '../codec/decode-body.ts';
+import {
+  type BodyKind,
+  decodeBody,
+  labelOf,
+  type RequestBody,
+  refuseBody,
+  unreadableBody,
+} from '../codec/decode-body.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from '../codec/protobuf.ts';
 import { convertYaml } from '../codec/yaml-thread.ts';
@@ -25,21 +33,24 @@ export function mediaTypeOf(exchange: Exchange): string {
   return (semicolon === -1 ? header : header.slice(0, semicolon)).trim().toLowerCase();
 }
 
-interface BodyType {
-  readonly kind: string;
-  readonly version: string;
-  readonly definition: string;
+/** Reads and parses the body of an object of `kind`. `defaults`: those that its audit record shows. Fails with 400, 413 or 415. */
+export async function readObjectBody(
+  exchange: Exchange,
+  kind: BodyKind,
+  defaults?: (object: KubernetesObject) => void,
+): Promise<RequestBody> {
+  requireBodyType(exchange, isCustomDefinition(kind.definition) ? customBodyTypes : bodyTypes);
+  const bytes = await exchange.readBody(maxBodyBytes);
+  const body = await parseBody(exchange, bytes, kind, (why, sent) => unreadableBody(kind.kind, why, sent));
+  noteBody(exchange, body.value, () => {
+    const object = decodeBody<KubernetesObject>(kind, body, 'Ignore', () => undefined);
+    defaults?.(object);
+    return object;
+  });
+  return body;
 }
 
-/** Reads and parses a JSON or YAML body of an object of `kind`. Fails with 400, 413 or 415. */
-export async function readObjectBody(exchange: Exchange, body: BodyType): Promise<RequestBody> {
-  requireBodyType(exchange, isCustomDefinition(body.definition) ? customBodyTypes : bodyTypes);
-  const bytes = await exchange.readBody(maxBodyBytes);
-  return noteBody(
-    exchange,
-    await parseBody(exchange, bytes, body, (why, sent) => unreadableBody(body.kind, why, sent)),
-  );
-}
+type BodyType = Omit<BodyKind, 'group'>;
 
 /** As `readObjectBody`, of a request that may have none; `fail` makes the error of a body that cannot be read. */
 export async function readOptionalBody(
@@ -51,7 +62,9 @@ export async function readOptionalBody(
   const bytes = await exchange.readBody(maxBodyBytes);
   if (bytes.length === 0) return undefined;
   requireBodyType(exchange, bodyTypes);
-  return noteBody(exchange, await parseBody(exchange, bytes, body, fail));
+  const parsed = await parseBody(exchange, bytes, body, fail);
+  noteBody(exchange, parsed.value);
+  return parsed;
 }
 
 function requireBodyType(exchange: Exchange, accepted: readonly string[]): void {

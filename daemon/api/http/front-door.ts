@@ -1,3 +1,4 @@
+import { unescape as unescaped } from 'node:querystring';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import type { Identity } from '../../client/api-client.ts';
@@ -7,15 +8,16 @@ import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
 import { noteDecision } from '../audit/notes.ts';
 import type { AuthenticatorChain, Credentials } from '../authentication/authenticator.ts';
 import { impersonate } from '../authentication/impersonation.ts';
-import { type Attributes, type AuthorizerChain, forbiddenError, selecting } from '../authorization/authorizer.ts';
+import { type Attributes, type AuthorizerChain, type Decision, forbiddenError } from '../authorization/authorizer.ts';
 import { readByteText } from '../codec/byte-text.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
+import { attempts } from './access-metrics.ts';
 import { joinCohort } from './cohort.ts';
 import { clientWentAway, type Exchange } from './exchange.ts';
-import { isConnection, parseRequest, type RequestInfo } from './request-info.ts';
-import { inflightRequests, observeRequest, observeTermination } from './request-metrics.ts';
+import { isConnection, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
+import { type IsServed, inflightRequests, observeRequest, observeTermination } from './request-metrics.ts';
 import type { ResourceHandler } from './resource-handler.ts';
 import { commonHeaders, sendError, sendText } from './response.ts';
 import { takeBearerProtocol } from './websocket.ts';
@@ -45,6 +47,7 @@ export interface FrontDoorOptions {
   readonly aggregated?: PathHandler;
   readonly audit?: AuditLog;
   readonly fairness: PriorityAndFairness;
+  readonly isServed: IsServed;
   readonly seatsOf: (info: RequestInfo) => number;
   /** For what has not begun to answer. */
   readonly requestTimeoutMs: number;
@@ -63,6 +66,7 @@ export class FrontDoor {
     const started = performance.now();
     await joinCohort();
     const info = parseRequest(exchange.method, exchange.url);
+    const { isServed } = this.#options;
     const warnings: string[] = [];
     let audited: AuditedRequest | undefined;
     let deadline: NodeJS.Timeout | undefined;
@@ -70,7 +74,7 @@ export class FrontDoor {
       if (info === undefined) throw badRequest('invalid URL escape in the request path');
       deadline = setTimeout(() => {
         if (exchange.status !== 0) return;
-        observeTermination(info, 504);
+        observeTermination(info, 504, isServed);
         sendError(exchange, timedOut());
       }, this.#timeoutOf(info));
       await this.#serve(exchange, info, warnings, (caller) => {
@@ -79,7 +83,7 @@ export class FrontDoor {
       });
     } catch (error) {
       if (error instanceof Rejected) {
-        observeTermination(info!, 429);
+        observeTermination(info!, 429, isServed);
         sendTooManyRequests(exchange);
       } else sendError(exchange, this.#failureOf(error, exchange), warnings);
     } finally {
@@ -87,7 +91,7 @@ export class FrontDoor {
     }
     const finish = (): void => {
       audited?.end();
-      if (info !== undefined) observeRequest(info, exchange, performance.now() - started);
+      if (info !== undefined) observeRequest(info, exchange, performance.now() - started, isServed);
     };
     // A watch that has begun goes on after its handler is done.
     if (info?.verb === 'watch' && !exchange.isClosed) exchange.onClose(finish);
@@ -117,6 +121,7 @@ export class FrontDoor {
     const { authenticators, authorizer, resources, paths, aggregated } = this.#options;
     const credentials = credentialsOf(exchange);
     const caller = await authenticators.authenticate(credentials);
+    attempts.authentication[caller === undefined ? 'error' : 'success']++;
     const audited = known(caller);
     if (caller === undefined) throw unauthorized();
     const identity =
@@ -131,6 +136,8 @@ export class FrontDoor {
       if (preparing !== undefined) await preparing;
       const decision = authorizer.authorize(attributes);
       noteDecision(exchange, decision);
+      attempts.authorization[resultOf(decision)]++;
+      if (decision.error !== undefined) return sendUndecided(exchange, decision.error);
       if (!decision.allowed) throw forbiddenError(attributes, decision.reason);
       if (aggregated !== undefined && (await aggregated({ exchange, info, identity }))) return;
       const { resource } = info;
@@ -188,6 +195,13 @@ function sendTooManyRequests(exchange: Exchange): void {
   sendText(exchange, 429, 'Too many requests, please try again later.\n', headers);
 }
 
+const resultOf = ({ allowed, error, isFinal }: Decision) =>
+  allowed ? 'allowed' : error !== undefined ? 'error' : isFinal ? 'denied' : 'no-opinion';
+
+function sendUndecided(exchange: Exchange, why: string): void {
+  sendText(exchange, 500, `Internal Server Error: ${JSON.stringify(exchange.url)}: ${why}\n`);
+}
+
 function asksForImpersonation(exchange: Exchange): boolean {
   const { headers } = exchange;
   if (headers['impersonate-group'] !== undefined || headers['impersonate-uid'] !== undefined) return true;
@@ -196,13 +210,10 @@ function asksForImpersonation(exchange: Exchange): boolean {
 }
 
 function attributesOf(identity: Identity, info: RequestInfo): Attributes {
-  const { resource } = info;
-  if (resource === undefined) return { identity, verb: info.verb, path: info.path };
-  return {
-    identity,
-    verb: info.verb,
-    resource: selecting(info.verb, resource, info.query.get('fieldSelector') ?? undefined),
-  };
+  const resource = selectedResource(info);
+  return resource === undefined
+    ? { identity, verb: info.verb, path: unescaped(info.path) }
+    : { identity, verb: info.verb, resource };
 }
 
 export function credentialsOf(exchange: Exchange): Credentials {

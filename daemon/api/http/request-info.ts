@@ -1,4 +1,5 @@
 import { own } from '../../apimachinery/own-keys.ts';
+import { type AuthorizedResource, selecting } from '../authorization/authorizer.ts';
 
 /** What a request is about, read from its method, path and query (`request.RequestInfo`). */
 export interface RequestInfo {
@@ -56,6 +57,16 @@ const connections: ReadonlySet<string> = new Set(['exec', 'attach', 'portforward
 /** Whether a request is one for a connection, which lasts as long as its ends like. */
 export function isConnection({ resource }: RequestInfo): boolean {
   return resource !== undefined && resource.subresource !== '' && connections.has(resource.subresource);
+}
+
+/** Whether a request may last: connections, watches and profiles. */
+export function isLongRunning(info: RequestInfo): boolean {
+  return info.verb === 'watch' || isConnection(info) || info.path.startsWith('/debug/pprof/');
+}
+
+/** What a request is about, with what its selectors say. Undefined: no resource. */
+export function selectedResource({ verb, resource, query }: RequestInfo): AuthorizedResource | undefined {
+  return resource && selecting(verb, resource, query.get('fieldSelector') ?? '', query.get('labelSelector') ?? '');
 }
 
 /** Go's reading of a boolean query parameter: present without a value counts as true. */

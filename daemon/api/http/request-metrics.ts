@@ -3,8 +3,9 @@ import { own } from '../../apimachinery/own-keys.ts';
 import { Buckets } from '../../metrics/buckets.ts';
 import { metrics } from '../../metrics/metrics.ts';
 import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { mediaTypeOf } from './body.ts';
 import type { Exchange } from './exchange.ts';
-import type { RequestInfo } from './request-info.ts';
+import { isConnection, type RequestInfo, type ResourceRequest } from './request-info.ts';
 
 new Counter({
   name: 'apiserver_request_total',
@@ -13,8 +14,8 @@ new Counter({
   registers: [metrics],
   collect() {
     this.reset();
-    for (const { labels, codes } of series.values()) {
-      for (const [code, count] of codes) this.inc({ ...labels, dry_run: '', code: String(code) }, count);
+    for (const { labels, dry_run, codes } of series.values()) {
+      for (const [code, count] of codes) this.inc({ ...labels, dry_run, code: String(code) }, count);
     }
   },
 });
@@ -26,7 +27,7 @@ const durationBounds = [
 publishHistogram(
   durations,
   'Response latency distribution in seconds for each verb, dry run value, group, version, resource, subresource, scope and component.',
-  () => [...series.values()].flatMap((one) => one.whole.samples(durations, { ...one.labels, dry_run: '' })),
+  () => [...series.values()].flatMap((one) => one.whole.samples(durations, { ...one.labels, dry_run: one.dry_run })),
 );
 
 const objective = 'apiserver_request_sli_duration_seconds';
@@ -52,12 +53,20 @@ const terminations = new Counter({
   registers: [metrics],
 });
 
+const deprecatedUses = new Gauge({
+  name: 'apiserver_requested_deprecated_apis',
+  help: 'Gauge of deprecated APIs that have been requested, broken out by API group, version, resource, subresource, and removed_release.',
+  labelNames: ['group', 'version', 'resource', 'subresource', 'removed_release'],
+  registers: [metrics],
+});
+
+export function observeDeprecated({ group, version, resource }: ResourceRequest): void {
+  deprecatedUses.set({ group, version, resource, subresource: '', removed_release: '' }, 1);
+}
+
 /** The server did not get to a request, or ended it before its time. */
-export function observeTermination({ verb, resource }: RequestInfo, code: number): void {
-  const { group = '', version = '', resource: plural = '', subresource = '', namespace = '' } = resource ?? {};
-  const scope = resource === undefined ? '' : namespace === '' ? 'cluster' : 'namespace';
-  const about = { group, version, resource: plural, subresource, scope };
-  terminations.inc({ verb: own(verbs, verb) ?? 'OTHER', ...about, component: 'apiserver', code: String(code) });
+export function observeTermination(info: RequestInfo, code: number, isServed: IsServed): void {
+  terminations.inc({ ...labelsOf(info, verbOf(info), isServed), code: String(code) });
 }
 
 class Level {
@@ -96,8 +105,13 @@ const longRunning = new Gauge({
   registers: [metrics],
 });
 
+type Labels = Readonly<
+  Record<'verb' | 'group' | 'version' | 'resource' | 'subresource' | 'scope' | 'component', string>
+>;
+
 interface Series {
-  readonly labels: Readonly<Record<string, string>>;
+  readonly labels: Labels;
+  readonly dry_run: string;
   /** How many ended with which code. */
   readonly codes: Map<number, number>;
   /** Seconds. */
@@ -117,47 +131,77 @@ const verbs: Readonly<Record<string, string>> = {
   update: 'PUT',
   patch: 'PATCH',
   delete: 'DELETE',
-  deletecollection: 'DELETECOLLECTION',
+  deletecollection: 'DELETE',
   post: 'POST',
   put: 'PUT',
   head: 'GET',
-  connect: 'CONNECT',
 };
-const maxSeries = 2000;
+const namedPaths: ReadonlySet<string> = new Set([
+  '/healthz',
+  '/livez',
+  '/readyz',
+  '/version',
+  '/metrics',
+  '/api',
+  '/apis',
+]);
 
-function startSeries({ verb, resource }: RequestInfo, named: boolean, scope: string): Series {
-  const { group = '', version = '', resource: plural = '', subresource = '' } = (named && resource) || {};
-  const about = { group, version, resource: plural, subresource, scope, component: 'apiserver' };
-  const labels = { verb: own(verbs, verb) ?? 'OTHER', ...about };
-  return {
-    labels,
-    codes: new Map(),
-    whole: new Buckets(durationBounds),
-    own: new Buckets(objectiveBounds),
-    sizes: verb === 'get' || verb === 'list' ? new Buckets(sizeBounds) : undefined,
-  };
+/** Whether there is such a resource. Anybody can ask for others without end: those get no labels of their own. */
+export type IsServed = (resource: ResourceRequest) => boolean;
+
+const verbOf = (info: RequestInfo): string => (isConnection(info) ? 'CONNECT' : (own(verbs, info.verb) ?? 'OTHER'));
+
+function scopeOf({ verb, resource }: RequestInfo): string {
+  if (resource === undefined) return '';
+  return resource.name !== '' || verb === 'create' ? 'resource' : resource.namespace !== '' ? 'namespace' : 'cluster';
 }
 
-/** Counts a request that has ended under the names that dashboards for kube-apiserver use; label sets are looked up once each. */
-export function observeRequest(info: RequestInfo, { status, sentBytes, waitedMs }: Exchange, millis: number): void {
-  const { resource } = info;
-  const code = status || 200;
-  const named = code !== 404 && resource !== undefined;
-  const scope = !named ? '' : resource.name !== '' ? 'resource' : resource.namespace !== '' ? 'namespace' : 'cluster';
-  const key = named
-    ? `${info.verb} ${resource.group}/${resource.version}/${resource.resource}/${resource.subresource} ${scope}`
-    : `${info.verb} -`;
-  let found = series.get(key);
-  if (found === undefined) {
-    if (series.size >= maxSeries) return;
-    found = startSeries(info, named, scope);
-    series.set(key, found);
+function labelsOf(info: RequestInfo, verb: string, isServed: IsServed): Labels {
+  if (info.resource === undefined || !isServed(info.resource)) {
+    const subresource = namedPaths.has(info.path) ? info.path : '';
+    return { verb, group: '', version: '', resource: '', subresource, scope: '', component: '' };
   }
+  const { group, version, resource, subresource } = info.resource;
+  return { verb, group, version, resource, subresource, scope: scopeOf(info), component: 'apiserver' };
+}
+
+/** Label sets are looked up once each. */
+function seriesOf(info: RequestInfo, exchange: Exchange, isServed: IsServed): Series {
+  const { resource, path, query } = info;
+  const isApply = info.verb === 'patch' && mediaTypeOf(exchange) === 'application/apply-patch+yaml';
+  const verb = isApply ? 'APPLY' : verbOf(info);
+  const dry_run = query.get('dryRun') === 'All' ? 'All' : '';
+  const keyOf = (about: Pick<ResourceRequest, 'group' | 'version' | 'resource' | 'subresource'>, scope: string) =>
+    `${verb} ${dry_run} ${about.group}/${about.version}/${about.resource}/${about.subresource} ${scope}`;
+  const known = series.get(
+    keyOf(resource ?? { group: '', version: '', resource: '', subresource: path }, scopeOf(info)),
+  );
+  if (known !== undefined) return known;
+  const labels = labelsOf(info, verb, isServed);
+  const key = keyOf(labels, labels.scope);
+  if (!series.has(key)) {
+    const sizes = verb === 'GET' || verb === 'LIST' ? new Buckets(sizeBounds) : undefined;
+    series.set(key, {
+      labels,
+      dry_run,
+      codes: new Map(),
+      whole: new Buckets(durationBounds),
+      own: new Buckets(objectiveBounds),
+      sizes,
+    });
+  }
+  return series.get(key)!;
+}
+
+/** Counts a request that has ended under the names that dashboards for kube-apiserver use. */
+export function observeRequest(info: RequestInfo, exchange: Exchange, millis: number, isServed: IsServed): void {
+  const found = seriesOf(info, exchange, isServed);
+  const code = exchange.status || 200;
   found.codes.set(code, (found.codes.get(code) ?? 0) + 1);
-  found.sizes?.observe(sentBytes);
+  found.sizes?.observe(exchange.sentBytes);
   if (info.verb === 'watch') return;
   found.whole.observe(millis / 1000);
-  found.own.observe(Math.max(0, millis - waitedMs) / 1000);
+  found.own.observe(Math.max(0, millis - exchange.waitedMs) / 1000);
 }
 
 export function watchStarted(info: RequestInfo): () => void {

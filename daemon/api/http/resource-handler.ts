@@ -1,13 +1,10 @@
-import { apiError } from '../../apimachinery/api-error.ts';
 import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
-import { plainNumbers } from '../../apimachinery/written-numbers.ts';
-import type { Identity, PatchType } from '../../client/api-client.ts';
-import { noteBody, notesOn } from '../audit/notes.ts';
+import type { Identity } from '../../client/api-client.ts';
+import { notesOn } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { decodeBody, duplicateFields, type RequestBody } from '../codec/decode-body.ts';
-import { countKeys } from '../codec/duplicate-keys.ts';
+import { decodeBody } from '../codec/decode-body.ts';
 import { goQuoted } from '../codec/go-value.ts';
 import { builtInGroups, resourceFacts } from '../codec/schema.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
@@ -17,21 +14,13 @@ import { selectionOf } from '../registry/selection.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { ResourceApi } from '../resource-api.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
-import {
-  badRequest,
-  invalid,
-  methodNotAllowed,
-  methodNotSupported,
-  noSuchResource,
-  notFound,
-  unsupportedMediaType,
-} from '../status-errors.ts';
+import type { ResourceRow } from '../resources/resource-row.ts';
+import { badRequest, methodNotAllowed, methodNotSupported, noSuchResource, notFound } from '../status-errors.ts';
 import { scaleTable } from '../subresources/scale.ts';
 import { scaleKind } from '../subresources/scale-view.ts';
 import { toTable } from '../table/table.ts';
 import { pathSegment } from '../validation/names.ts';
-import { maxBodyBytes, mediaTypeOf, parseJson, parseYaml, readObjectBody, tooLarge } from './body.ts';
+import { readObjectBody } from './body.ts';
 import { readDeleteOptions } from './delete-options.ts';
 import { formOf, protobufOf } from './encode.ts';
 import type { Exchange } from './exchange.ts';
@@ -40,7 +29,9 @@ import { sendList } from './list-response.ts';
 import { checkRoute, negotiate, negotiateAnswer, type Representation, routeTypes } from './negotiate.ts';
 import { checkForm } from './object-forms.ts';
 import { includeObjectParameter, integerParameter, writeParameters } from './options.ts';
+import { patchTypeOf, readPatch } from './patch-body.ts';
 import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from './request-info.ts';
+import { observeDeprecated } from './request-metrics.ts';
 import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
 import { serveWatch } from './watch-response.ts';
 
@@ -52,21 +43,6 @@ export interface HandlerContext {
   readonly identity: Identity;
   readonly warnings: string[];
 }
-
-const patchTypes: ReadonlyMap<string, PatchType> = new Map([
-  ['application/json-patch+json', 'json'],
-  ['application/merge-patch+json', 'merge'],
-  ['application/strategic-merge-patch+json', 'strategic'],
-  ['application/apply-patch+yaml', 'apply'],
-]);
-
-/** How the refusal of a patch that cannot be read begins. */
-const undecodable: Readonly<Record<PatchType, string>> = {
-  json: 'error decoding patch: ',
-  merge: 'error decoding patch: ',
-  strategic: '',
-  apply: 'error decoding YAML: error converting YAML to JSON: ',
-};
 
 /** Core resources that clients are told to leave, at every use of them. */
 const deprecations: ReadonlyMap<string, string> = new Map([
@@ -89,7 +65,7 @@ export class ResourceHandler {
     const { request, info } = context;
     const { group, version, resource, subresource } = request;
     const deprecated = group === '' && version === 'v1' ? deprecations.get(resource) : undefined;
-    if (deprecated !== undefined) context.warnings.push(deprecated);
+    if (deprecated !== undefined) warnOfDeprecation(context, deprecated);
     const row = this.#api.registry.row(group, version, resource);
     if (row === undefined) {
       // Of groups of its own a server knows what there is not; any other path leads nowhere.
@@ -97,7 +73,7 @@ export class ResourceHandler {
     }
     const isCustom = isCustomDefinition(row.handle.definition);
     if (isCustom && !isInScope(row, request, info.verb)) return sendText(context.exchange, 404, nothingHere);
-    if (row.deprecation !== undefined) context.warnings.push(row.deprecation);
+    if (row.deprecation !== undefined) warnOfDeprecation(context, row.deprecation);
     if (isBeyondItsNamespace(row.handle, request) || (request.legacyWatch && subresource !== ''))
       throw noSuchResource();
     if (!isCustom && !isConnection(info)) checkMethod(context);
@@ -172,13 +148,8 @@ export class ResourceHandler {
     const representation = representationFor(exchange, row);
     const write = this.#write(context, 'CreateOptions');
     const namespace = this.#requireNamespace(row, request);
-    const body = await readObjectBody(exchange, row.handle);
-    const handler = this.#api.creators.get(`${request.group}/${request.resource}`);
-    const stored =
-      handler === undefined
-        ? await this.#api.registry.writes.create(row, namespace, body, write)
-        : await handler({ api: this.#api, row, namespace, body, write });
-
+    const body = await readObjectBody(exchange, row.handle, row.defaults);
+    const stored = await this.#api.registry.writes.create(row, namespace, body, write);
     this.#sendObject(context, 201, stored, representation);
   }
 
@@ -186,7 +157,7 @@ export class ResourceHandler {
     const { exchange, request } = context;
     const representation = representationFor(exchange, row);
     const write = this.#write(context, 'UpdateOptions');
-    const body = await readObjectBody(exchange, row.handle);
+    const body = await readObjectBody(exchange, row.handle, row.defaults);
     const target = { row, namespace: namespaceOf(row, request), name: request.name, subresource };
     const { object, created } = await this.#api.put(target, body, write);
     this.#sendObject(context, created ? 201 : 200, object, representation);
@@ -195,35 +166,13 @@ export class ResourceHandler {
   async #patch(context: HandlerContext, row: ResourceRow, subresource: string): Promise<void> {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
-    const { type, body } = await this.#patchBody(exchange, row);
-    checkPatchOptions(type, info.query);
+    const type = patchTypeOf(exchange, info.query, row);
     const parameters = writeParameters(exchange, info.query, 'PatchOptions');
+    const body = await readPatch(exchange, type);
     const write = this.#writeOf(context, parameters);
     const target = { row, namespace: namespaceOf(row, request), name: request.name, subresource };
     const { object, created } = await this.#api.patch(target, type, body, write, parameters.force);
     this.#sendObject(context, created ? 201 : 200, object, representation);
-  }
-
-  /** Strategic merge needs Go types: objects of a custom resource (`row`) cannot be patched by it. */
-  async #patchBody(exchange: Exchange, row: ResourceRow): Promise<{ type: PatchType; body: RequestBody }> {
-    const mediaType = mediaTypeOf(exchange);
-    const type = patchTypes.get(mediaType);
-    const isCustom = isCustomDefinition(row.handle.definition);
-    if (type === undefined || (type === 'strategic' && isCustom)) {
-      if (!isCustom) throw apiError('UnsupportedMediaType', '415: Unsupported Media Type', {});
-      throw unsupportedMediaType([...patchTypes].filter(([, one]) => one !== 'strategic').map(([name]) => name));
-    }
-    const text = (await exchange.readBody(maxBodyBytes)).toString();
-    const fail = (why: string) => badRequest(`${undecodable[type]}${why}`);
-    if (type === 'apply') return { type, body: noteBody(exchange, await parseYaml(text, fail)) };
-    const place = type === 'json' ? 'struct field jsonPatchOp.value' : 'value';
-    const parsed = parseJson(text, fail, (number) => fail(tooLarge(number, place)));
-    // Strategic patches turn numbers into those that the fields want.
-    const value = type === 'strategic' ? plainNumbers(parsed) : parsed;
-    const strictErrors = duplicateFields(text, countKeys(value)).map((error) =>
-      type === 'json' ? `json patch ${error}` : error,
-    );
-    return { type, body: noteBody(exchange, { value, strictErrors }) };
   }
 
   async #delete(context: HandlerContext, row: ResourceRow): Promise<void> {
@@ -306,9 +255,9 @@ export class ResourceHandler {
       send(await scale.update(row, namespace, request.name, body, write));
       return;
     }
-    const { type, body } = await this.#patchBody(exchange, row);
-    checkPatchOptions(type, info.query);
+    const type = patchTypeOf(exchange, info.query, row);
     const parameters = writeParameters(exchange, info.query, 'PatchOptions');
+    const body = await readPatch(exchange, type);
     const write = this.#writeOf(context, parameters);
     send(await scale.patch(row, namespace, request.name, type, body.value, write, parameters.force));
   }
@@ -424,6 +373,12 @@ export class ResourceHandler {
 
 const nothingHere = '404 page not found\n';
 
+function warnOfDeprecation({ exchange, request, warnings }: HandlerContext, text: string): void {
+  observeDeprecated(request);
+  warnings.push(text);
+  notesOn(exchange).annotate('k8s.io/deprecated', 'true');
+}
+
 /** Who does not say what becomes of the dependents may not know that they stay. */
 function warnOfOrphans({ warnings }: HandlerContext, { orphansByDefault }: ResourceRow, options: DeleteRequest): void {
   if (options.propagationPolicy !== undefined || options.orphanDependents !== undefined) return;
@@ -456,25 +411,6 @@ export function representationFor(exchange: Exchange, row: ResourceRow, isCollec
   const isBuiltIn = !isCustomDefinition(row.handle.definition);
   if (isBuiltIn) checkRoute(accept, isCollection ? routeTypes.collection : routeTypes.object);
   return negotiate(accept, isBuiltIn);
-}
-
-/** An apply must say who applies; no other patch can be forced. */
-function checkPatchOptions(type: PatchType, query: URLSearchParams): void {
-  const refuse = (clause: FieldError) => invalid({ group: 'meta.k8s.io', kind: 'PatchOptions' }, '', [clause]);
-  if (type === 'apply' && (query.get('fieldManager') ?? '') === '') {
-    throw refuse({
-      type: 'FieldValueRequired',
-      field: 'fieldManager',
-      detail: 'Required value: is required for apply patch',
-    });
-  }
-  if (type !== 'apply' && query.has('force')) {
-    throw refuse({
-      type: 'FieldValueForbidden',
-      field: 'force',
-      detail: 'Forbidden: may not be specified for non-apply patch',
-    });
-  }
 }
 
 /** The namespace part of the object's key. */

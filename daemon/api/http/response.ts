@@ -4,7 +4,7 @@ import type { ApiError } from '../../apimachinery/api-error.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
-import { noteFailure } from '../audit/notes.ts';
+import { noteAnswer, noteAnswerBytes } from '../audit/notes.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import type { Exchange, ResponseHeaders, ResponseStream } from './exchange.ts';
 import { errorFormat, type Representation } from './negotiate.ts';
@@ -19,11 +19,19 @@ export function warningHeader(text: string): string {
 
 const maxWarningBytes = 4096;
 
+/** What names a request in its response and in audit logs: the client's choice, or one made at the first call. */
+export function auditIdOf({ headers }: Exchange): string {
+  const given = headers['audit-id'];
+  if (typeof given === 'string' && /^[\x21-\x7e]{1,64}$/.test(given)) return given;
+  const made = randomUUID();
+  headers['audit-id'] = made;
+  return made;
+}
+
 /** What every response says, errors too. */
 export function commonHeaders(exchange: Exchange, warnings: readonly string[] = []): ResponseHeaders {
-  const auditId = exchange.headers['audit-id'];
   const headers: ResponseHeaders = {
-    'Audit-Id': typeof auditId === 'string' && /^[\x21-\x7e]{1,64}$/.test(auditId) ? auditId : randomUUID(),
+    'Audit-Id': auditIdOf(exchange),
     'Cache-Control': 'no-cache, private',
   };
   const { flow } = exchange;
@@ -70,6 +78,7 @@ export function sendBytes(
   body: Buffer | string,
   encoding?: 'utf8' | 'latin1',
 ): void {
+  noteAnswerBytes(exchange, body, encoding);
   headers['Content-Type'] = contentType;
   if (body.length <= gzipFrom || !acceptsGzip(exchange)) {
     exchange.respond(status, headers, body, encoding);
@@ -94,6 +103,7 @@ export function sendValue(
   value: unknown,
   options: { readonly format: Representation['format']; readonly pretty: boolean; readonly contentType?: string },
 ): void {
+  noteAnswer(exchange, value);
   if (options.format === 'protobuf') {
     sendBytes(exchange, status, headers, options.contentType ?? protobufType, encodeObject(value as KubernetesObject));
     return;
@@ -119,8 +129,9 @@ export function sendError(exchange: Exchange, error: ApiError, warnings: readonl
     exchange.abort();
     return;
   }
-  noteFailure(exchange, error);
   const headers = commonHeaders(exchange, warnings);
+  // Refusals repeat what the request says: no browser may take that for a page.
+  if (error.code === 403) headers['X-Content-Type-Options'] = 'nosniff';
   const retry = error.status.details?.retryAfterSeconds;
   if (retry !== undefined && retry > 0) headers['Retry-After'] = String(retry);
   const format = errorFormat(exchange.headers.accept);

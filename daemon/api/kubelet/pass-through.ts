@@ -4,7 +4,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
-import { commonHeaders, sendText } from '../http/response.ts';
+import { auditIdOf, commonHeaders, sendText } from '../http/response.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
 import { type ProxiedPlace, proxiedUrl, withProxiedLinks } from './proxied-links.ts';
 
@@ -51,7 +51,9 @@ function forwarded(exchange: Exchange, upstream: Upstream): Record<string, strin
   delete headers['content-length'];
   delete headers['expect'];
   const remote = exchange.socket.remoteAddress;
-  if (remote !== undefined) headers['x-forwarded-for'] = remote;
+  if (remote !== undefined) headers['x-forwarded-for'] = [headers['x-forwarded-for'] ?? [], remote].flat().join(', ');
+  // The other server's audit log gets the id that this one's has.
+  headers['audit-id'] = auditIdOf(exchange);
   return Object.assign(headers, upstream.headers);
 }
 
@@ -160,10 +162,8 @@ async function relay(
       delete headers['content-length'];
     }
   }
-  const body = exchange.stream(response.statusCode ?? 502, {
-    ...headers,
-    'Audit-Id': commonHeaders(exchange)['Audit-Id']!,
-  });
+  for (const [name, value] of Object.entries(commonHeaders(exchange))) headers[name.toLowerCase()] ??= String(value);
+  const body = exchange.stream(response.statusCode ?? 502, headers);
   for await (const chunk of content) {
     if (!body.write(chunk as Buffer)) await body.drained();
   }

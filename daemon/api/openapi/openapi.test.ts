@@ -62,7 +62,9 @@ t.test('v2 as protobuf holds the same paths and definitions', (t) => {
 
 t.test('v3', (t) => {
   const index = JSON.parse(openApi.v3Index().body.toString());
-  t.same(Object.keys(index.paths), [...new Set(builtinKinds.map(groupVersionPath))].sort());
+  const ofVersions = Object.keys(index.paths).filter((name) => /^api.*\/v\d+$/.test(name));
+  t.same(ofVersions, [...new Set(builtinKinds.map(groupVersionPath))].sort());
+  t.hasProps(index.paths, ['api', 'apis', 'apis/apps', 'version']);
   for (const name of Object.keys(index.paths)) {
     const { body, etag } = openApi.v3(name)!;
     t.equal(index.paths[name].serverRelativeURL, `/openapi/v3/${name}?hash=${etag.slice(1, -1)}`);
@@ -90,6 +92,7 @@ t.test('custom resources come and go', (t) => {
     namespaced: true,
     verbs: ['get'],
     definition,
+    listDefinition: `${definition}List`,
   };
   openApi.setCustom('example.com/v1', { kinds: [kind], schemas: () => new Map([[definition, { type: 'object' }]]) });
   t.not(openApi.v3Index().etag, before);

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readDescriptions } from './descriptions.ts';
 import { documentToProtobuf } from './document-protobuf.ts';
-import { addPaths } from './operations.ts';
+import { discoveryOperations, type Operation, operationsOf } from './operations.ts';
+import { pathItems } from './path-items.ts';
 import { allSchemas, type Json, type SchemaSet } from './schemas.ts';
 import { builtinKinds, groupVersionPath, type ServedKind } from './served-kinds.ts';
 
@@ -30,6 +31,9 @@ export interface ForeignDocuments {
 }
 
 const noSchemas: ReadonlyMap<string, Json> = new Map();
+const discovery = discoveryOperations(builtinKinds);
+/** The newer documents are named as the paths that they tell of. */
+const documentOf = ({ path }: Operation): string => path.slice(1, -1);
 const securityText = 'Bearer Token authentication';
 
 /**
@@ -105,17 +109,15 @@ export class OpenApi {
     return createHash('sha512').update(text).digest('hex').toUpperCase();
   }
 
-  #make(flavour: SchemaSet['flavour'], kinds: readonly ServedKind[]): { paths: Json; schemas: Json } {
+  #make(flavour: SchemaSet['flavour'], operations: readonly Operation[]): { paths: Json; schemas: Json } {
     const set: SchemaSet = { flavour, descriptions: readDescriptions(), wanted: new Set() };
-    const paths: Json = {};
-    for (const kind of kinds) addPaths(kind, set, paths);
+    const paths = pathItems(operations, set);
     const custom = new Map([...this.#custom.values()].flatMap(({ schemas }) => [...schemas(flavour)]));
-    const sorted = Object.fromEntries(Object.entries(paths).sort(([left], [right]) => (left < right ? -1 : 1)));
-    return { paths: sorted, schemas: allSchemas(set, custom.size === 0 ? noSchemas : custom) };
+    return { paths, schemas: allSchemas(set, custom.size === 0 ? noSchemas : custom) };
   }
 
   #v2Object(): Json {
-    const { paths, schemas } = this.#make('v2', this.#kinds());
+    const { paths, schemas } = this.#make('v2', [...discovery, ...this.#kinds().flatMap(operationsOf)]);
     const foreign = [...this.#foreign.values()].map(({ v2 }) => v2);
     return {
       swagger: '2.0',
@@ -147,7 +149,9 @@ export class OpenApi {
 
   #makeIndex(): OpenApiDocument {
     const foreign = [...this.#foreign.keys()].map((groupVersion) => `apis/${groupVersion}`);
-    const names = [...new Set([...this.#kinds().map(groupVersionPath), ...foreign])].sort();
+    const names = [
+      ...new Set([...this.#kinds().map(groupVersionPath), ...discovery.map(documentOf), ...foreign]),
+    ].sort();
     const paths = Object.fromEntries(
       names.map((name) => [name, { serverRelativeURL: `/openapi/v3/${name}?hash=${this.#hash(name)}` }]),
     );
@@ -160,16 +164,25 @@ export class OpenApi {
     const foreign = this.#foreign.get(name.replace(/^apis\//, ''));
     if (foreign !== undefined) return { body: foreign.v3, etag: `"${this.#hash(name)}"` };
     const kinds = this.#kinds().filter((kind) => groupVersionPath(kind) === name);
-    if (kinds.length === 0) return undefined;
+    const own = discovery.filter((operation) => documentOf(operation) === name);
+    if (kinds.length + own.length === 0) return undefined;
     const make = () => {
-      const { paths, schemas } = this.#make('v3', kinds);
+      const { paths, schemas } = this.#make('v3', [...own, ...kinds.flatMap(operationsOf)]);
       const securitySchemes = {
         BearerToken: { type: 'apiKey', name: 'authorization', in: 'header', description: securityText },
       };
-      const info = kinds.every(({ isCustom }) => isCustom)
+      const isCustom = own.length === 0;
+      const info = isCustom
         ? { title: 'Kubernetes CRD Swagger', version: 'v0.1.0' }
         : { title: 'Kubernetes', version: this.#version };
-      return Buffer.from(JSON.stringify({ openapi: '3.0.0', info, paths, components: { schemas, securitySchemes } }));
+      return Buffer.from(
+        JSON.stringify({
+          openapi: '3.0.0',
+          info,
+          paths,
+          components: isCustom ? { schemas } : { schemas, securitySchemes },
+        }),
+      );
     };
     return { body: this.#document(name, make), etag: `"${this.#hash(name)}"` };
   }

@@ -1,350 +1,286 @@
-import { definitionOfKind } from '../codec/schema.ts';
-import { type Json, refTo, type SchemaSet } from './schemas.ts';
+// The operations of a resource, as Kubernetes publishes them. Generators make client libraries of these: ids become the names of methods.
+
+import { definitionOfKind, type SubresourceFacts } from '../codec/schema.ts';
+import { returnsDeleted } from '../registry/deletion.ts';
+import {
+  connectionParameters,
+  deleteParameters,
+  inQuery,
+  listParameters,
+  type Parameter,
+  selectionParameters,
+  writeParameters,
+} from './parameters.ts';
 import { groupVersionPath, type ServedKind } from './served-kinds.ts';
 
-const deleteOptions = 'io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions';
-const status = 'io.k8s.apimachinery.pkg.apis.meta.v1.Status';
-const patch = 'io.k8s.apimachinery.pkg.apis.meta.v1.Patch';
-
-const bodyTypes = ['application/json', 'application/yaml', 'application/vnd.kubernetes.protobuf'];
-const watchTypes = ['application/json;stream=watch', 'application/vnd.kubernetes.protobuf;stream=watch'];
-const patchTypes = [
-  'application/json-patch+json',
-  'application/merge-patch+json',
-  'application/strategic-merge-patch+json',
-  'application/apply-patch+yaml',
-];
-
-const customPatchTypes = patchTypes.filter((type) => !type.includes('strategic'));
-
-interface QueryParameter {
-  readonly name: string;
-  readonly type: 'string' | 'boolean' | 'integer';
-  readonly description: string;
-}
-
-const parameter = (name: string, type: QueryParameter['type'], description: string): QueryParameter => ({
-  name,
-  type,
-  description,
-});
-
-const pretty = parameter('pretty', 'string', 'Indents the output when true.');
-const writeParameters = [
-  parameter('dryRun', 'string', 'All: process the request and store nothing.'),
-  parameter('fieldManager', 'string', 'Who makes the change, for managed fields.'),
-  parameter('fieldValidation', 'string', 'What to do about unknown or duplicate fields: Ignore, Warn or Strict.'),
-];
-const patchParameters = [
-  ...writeParameters,
-  parameter('force', 'boolean', 'Take over fields that others manage (apply only).'),
-];
-const deleteParameters = [
-  parameter('dryRun', 'string', 'All: process the request and store nothing.'),
-  parameter('gracePeriodSeconds', 'integer', 'How long the object may take to end; 0 ends it at once.'),
-  parameter('ignoreStoreReadErrorWithClusterBreakingPotential', 'boolean', 'Delete even what cannot be read.'),
-  parameter('orphanDependents', 'boolean', 'Superseded by propagationPolicy.'),
-  parameter('propagationPolicy', 'string', 'What becomes of dependents: Orphan, Background or Foreground.'),
-];
-const listParameters = [
-  parameter('allowWatchBookmarks', 'boolean', 'Send BOOKMARK events.'),
-  parameter('continue', 'string', 'Token of the page to continue from.'),
-  parameter('fieldSelector', 'string', 'Which objects, by their fields.'),
-  parameter('labelSelector', 'string', 'Which objects, by their labels.'),
-  parameter('limit', 'integer', 'The most objects of one page.'),
-  parameter('resourceVersion', 'string', 'The version to read at or to watch from.'),
-  parameter('resourceVersionMatch', 'string', 'How resourceVersion binds: Exact or NotOlderThan.'),
-  parameter('sendInitialEvents', 'boolean', 'Start a watch with the objects that are there.'),
-  parameter('shardSelector', 'string', 'Which part of the objects (not in use).'),
-  parameter('timeoutSeconds', 'integer', 'When to end the call.'),
-  parameter('watch', 'boolean', 'Stream changes.'),
-];
-
-const readParameters: readonly QueryParameter[] = [];
-const connectParameters = [parameter('path', 'string', 'The path to pass on.')];
-
-/** What one operation is made of, before it takes the form of its flavour. */
-interface Operation {
-  readonly verb: string;
-  readonly action: string;
+/** What one operation is made of, before it takes the form of a flavour. */
+export interface Operation {
+  readonly path: string;
+  readonly method: string;
   readonly id: string;
-  readonly parameters: readonly QueryParameter[];
-  readonly body?: { readonly definition: string; readonly required: boolean; readonly types: readonly string[] };
+  readonly tag: string;
+  readonly description: string;
+  /** Absent: it is about no resource. */
+  readonly about?: { readonly action: string; readonly kind: readonly [string, string, string] };
+  readonly parameters: readonly Parameter[];
+  readonly body?: { readonly definition: string; readonly required: boolean };
+  /** A definition; empty: text. */
   readonly result: string;
   readonly codes: readonly number[];
+  readonly consumes: readonly string[];
   readonly produces: readonly string[];
 }
 
-const codeWords: Readonly<Record<number, string>> = { 200: 'OK', 201: 'Created', 202: 'Accepted', 401: 'Unauthorized' };
-
-function queryParameter({ name, type, description }: QueryParameter, flavour: SchemaSet['flavour']): Json {
-  const head = { name, in: 'query', description };
-  return flavour === 'v2' ? { ...head, type, uniqueItems: true } : { ...head, schema: { type, uniqueItems: true } };
-}
-
-function pathParameter(name: string, flavour: SchemaSet['flavour']): Json {
-  const head = { name, in: 'path', description: `${name} of the object`, required: true };
-  return flavour === 'v2'
-    ? { ...head, type: 'string', uniqueItems: true }
-    : { ...head, schema: { type: 'string', uniqueItems: true } };
-}
-
-const schemaFor = (definition: string, set: SchemaSet): Json =>
-  definition === '' ? { type: 'string' } : refTo(set, definition);
-
-/** What an operation does, to the kind that its path is of: `read scale of the specified Deployment`. */
-function wordsFor({ action, verb }: Operation, { kind, isCustom }: ServedKind, subresource: string): string {
-  const part = subresource === '' ? '' : `${subresource} of `;
-  const one = `${/^[AEIOU]/.test(kind) ? 'an' : 'a'} ${kind}`;
-  const words: Readonly<Record<string, string>> = {
-    list: `${isCustom === true ? 'list' : 'list or watch'} objects of kind ${kind}`,
-    get: `read ${part}the specified ${kind}`,
-    put: `replace ${part}the specified ${kind}`,
-    patch: `partially update ${part}the specified ${kind}`,
-    post: `create ${part}${one}`,
-    delete: `delete ${part}${one}`,
-    deletecollection: `delete collection of ${kind}`,
-    connect: `connect ${verb.toUpperCase()} requests to ${part}${kind}`,
-  };
-  return words[action] ?? `${action} ${kind}`;
-}
-
+const meta = 'io.k8s.apimachinery.pkg.apis.meta.v1';
+const anyType = ['*/*'];
 /** Custom resources come as text only. */
 const textTypes = ['application/json', 'application/yaml'];
-
-function withTextTypes(operation: Operation): Operation {
-  const { body } = operation;
-  const types = body?.types[0] === '*/*' ? textTypes : body?.types;
-  return { ...operation, produces: textTypes, ...(body && types && { body: { ...body, types } }) };
-}
-
-function operationJson(given: Operation, place: Place, set: SchemaSet): Json {
-  const { kind, tag } = place;
-  const operation = place.of.isCustom === true ? withTextTypes(given) : given;
-  const { flavour } = set;
-  const parameters = [...operation.parameters, pretty].map((one) => queryParameter(one, flavour));
-  const schema = () => schemaFor(operation.result, set);
-  const responses: Json = {};
-  for (const code of operation.codes) {
-    responses[code] =
-      flavour === 'v2'
-        ? { description: codeWords[code], schema: schema() }
-        : {
-            description: codeWords[code],
-            content: Object.fromEntries(operation.produces.map((type) => [type, { schema: schema() }])),
-          };
-  }
-  responses[401] = { description: codeWords[401] };
-  const { body } = operation;
-  const content =
-    body === undefined
-      ? {}
-      : flavour === 'v2'
-        ? { consumes: body.types }
-        : {
-            requestBody: {
-              content: Object.fromEntries(body.types.map((type) => [type, { schema: refTo(set, body.definition) }])),
-              ...(body.required ? { required: true } : {}),
-            },
-          };
-  if (flavour === 'v2' && body !== undefined) {
-    parameters.unshift({
-      name: 'body',
-      in: 'body',
-      ...(body.required ? { required: true } : {}),
-      schema: refTo(set, body.definition),
-    });
-  }
-  const [group, version, name] = kind;
-  return {
-    description: wordsFor(operation, place.of, place.subresource),
-    ...content,
-    ...(flavour === 'v2' ? { produces: operation.produces, schemes: ['https'] } : {}),
-    operationId: operation.id,
-    parameters,
-    responses,
-    tags: [tag],
-    'x-kubernetes-action': operation.action,
-    'x-kubernetes-group-version-kind': { group, kind: name, version },
-  };
-}
+const bodyTypes = [...textTypes, 'application/vnd.kubernetes.protobuf'];
+const watchTypes = [...bodyTypes, 'application/json;stream=watch', 'application/vnd.kubernetes.protobuf;stream=watch'];
+const patchTypes = ['json-patch+json', 'merge-patch+json', 'strategic-merge-patch+json', 'apply-patch+yaml'].map(
+  (type) => `application/${type}`,
+);
+const deleteOptions = { definition: `${meta}.DeleteOptions`, required: false };
 
 const capitalized = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** `rbac.authorization.k8s.io` is `rbacAuthorization`, `example.com` is `exampleCom`. */
-function groupName({ group }: ServedKind): string {
+function groupName(group: string): string {
   const [first = '', ...more] = group.replace(/\.k8s\.io$/, '').split(/[^A-Za-z0-9]+/);
   return group === '' ? 'core' : first + more.map(capitalized).join('');
 }
 
-/** `AppsV1Namespaced`: what stands between verb and kind in an operation's id. `what`: `Collection`, if it is one. */
-function idMiddle(kind: ServedKind, what = ''): string {
-  const { version, namespaced } = kind;
-  return `${capitalized(groupName(kind))}${capitalized(version)}${what}${namespaced ? 'Namespaced' : ''}`;
-}
-
-function collectionOperations(kind: ServedKind): Operation[] {
-  const middle = idMiddle(kind);
-  const operations: Operation[] = [];
-  const has = (verb: string) => kind.verbs.includes(verb);
-  if (has('list')) {
-    operations.push({
-      verb: 'get',
-      action: 'list',
-      id: `list${middle}${kind.kind}`,
-      parameters: listParameters,
-      result: `${kind.definition}List`,
-      codes: [200],
-      produces: [...bodyTypes, ...watchTypes],
-    });
-  }
-  if (has('create')) {
-    operations.push({
-      verb: 'post',
-      action: 'post',
-      id: `create${middle}${kind.kind}`,
-      parameters: writeParameters,
-      body: { definition: kind.definition, required: true, types: ['*/*'] },
-      result: kind.definition,
-      codes: [200, 201, 202],
-      produces: bodyTypes,
-    });
-  }
-  if (has('deletecollection')) {
-    operations.push({
-      verb: 'delete',
-      action: 'deletecollection',
-      id: `delete${idMiddle(kind, 'Collection')}${kind.kind}`,
-      parameters: [...listParameters.slice(1, 7), ...deleteParameters],
-      body: { definition: deleteOptions, required: false, types: ['*/*'] },
-      result: status,
-      codes: [200],
-      produces: bodyTypes,
-    });
-  }
-  return operations;
-}
-
-/** Of an object, or of one of its subresources (`suffix` then says which). */
-function itemOperations(kind: ServedKind, verbs: readonly string[], definition: string, suffix: string): Operation[] {
-  const middle = idMiddle(kind);
-  const id = (verb: string) => `${verb}${middle}${kind.kind}${suffix}`;
-  const base = { result: definition, produces: bodyTypes };
-  const operations: Operation[] = [];
-  for (const verb of verbs) {
-    if (verb === 'get') {
-      operations.push({
-        ...base,
-        verb: 'get',
-        action: 'get',
-        id: id('read'),
-        parameters: readParameters,
-        codes: [200],
-      });
-    } else if (verb === 'update') {
-      const body = { definition, required: true, types: ['*/*'] };
-      operations.push({
-        ...base,
-        verb: 'put',
-        action: 'put',
-        id: id('replace'),
-        parameters: writeParameters,
-        body,
-        codes: [200, 201],
-      });
-    } else if (verb === 'patch') {
-      const body = { definition: patch, required: true, types: kind.isCustom === true ? customPatchTypes : patchTypes };
-      operations.push({
-        ...base,
-        verb: 'patch',
-        action: 'patch',
-        id: id('patch'),
-        parameters: patchParameters,
-        body,
-        codes: [200, 201],
-      });
-    } else if (verb === 'delete') {
-      const body = { definition: deleteOptions, required: false, types: ['*/*'] };
-      operations.push({
-        ...base,
-        verb: 'delete',
-        action: 'delete',
-        id: id('delete'),
-        parameters: deleteParameters,
-        body,
-        result: status,
-        codes: [200, 202],
-      });
-    } else if (verb === 'create' && suffix !== '') {
-      const body = { definition, required: true, types: ['*/*'] };
-      operations.push({
-        ...base,
-        verb: 'post',
-        action: 'post',
-        id: id('create'),
-        parameters: writeParameters,
-        body,
-        codes: [200, 201, 202],
-      });
-    } else if (verb === 'connect') {
-      for (const method of ['get', 'post']) {
-        const connect = {
-          verb: method,
-          action: 'connect',
-          id: id(`connect${capitalized(method)}`),
-          parameters: connectParameters,
-        };
-        operations.push({ ...connect, result: '', codes: [200], produces: ['*/*'] });
-      }
-    }
-  }
-  return operations;
-}
-
-/** Whose path it is. */
+/** A resource, or one of its subresources. */
 interface Place {
   readonly of: ServedKind;
   /** Empty: the objects themselves. */
   readonly subresource: string;
   /** Of what is sent there. */
-  readonly kind: readonly [string, string, string];
-  readonly tag: string;
+  readonly definition: string;
 }
 
-function pathItem(operations: readonly Operation[], place: Place, names: readonly string[], set: SchemaSet): Json {
-  const item: Json = {};
-  for (const operation of operations) item[operation.verb] = operationJson(operation, place, set);
-  if (names.length > 0) item['parameters'] = names.map((name) => pathParameter(name, set.flavour));
-  return item;
+/** `word` begins the id. Without `isCollective` it is about one object. What is not said is as for a plain read. */
+type Variant = Partial<Operation> &
+  Pick<Operation, 'method' | 'description'> & { word: string; action: string; isCollective?: true };
+
+const specified = ({ of, subresource }: Place) => `${subresource && `${subresource} of `}the specified ${of.kind}`;
+const one = ({ of: { kind }, subresource }: Place) =>
+  `${subresource && `${subresource} of `}${/^[AEIOU]/.test(kind) ? 'an' : 'a'} ${kind}`;
+
+/** By the verbs of discovery. */
+const variants: Readonly<Record<string, (place: Place) => Variant>> = {
+  get: (place) => ({
+    word: 'read',
+    action: 'get',
+    method: 'get',
+    description: `read ${specified(place)}`,
+    parameters: place.of.isCustom ? inQuery('resourceVersion') : (connectionParameters[place.subresource] ?? []),
+    ...(place.subresource === 'log' && { result: '', produces: ['text/plain', ...bodyTypes] }),
+  }),
+  list: ({ of }) => ({
+    word: 'list',
+    action: 'list',
+    method: 'get',
+    isCollective: true,
+    description: `${of.isCustom ? 'list' : 'list or watch'} objects of kind ${of.kind}`,
+    parameters: listParameters,
+    result: of.listDefinition,
+    produces: of.isCustom ? textTypes : watchTypes,
+  }),
+  create: (place) => ({
+    word: 'create',
+    action: 'post',
+    method: 'post',
+    ...(place.subresource === '' && { isCollective: true }),
+    description: `create ${one(place)}`,
+    parameters: writeParameters,
+    body: { definition: place.definition, required: true },
+    codes: [200, 201, 202],
+  }),
+  update: (place) => ({
+    word: 'replace',
+    action: 'put',
+    method: 'put',
+    description: `replace ${specified(place)}`,
+    parameters: writeParameters,
+    body: { definition: place.definition, required: true },
+    codes: [200, 201],
+  }),
+  patch: (place) => ({
+    word: 'patch',
+    action: 'patch',
+    method: 'patch',
+    description: `partially update ${specified(place)}`,
+    parameters: [...writeParameters, ...inQuery('force')],
+    body: { definition: `${meta}.Patch`, required: true },
+    consumes: patchTypes.filter((type) => !(place.of.isCustom && type.includes('strategic'))),
+    codes: place.of.isCustom ? [200] : [200, 201],
+  }),
+  delete: (place) => ({
+    word: 'delete',
+    action: 'delete',
+    method: 'delete',
+    description: `delete ${one(place)}`,
+    parameters: deleteParameters,
+    body: deleteOptions,
+    ...((place.of.isCustom || !returnsDeleted.has(place.of.resource)) && { result: `${meta}.Status` }),
+    codes: [200, 202],
+  }),
+  deletecollection: ({ of }) => ({
+    word: 'delete',
+    action: 'deletecollection',
+    method: 'delete',
+    isCollective: true,
+    description: `delete collection of ${of.kind}`,
+    ...(of.isCustom
+      ? { parameters: listParameters }
+      : { parameters: [...selectionParameters, ...deleteParameters], body: deleteOptions }),
+    result: `${meta}.Status`,
+  }),
+};
+
+/** The deprecated paths below `/watch`. */
+const watchVariant = ({ kind }: ServedKind, isCollective: boolean): Variant => ({
+  word: 'watch',
+  action: isCollective ? 'watchlist' : 'watch',
+  method: 'get',
+  ...(isCollective && { isCollective }),
+  description: `watch ${isCollective ? 'objects' : 'one object'} of kind ${kind}; deprecated: list with the parameter 'watch'`,
+  parameters: listParameters,
+  result: `${meta}.WatchEvent`,
+  produces: watchTypes,
+});
+
+function connectVariants({ of, subresource }: Place): Variant[] {
+  const methods =
+    subresource === 'proxy' ? ['get', 'put', 'post', 'delete', 'options', 'head', 'patch'] : ['get', 'post'];
+  return methods.map((method) => ({
+    word: 'connect',
+    action: 'connect',
+    method,
+    description: `connect ${method.toUpperCase()} requests to ${subresource} of ${of.kind}`,
+    parameters: connectionParameters[subresource] ?? [],
+    result: '',
+    produces: anyType,
+  }));
 }
 
-/** Adds the paths of one resource and of its subresources to `paths`. */
-export function addPaths(kind: ServedKind, set: SchemaSet, paths: Json): void {
-  const root = `/${groupVersionPath(kind)}`;
-  const own = [kind.group, kind.version, kind.kind] as const;
-  const tag = `${groupName(kind)}_${kind.version}`;
-  const place: Place = { of: kind, subresource: '', kind: own, tag };
-  const scope = kind.namespaced ? ['namespace'] : [];
-  const collection = kind.namespaced ? `${root}/namespaces/{namespace}/${kind.resource}` : `${root}/${kind.resource}`;
-  const collectionPath = pathItem(collectionOperations(kind), place, scope, set);
-  if (Object.keys(collectionPath).some((verb) => verb !== 'parameters')) paths[collection] = collectionPath;
-  if (kind.namespaced && kind.verbs.includes('list')) {
-    const all = collectionOperations(kind).filter(({ action }) => action === 'list');
-    const id = all[0]!.id.replace('Namespaced', '');
-    paths[`${root}/${kind.resource}`] = pathItem([{ ...all[0]!, id: `${id}ForAllNamespaces` }], place, [], set);
-  }
-  const item = itemOperations(kind, kind.verbs, kind.definition, '');
-  if (item.length > 0) paths[`${collection}/{name}`] = pathItem(item, place, ['name', ...scope], set);
-  for (const [name, facts] of Object.entries(kind.sub ?? {})) {
-    const definition =
-      kind.sub !== undefined && name === 'status' ? kind.definition : (definitionOfKind(...facts.kind) ?? '');
-    const isText = name === 'log';
-    const operations = itemOperations(kind, facts.verbs, isText ? '' : definition, capitalized(name));
-    paths[`${collection}/{name}/${name}`] = pathItem(
-      operations,
-      { ...place, subresource: name, kind: facts.kind },
-      ['name', ...scope],
-      set,
-    );
-  }
+/** `isEverywhere`: across all namespaces. */
+function operationOf(place: Place, kind: SubresourceFacts['kind'], variant: Variant, isEverywhere = false): Operation {
+  const { of, subresource, definition } = place;
+  const { word, action, isCollective, parameters = [], ...said } = variant;
+  const isNamespaced = of.namespaced && !isEverywhere;
+  const segments = [
+    groupVersionPath(of),
+    word === 'watch' && 'watch',
+    isNamespaced && 'namespaces/{namespace}',
+    of.resource,
+    !isCollective && '{name}',
+    subresource,
+  ];
+  const words = [
+    ...[word, capitalized(groupName(of.group)), capitalized(of.version)],
+    action === 'connect' ? capitalized(said.method) : action === 'deletecollection' && 'Collection',
+    ...[isNamespaced && 'Namespaced', of.kind, capitalized(subresource)],
+    ...[action === 'watchlist' && 'List', isEverywhere && 'ForAllNamespaces'],
+  ];
+  return {
+    path: `/${segments.filter(Boolean).join('/')}`,
+    id: words.filter(Boolean).join(''),
+    tag: `${groupName(of.group)}_${of.version}`,
+    about: { action, kind },
+    parameters: action === 'connect' ? parameters : [...parameters, ...inQuery('pretty')],
+    result: definition,
+    codes: [200],
+    consumes: of.isCustom ? textTypes : anyType,
+    produces: of.isCustom ? textTypes : bodyTypes,
+    ...said,
+  };
+}
+
+/** Of one resource and its subresources. */
+export function operationsOf(of: ServedKind): Operation[] {
+  const own = [of.group, of.version, of.kind] as const;
+  const variantsFor = (place: Place, verbs: readonly string[]) =>
+    verbs.flatMap((verb) => (verb === 'connect' ? connectVariants(place) : (variants[verb]?.(place) ?? [])));
+  const whole: Place = { of, subresource: '', definition: of.definition };
+  const isWatched = !of.isCustom && of.verbs.includes('list') && of.verbs.includes('create');
+  const plain = [
+    ...variantsFor(whole, of.verbs),
+    ...(isWatched ? [watchVariant(of, true), watchVariant(of, false)] : []),
+  ];
+  const everywhere = plain.filter(({ method, isCollective }) => of.namespaced && isCollective && method === 'get');
+  return [
+    ...plain.map((variant) => operationOf(whole, own, variant)),
+    ...everywhere.map((variant) => operationOf(whole, own, variant, true)),
+    ...Object.entries(of.sub ?? {}).flatMap(([subresource, { kind, verbs }]) => {
+      const place = {
+        of,
+        subresource,
+        definition: subresource === 'status' ? of.definition : (definitionOfKind(...kind) ?? ''),
+      };
+      const operations = variantsFor(place, verbs).map((variant) =>
+        operationOf(place, of.isCustom ? own : kind, variant),
+      );
+      const withPath = (proxy: Operation) => ({ ...proxy, path: `${proxy.path}/{path}`, id: `${proxy.id}WithPath` });
+      return subresource === 'proxy' ? [...operations, ...operations.map(withPath)] : operations;
+    }),
+  ];
+}
+
+/** A read of what a server says of itself. */
+function document(
+  path: string,
+  id: string,
+  tag: string,
+  result: string,
+  consumes = bodyTypes,
+  produces = bodyTypes,
+): Operation {
+  return {
+    path,
+    method: 'get',
+    id,
+    tag,
+    description: `get ${path}`,
+    parameters: [],
+    result,
+    codes: [200],
+    consumes,
+    produces,
+  };
+}
+
+/** What is said of no resource: discovery of the group versions of these kinds, and the like. */
+export function discoveryOperations(kinds: readonly ServedKind[]): Operation[] {
+  const json = ['application/json'];
+  const ofGroups = kinds.flatMap(({ group, version }) => {
+    const name = groupName(group);
+    const id = `get${capitalized(name)}`;
+    return [
+      group === ''
+        ? document('/api/', 'getCoreAPIVersions', name, `${meta}.APIVersions`)
+        : document(`/apis/${group}/`, `${id}APIGroup`, name, `${meta}.APIGroup`),
+      document(
+        `/${groupVersionPath({ group, version })}/`,
+        `${id}${capitalized(version)}APIResources`,
+        `${name}_${version}`,
+        `${meta}.APIResourceList`,
+      ),
+    ];
+  });
+  return [
+    ...new Map(ofGroups.map((operation) => [operation.path, operation])).values(),
+    document('/apis/', 'getAPIVersions', 'apis', `${meta}.APIGroupList`),
+    document('/version/', 'getCodeVersion', 'version', 'io.k8s.apimachinery.pkg.version.Info', json, json),
+    document(
+      '/.well-known/openid-configuration/',
+      'getServiceAccountIssuerOpenIDConfiguration',
+      'WellKnown',
+      '',
+      [],
+      json,
+    ),
+    document('/openid/v1/jwks/', 'getServiceAccountIssuerOpenIDKeyset', 'openid', '', [], ['application/jwk-set+json']),
+  ];
 }

@@ -9,8 +9,9 @@ export interface ServedKind {
   readonly namespaced: boolean;
   readonly verbs: readonly string[];
   readonly sub?: Readonly<Record<string, SubresourceFacts>>;
-  /** Name of the schema of its objects; that of a list is the same with `List`. */
+  /** Names of the schemas of its objects and of their lists. */
   readonly definition: string;
+  readonly listDefinition: string;
   /** Of a custom resource: strategic merge and protobuf are not for it. */
   readonly isCustom?: boolean;
 }
@@ -21,7 +22,9 @@ const stable = /^v\d+$/;
 export const builtinKinds: readonly ServedKind[] = Object.entries(apiFacts.resources).flatMap(([path, facts]) => {
   const [group = '', version = '', resource = ''] = path.split('/');
   const definition = definitionOfKind(group, version, facts.kind);
-  return stable.test(version) && definition !== undefined ? [{ ...facts, group, version, resource, definition }] : [];
+  return stable.test(version) && definition !== undefined
+    ? [{ ...facts, group, version, resource, definition, listDefinition: `${definition}List` }]
+    : [];
 });
 
 /** `api/v1`, `apis/apps/v1`: the path of a group version, as the index of OpenAPI v3 names it. */

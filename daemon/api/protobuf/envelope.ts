@@ -12,6 +12,9 @@ export const protobufWatchType = 'application/vnd.kubernetes.protobuf;stream=wat
 const magic = Buffer.from('k8s\0');
 const lengthDelimited = 2;
 
+export const isEnvelope = (bytes: Buffer): boolean =>
+  bytes[0] === magic[0] && magic.equals(bytes.subarray(0, magic.length));
+
 /**
  * The definition of an `apiVersion` and `kind`; undefined for custom resources, which have no protobuf form. The oldest
  * discovery documents have no `apiVersion`.

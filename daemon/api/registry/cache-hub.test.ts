@@ -73,7 +73,7 @@ t.test('text written in another order, or damaged, is served all the same', asyn
   await store.put({ key: storeKey(configMapRow, 'n/odd'), value: foreign });
   await store.put({ key: storeKey(configMapRow, 'n/broken'), value: Buffer.from('{"metadata":}') });
   await store.put({ key: storeKey(configMapRow, 'n/numeric'), value: Buffer.from('{"metadata":5}') });
-  await store.put({ key: storeKey(configMapRow, 'n/garbage'), value: Buffer.from('k8s\0...') });
+  await store.put({ key: storeKey(configMapRow, 'n/garbage'), value: Buffer.from('k8s:enc:...') });
   const open = Buffer.from('{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"op}');
   await store.put({ key: storeKey(configMapRow, 'n/open'), value: open });
   const hub = await started(store);

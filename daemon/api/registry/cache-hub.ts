@@ -1,11 +1,11 @@
 import type { Logger } from '../../log/logger.ts';
 import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../store/store.ts';
-import { byteTextOf } from '../codec/byte-text.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { noSuchResource } from '../status-errors.ts';
 import { OwnWrites } from './own-writes.ts';
 import { ResourceCache } from './resource-cache.ts';
 import { StoredObject } from './stored-object.ts';
+import { looksLikeObject, textOfValue } from './stored-value.ts';
 
 export const registryPrefix = '/registry/';
 const registryKey = Buffer.from(registryPrefix);
@@ -239,7 +239,7 @@ export class CacheHub {
 
   /** Whatever someone puts under the registry by hand must not bring down who reads it. */
   #isObject({ key, value }: KeyValue): boolean {
-    if (value[0] === 0x7b && value[value.length - 1] === 0x7d) return true;
+    if (looksLikeObject(value)) return true;
     this.#logger.error({ key: key.toString() }, 'the store holds something that is no object; it is left out');
     return false;
   }
@@ -290,5 +290,5 @@ export class CacheHub {
 }
 
 export function decodeKeyValue(row: ResourceRow, key: string, kv: KeyValue): StoredObject {
-  return new StoredObject(row, key, kv.modRevision, byteTextOf(kv.value));
+  return new StoredObject(row, key, kv.modRevision, textOfValue(row, kv.value));
 }

@@ -1,13 +1,15 @@
-import { Gauge } from 'prom-client';
+import { Counter, Gauge } from 'prom-client';
+import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import { Buckets } from '../../metrics/buckets.ts';
 import { metrics } from '../../metrics/metrics.ts';
 import { publishHistogram } from '../../metrics/read-histogram.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
+import type { ResourceRow } from '../resources/resource-row.ts';
 import { registryPrefix } from './cache-hub.ts';
 import type { Registry } from './registry.ts';
 
-const registries = new Set<Registry>();
+const registries = new Map<Registry, Store>();
 
 new Gauge({
   name: 'apiserver_storage_objects',
@@ -16,7 +18,7 @@ new Gauge({
   registers: [metrics],
   collect() {
     this.reset();
-    for (const registry of registries) {
+    for (const registry of registries.keys()) {
       for (const row of registry.rows) {
         const { group, resource } = row.handle;
         this.set({ resource: group === '' ? resource : `${resource}.${group}` }, registry.hub.cacheOf(row).size);
@@ -25,9 +27,38 @@ new Gauge({
   },
 });
 
-/** Counts the objects of a registry from now on; yields how to stop. */
-export function countObjects(registry: Registry): () => void {
-  registries.add(registry);
+new Gauge({
+  name: 'apiserver_storage_size_bytes',
+  help: 'Size of the storage database file physically allocated in bytes.',
+  labelNames: ['storage_cluster_id'],
+  registers: [metrics],
+  async collect() {
+    this.reset();
+    // A store that does not answer has no size: the other metrics are wanted all the more.
+    for (const status of await Promise.allSettled([...registries.values()].map((store) => store.status())))
+      if (status.status === 'fulfilled') this.set({ storage_cluster_id: 'etcd-0' }, status.value.dbSize);
+  },
+});
+
+new Gauge({
+  name: 'aggregator_unavailable_apiservice',
+  help: 'Gauge of APIServices which are marked as unavailable broken down by APIService name.',
+  labelNames: ['name'],
+  registers: [metrics],
+  collect() {
+    this.reset();
+    for (const registry of registries.keys()) {
+      for (const { name, object } of registry.hub
+        .cacheOf(registry.require('apiregistration.k8s.io', 'v1', 'apiservices'))
+        .list(''))
+        this.set({ name }, (object as APIService).status?.conditions?.some(({ status }) => status === 'False') ? 1 : 0);
+    }
+  },
+});
+
+/** Tells of the objects of a registry and of its store from now on; yields how to stop. */
+export function measureStorage(registry: Registry, store: Store): () => void {
+  registries.set(registry, store);
   return () => registries.delete(registry);
 }
 
@@ -38,41 +69,58 @@ publishHistogram(durations, 'Etcd request latency in seconds for each operation 
   [...series.values()].flatMap(({ labels, buckets }) => buckets.samples(durations, labels)),
 );
 
+new Counter({
+  name: 'etcd_requests_total',
+  help: 'Etcd request counts for each operation and object type.',
+  labelNames: ['operation', 'group', 'resource'],
+  registers: [metrics],
+  collect() {
+    this.reset();
+    for (const { labels, buckets } of series.values()) this.inc(labels, buckets.samples('', labels).at(-1)!.value);
+  },
+});
+
 const slash = 0x2f;
 
-/** `/registry/pods/default/web` is of type `pods`. */
-function typeOf(key: Buffer | undefined): string {
+/** How a key begins: `pods` of `/registry/pods/default/web`; `services/specs`; `example.com/widgets`. */
+function storageOf(key: Buffer | undefined): string {
   if (key === undefined) return '';
+  const upTo = (end: number) => key.toString('latin1', registryPrefix.length, end === -1 ? key.length : end);
   const end = key.indexOf(slash, registryPrefix.length);
-  return key.toString('latin1', registryPrefix.length, end === -1 ? key.length : end);
+  const first = upTo(end);
+  return end !== -1 && (first === 'services' || first.includes('.')) ? upTo(key.indexOf(slash, end + 1)) : first;
 }
 
-function durationsOf(operation: string, key: Buffer | undefined): Buckets {
-  const type = typeOf(key);
-  const name = `${operation} ${type}`;
-  let found = series.get(name);
-  if (found === undefined) {
-    found = { labels: { operation, type }, buckets: new Buckets(bounds) };
-    series.set(name, found);
-  }
-  return found.buckets;
-}
-
-function operationOf({ success }: TxnRequest): { operation: string; key: Buffer | undefined } {
+function operationOf({ success, compare: [condition] }: TxnRequest): { operation: string; key: Buffer | undefined } {
   const [first] = success;
-  if (first !== undefined && 'put' in first) return { operation: 'update', key: first.put.key };
+  const isNew = condition !== undefined && 'modRevision' in condition.target && condition.target.modRevision === 0;
+  if (first !== undefined && 'put' in first) return { operation: isNew ? 'create' : 'update', key: first.put.key };
   if (first !== undefined && 'deleteRange' in first) return { operation: 'delete', key: first.deleteRange.key };
   return { operation: 'get', key: undefined };
 }
 
-/** The same store, with what it takes measured. */
-export function measuredStore(store: Store): Store {
+/** The same store, with what it takes measured. `rows`: the built-in resources. */
+export function measuredStore(store: Store, rows: readonly ResourceRow[]): Store {
+  const durationsOf = (operation: string, storage: string): Buckets => {
+    const name = `${operation} ${storage}`;
+    let found = series.get(name);
+    if (found === undefined) {
+      const [resource = '', group = ''] = storage.split('/').reverse();
+      const about = rows.find((row) => row.storage === storage && row.stored === undefined)?.handle ?? {
+        group,
+        resource,
+      };
+      found = { labels: { operation, group: about.group, resource: about.resource }, buckets: new Buckets(bounds) };
+      series.set(name, found);
+    }
+    return found.buckets;
+  };
   const timed = async <T>(operation: string, key: Buffer | undefined, answer: Promise<T>): Promise<T> => {
     const started = performance.now();
     try {
       return await answer;
     } finally {
-      durationsOf(operation, key).observe((performance.now() - started) / 1000);
+      durationsOf(operation, storageOf(key)).observe((performance.now() - started) / 1000);
     }
   };
   const own: Pick<Store, 'range' | 'txn'> = {

@@ -108,15 +108,18 @@ async function issue(
   if (account.metadata?.uid === undefined) throw notFound(row.handle, name);
   const extended =
     seconds === extendedFrom && bound?.kind === 'Pod' && apiAudiences.some((audience) => audiences.includes(audience));
-  const { token, expiresAt } = await tokens.sign({
+  const { token, expiresAt, credentialId } = await tokens.sign({
     namespace,
     name,
     uid: account.metadata.uid,
     audiences,
     expiresInSeconds: extended ? extendedSeconds : seconds,
+    askedSeconds: extended ? seconds : undefined,
     ...(bound === undefined ? {} : { bound }),
     ...(node === undefined ? {} : { node }),
   });
+  // What is done with the token can be traced to who has asked for it.
+  write.notes?.annotate('authentication.kubernetes.io/issued-credential-id', credentialId);
   const told = extended ? new Date(Date.now() + seconds * 1000) : expiresAt;
   return {
     kind: 'TokenRequest',

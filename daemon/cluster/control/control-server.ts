@@ -35,6 +35,7 @@ import { GrpcError } from '../../grpc/status.ts';
 import type { Logger } from '../../log/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
 import { StoreError } from '../../store/store.ts';
+import { commonNameOf } from '../../tls/subject.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
 import { authorityHash, formatToken } from '../join/token.ts';
@@ -107,7 +108,7 @@ interface AuthenticatedCall {
 function callerIdentity(call: AuthenticatedCall, isRevoked: ClientTrust['isRevoked']): Identity {
   const { subject, valid_from: validFrom = '' } = call.getAuthContext().sslPeerCertificate ?? {};
   const unauthorized = (message: string) => new ApiError({ code: 401, reason: 'Unauthorized', message, metadata: {} });
-  const name = [subject?.CN ?? []].flat()[0];
+  const name = commonNameOf(subject);
   if (name === undefined) throw unauthorized('the client certificate names no user');
   const [node] = [subject?.OU ?? []].flat();
   if (isRevoked?.({ node, validFrom: Date.parse(validFrom) }) === true)

@@ -5,6 +5,7 @@ import type {
   CertificateRequest,
   JoinAgentResponse,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { commonNameOf } from '../../tls/subject.ts';
 import { createSigningRequest, type KeyPair, sign } from '../pki/certificate.ts';
 import { type AgentLeafRow, agentLeafRows } from '../pki/layout.ts';
 import { writePair, writeSecretFile } from '../pki/pki.ts';
@@ -81,7 +82,7 @@ export function isProof(text: string, certificate: X509Certificate, signature: B
 
 /** Whose certificate `kubelet` this is; undefined when it is none of a node. */
 export function nodeOf(certificate: X509Certificate): { name: string; ip: string } | undefined {
-  const name = /(?:^|\n)CN=system:node:([^\n]+)/.exec(certificate.subject)?.[1];
+  const name = /^system:node:(.+)/.exec(commonNameOf(certificate.toLegacyObject().subject) ?? '')?.[1];
   const ip = /IP Address:([0-9a-fA-F.:]+)/.exec(certificate.subjectAltName ?? '')?.[1];
   return name === undefined || ip === undefined ? undefined : { name, ip };
 }

@@ -30,7 +30,7 @@ export function parseRequest(request: CertificateSigningRequest): ParsedRequest 
     .flatMap((extension) => extension.names.items.map(({ type, value }) => ({ type, value })));
   return {
     pkcs10,
-    commonName: pkcs10.subjectName.getField('CN')[0] ?? '',
+    commonName: pkcs10.subjectName.getField('CN').at(-1) ?? '',
     organizations: pkcs10.subjectName.getField('O'),
     names,
   };

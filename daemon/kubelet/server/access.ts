@@ -5,6 +5,7 @@ import type { TokenReview } from '../../apimachinery/types/authentication-v1.ts'
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import { subjectaccessreviews, tokenreviews } from '../../apimachinery/types/resources.ts';
 import type { ApiClient, Identity } from '../../client/api-client.ts';
+import { commonNameOf, valuesOf } from '../../tls/subject.ts';
 import { HttpError } from './http-error.ts';
 
 const REMEMBER_MS = { yes: 300_000, no: 30_000 };
@@ -40,8 +41,6 @@ export function subresourcesOf(path: string): readonly string[] {
 /** With `..` resolved. Access and routes must go by the same. */
 export const urlOf = (request: IncomingMessage): URL => new URL(request.url ?? '/', 'https://kubelet');
 
-const asList = (value: string | string[] | undefined): string[] => (value === undefined ? [] : [value].flat());
-
 /** Who may use the kubelet's API: a client certificate or token says who asks, and the API server says what they may. */
 export class AccessControl {
   readonly #client: ApiClient;
@@ -76,8 +75,8 @@ export class AccessControl {
     const socket = request.socket as TLSSocket;
     if (socket.authorized) {
       const { subject } = socket.getPeerCertificate();
-      const [name] = asList(subject.CN);
-      if (name !== undefined) return { name, groups: [...asList(subject.O), 'system:authenticated'] };
+      const name = commonNameOf(subject);
+      if (name !== undefined) return { name, groups: [...valuesOf(subject.O), 'system:authenticated'] };
     }
     const token = /^Bearer (.+)$/i.exec(request.headers.authorization ?? '')?.[1];
     if (token === undefined) return undefined;

@@ -53,8 +53,11 @@ export function podSecurity(registry: () => Registry): AdmissionPlugin {
         return;
       }
       if (resource === 'pods') {
-        if (!evaluatedSubresources.has(subresource) || !isSignificant(request)) return;
-        checkPod(request, namespacePolicy(namespace));
+        if (!evaluatedSubresources.has(subresource)) return;
+        const policy = namespacePolicy(namespace);
+        // Where all is allowed, the record of any write says so.
+        const isOpen = [policy.enforce, policy.audit, policy.warn].every(({ level }) => level === 'privileged');
+        if (isOpen || isSignificant(request)) checkPod(request, policy);
         return;
       }
       if (subresource !== '') return;

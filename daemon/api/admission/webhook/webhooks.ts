@@ -29,13 +29,26 @@ type AnyWebhook = ValidatingWebhook & Pick<MutatingWebhook, 'reinvocationPolicy'
 
 const group = 'admissionregistration.k8s.io';
 
-/** The webhooks of all configurations, in the order in which they are called. */
-function webhooksOf(registry: Registry, resource: string): readonly AnyWebhook[] {
-  const configurations = registry.hub.cacheOf(registry.require(group, 'v1', resource)).list('');
-  return configurations.flatMap(
-    ({ object }) => (object as MutatingWebhookConfiguration | ValidatingWebhookConfiguration).webhooks ?? [],
-  ) as readonly AnyWebhook[];
+/** A webhook, and where it stands among those of all configurations. */
+interface Placed {
+  readonly webhook: AnyWebhook;
+  readonly configuration: string;
+  readonly index: number;
 }
+
+/** The webhooks of all configurations, in the order in which they are called. */
+function webhooksOf(registry: Registry, resource: string): readonly Placed[] {
+  const configurations = registry.hub.cacheOf(registry.require(group, 'v1', resource)).list('');
+  let index = 0;
+  return configurations.flatMap(({ object, name }) => {
+    const { webhooks = [] } = object as MutatingWebhookConfiguration | ValidatingWebhookConfiguration;
+    return webhooks.map((webhook) => ({ webhook, configuration: name, index: index++ }));
+  });
+}
+
+/** The key under which an audit record tells of a call. `round`: 1 for those who are asked again. */
+const annotationKey = (what: string, round: number, index: number): string =>
+  `${what}.webhook.admission.k8s.io/round_${round}_index_${index}`;
 
 /** A refusal in the words of the webhook, with a code that is one of a failure. */
 function denied(name: string, result: Status | undefined): ApiError {
@@ -90,7 +103,7 @@ export class Webhooks {
   }
 
   /** What webhooks that want to be asked again have left behind, while a request is on its way. */
-  readonly #left = new WeakMap<AdmissionRequest, Map<AnyWebhook, unknown>>();
+  readonly #left = new WeakMap<AdmissionRequest, Map<Placed, unknown>>();
 
   readonly mutating: AdmissionPlugin = {
     name: 'MutatingAdmissionWebhook',
@@ -113,14 +126,14 @@ export class Webhooks {
   }
 
   /** True when one of them has changed the object. */
-  async #mutateBy(webhooks: readonly AnyWebhook[], request: AdmissionRequest): Promise<boolean> {
-    const left = new Map<AnyWebhook, unknown>();
+  async #mutateBy(webhooks: readonly Placed[], request: AdmissionRequest): Promise<boolean> {
+    const left = new Map<Placed, unknown>();
     let isChanged = false;
-    for (const webhook of webhooks) {
-      const before = request.object === undefined ? undefined : copyJson(request.object);
-      if (!(await this.#mutateOnce(webhook, request))) continue;
-      isChanged ||= !equalJson(before, request.object);
-      if (webhook.reinvocationPolicy === 'IfNeeded') left.set(webhook, copyJson(request.object));
+    for (const placed of webhooks) {
+      const hasChanged = await this.#mutateOnce(placed, 0, request);
+      if (hasChanged === undefined) continue;
+      isChanged ||= hasChanged;
+      if (placed.webhook.reinvocationPolicy === 'IfNeeded') left.set(placed, copyJson(request.object));
     }
     if (left.size > 0) this.#left.set(request, left);
     return isChanged;
@@ -128,23 +141,34 @@ export class Webhooks {
 
   /** Those who want to be asked again are, once, when what they left has been changed by another. */
   async #mutateAgain(request: AdmissionRequest): Promise<void> {
-    for (const [webhook, object] of this.#left.get(request) ?? []) {
-      if (!equalJson(object, request.object)) await this.#mutateOnce(webhook, request);
+    for (const [placed, object] of this.#left.get(request) ?? []) {
+      if (!equalJson(object, request.object)) await this.#mutateOnce(placed, 1, request);
     }
   }
 
-  /** False when the webhook was not asked. */
-  async #mutateOnce(webhook: AnyWebhook, request: AdmissionRequest): Promise<boolean> {
+  /** Whether the webhook has changed the object; undefined when it was not asked. */
+  async #mutateOnce(placed: Placed, round: number, request: AdmissionRequest): Promise<boolean | undefined> {
+    const { webhook, configuration, index } = placed;
     const shown = await this.#wanted(webhook, request);
-    if (shown === undefined) return false;
-    await this.#withPolicy(webhook, 'admit', request, async () => {
+    if (shown === undefined) return undefined;
+    const note = (what: 'mutation' | 'patch', told: object) => {
+      const text = JSON.stringify({ configuration, webhook: webhook.name, ...told });
+      request.notes?.annotate(annotationKey(what, round, index), text, what === 'patch');
+    };
+    let mutated = false;
+    await this.#withPolicy(webhook, 'admit', request, annotationKey('failed-open.mutation', round, index), async () => {
       const response = await this.#call(webhook, request, shown);
       this.#take(webhook, response, request);
       if (!response.allowed) throw denied(webhook.name, response.status);
       if (!response.patch || request.object === undefined || request.operation === 'CONNECT') return;
-      this.#applyPatch(webhook, request, shown, operationsOf(webhook, response));
-    });
-    return true;
+      const patch = operationsOf(webhook, response);
+      if (patch.length === 0) return;
+      const before = copyJson(request.object);
+      this.#applyPatch(webhook, request, shown, copyJson(patch));
+      mutated = !equalJson(before, request.object);
+      note('patch', { patch, patchType: response.patchType });
+    }).finally(() => note('mutation', { mutated }));
+    return mutated;
   }
 
   #applyPatch(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceRow, operations: unknown[]): void {
@@ -166,12 +190,14 @@ export class Webhooks {
   }
 
   /** All are asked at once; the first in order that refuses is heard. */
-  async #validateBy(webhooks: readonly AnyWebhook[], request: AdmissionRequest): Promise<void> {
+  async #validateBy(webhooks: readonly Placed[], request: AdmissionRequest): Promise<void> {
+    let asked = 0;
     const answers = await Promise.allSettled(
-      webhooks.map(async (webhook) => {
+      webhooks.map(async ({ webhook }) => {
         const shown = await this.#wanted(webhook, request);
         if (shown === undefined) return;
-        await this.#withPolicy(webhook, 'validate', request, async () => {
+        const failedOpen = annotationKey('failed-open.validating', 0, asked++);
+        await this.#withPolicy(webhook, 'validate', request, failedOpen, async () => {
           const response = await this.#call(webhook, request, shown);
           this.#take(webhook, response, request);
           if (!response.allowed) throw denied(webhook.name, response.status);
@@ -207,11 +233,12 @@ export class Webhooks {
     }
   }
 
-  /** A call that fails counts as the webhook's failure policy says. */
+  /** A call that fails counts as the webhook's failure policy says. `failedOpen`: under which key it is noted that one was passed over. */
   async #withPolicy(
     webhook: AnyWebhook,
     type: AdmissionStep,
-    { operation }: AdmissionRequest,
+    { operation, notes }: AdmissionRequest,
+    failedOpen: string,
     call: () => Promise<void>,
   ): Promise<void> {
     const { name } = webhook;
@@ -229,6 +256,7 @@ export class Webhooks {
       if (webhook.failurePolicy === 'Ignore') {
         observe(200, true);
         countFailOpen(name, type);
+        notes?.annotate(failedOpen, name);
         this.#logger.warn({ webhook: name, err: error.message }, 'failed calling webhook, failing open');
         return;
       }
