@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { nodeOptions } from './node-options.mjs';
 import { setup } from './setup.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -34,7 +35,7 @@ let failures = 0;
 for (const name of benches) {
   console.log(`\n== ${name}`);
   const program = bundled.includes(name)
-    ? ['--v8-pool-size=0', '--enable-source-maps', join(root, 'dist/bench', `${name}.js`)]
+    ? [...nodeOptions, '--enable-source-maps', join(root, 'dist/bench', `${name}.js`)]
     : ['--import=tsx', join(root, 'test/bench', `${name}.ts`)];
   const result = spawnSync(process.execPath, [...program, ...options], {
     cwd: root,

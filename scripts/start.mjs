@@ -1,6 +1,7 @@
 // npm start: makes this checkout ready, then runs one node in the foreground. `npm start -- --clean` removes all it made.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { nodeOptions } from './node-options.mjs';
 import { say, setup } from './setup.mjs';
 
 if (process.getuid() !== 0) {
@@ -10,8 +11,7 @@ if (process.getuid() !== 0) {
 setup(['build', 'run']);
 const daemon = spawn(
   process.execPath,
-  // As deploy/debian/balsad does, which says why.
-  ['--v8-pool-size=0', fileURLToPath(new URL('../dist/balsad.js', import.meta.url)), ...process.argv.slice(2)],
+  [...nodeOptions, fileURLToPath(new URL('../dist/balsad.js', import.meta.url)), ...process.argv.slice(2)],
   {
     stdio: 'inherit',
   },

@@ -46,7 +46,7 @@ import { EncryptionKeys } from './encryption/encryption-keys.ts';
 import { PriorityAndFairness } from './flowcontrol/priority-and-fairness.ts';
 import { seatsOf } from './flowcontrol/work-estimate.ts';
 import { FrontDoor } from './http/front-door.ts';
-import { HealthChecks } from './http/health.ts';
+import { serverHealth } from './http/health.ts';
 import { createOpenApiHandler } from './http/openapi-handler.ts';
 import { createPathHandler } from './http/paths.ts';
 import { ResourceHandler } from './http/resource-handler.ts';
@@ -54,6 +54,7 @@ import { type ListenerTls, listen } from './http/tls-listener.ts';
 import { Connector } from './kubelet/connect.ts';
 import { OpenApi } from './openapi/openapi.ts';
 import { trackUpdate } from './patch/managed-fields.ts';
+import { compactRegularly } from './registry/compaction.ts';
 import type { Fence } from './registry/fence.ts';
 import { Registry } from './registry/registry.ts';
 import { followServiceRanges, reserveForServices } from './registry/service-reservations.ts';
@@ -128,7 +129,6 @@ export interface ApiServer {
 
 const frontProxyName = 'front-proxy-client';
 const stopGraceMs = 5000;
-const compactEveryMs = 5 * 60_000;
 
 /** Starts the API server and resolves when it serves. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
@@ -254,27 +254,11 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 
   let stopping = false;
   let bootstrapped = false;
-  const health = new HealthChecks([
-    { name: 'ping', endpoints: ['healthz', 'livez', 'readyz'], failure: () => undefined },
-    { name: 'log', endpoints: ['healthz', 'livez', 'readyz'], failure: () => undefined },
-    {
-      name: 'etcd',
-      endpoints: ['healthz', 'livez', 'readyz'],
-      failure: () => (registry.hub.ready ? undefined : 'the caches are not loaded'),
-    },
-    {
-      name: 'etcd-readiness',
-      endpoints: ['readyz'],
-      failure: () => (registry.hub.ready ? undefined : 'the caches are not loaded'),
-    },
-    { name: 'informer-sync', endpoints: ['readyz'], failure: () => (registry.hub.ready ? undefined : 'not synced') },
-    {
-      name: 'poststarthook/rbac/bootstrap-roles',
-      endpoints: ['healthz', 'livez', 'readyz'],
-      failure: () => (bootstrapped ? undefined : 'not finished'),
-    },
-    { name: 'shutdown', endpoints: ['readyz'], failure: () => (stopping ? 'process is shutting down' : undefined) },
-  ]);
+  const health = serverHealth({
+    isLoaded: () => registry.hub.ready,
+    isBootstrapped: () => bootstrapped,
+    isStopping: () => stopping,
+  });
   const serverAddress = (port: number) => `${bracketed(options.advertiseAddress)}:${port}`;
   const discovery = new Discovery(resourceRows, virtual);
   const builtIn = discovery.groupVersions();
@@ -426,18 +410,4 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 
 function bracketed(host: string): string {
   return host.includes(':') ? `[${host}]` : host;
-}
-
-/** Forgets what is older than one to two intervals, as kube-apiserver does: long lists and watches have that long. */
-function compactRegularly(store: Store, logger: Logger): () => void {
-  let previous = 0;
-  const timer = setInterval(() => {
-    void (async () => {
-      const { revision } = await store.status();
-      if (previous > 0 && store.isLeader()) await store.compact(previous);
-      previous = revision;
-    })().catch((error: unknown) => logger.warn({ err: error }, 'cannot compact the store'));
-  }, compactEveryMs);
-  timer.unref();
-  return () => clearInterval(timer);
 }

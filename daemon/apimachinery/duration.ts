@@ -1,25 +1,28 @@
-const unitMillis: ReadonlyMap<string, number> = new Map([
-  ['ns', 1e-6],
-  ['us', 1e-3],
-  ['µs', 1e-3],
-  ['μs', 1e-3],
-  ['ms', 1],
-  ['s', 1000],
-  ['m', 60_000],
-  ['h', 3_600_000],
-]);
+/** The others are spellings of microseconds. */
+const unitNanos: Readonly<Record<string, bigint>> = {
+  ns: 1n,
+  ms: 1_000_000n,
+  s: 1_000_000_000n,
+  m: 60_000_000_000n,
+  h: 3_600_000_000_000n,
+};
+/** Longer ones are beyond Go's range, or all zeros. */
+const longestDuration = 200;
 
-/** Milliseconds of a Go duration such as `1h30m`, `1.5s` or `-2ms`; undefined when `text` is none. */
+/** Nanoseconds of a Go duration such as `1h30m`, `1.5s` or `-2ms`; undefined when `text` is none. */
+export function parseNanos(text: string): bigint | undefined {
+  if (text.length > longestDuration || !/^[+-]?(0|((\d+(\.\d*)?|\.\d+)([nuµμm]?s|m|h))+)$/u.test(text))
+    return undefined;
+  let nanos = 0n;
+  for (const [, whole, fraction = '', unit = ''] of text.matchAll(/(\d*)(?:\.(\d*))?([^\d.+-]+)/g))
+    nanos += (BigInt(whole + fraction) * (unitNanos[unit] ?? 1000n)) / 10n ** BigInt(fraction.length);
+  return text.startsWith('-') ? -nanos : nanos;
+}
+
+/** The same in milliseconds. */
 export function parseDuration(text: string): number | undefined {
-  const match = /^([+-]?)((?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+$/u.exec(text);
-  if (match === null) {
-    return text === '0' || text === '+0' || text === '-0' ? 0 : undefined;
-  }
-  let millis = 0;
-  for (const [, amount, unit] of text.matchAll(/([0-9.]+)(ns|us|µs|μs|ms|s|m|h)/gu)) {
-    millis += Number(amount) * (unitMillis.get(unit!) ?? 0);
-  }
-  return match[1] === '-' ? -millis : millis;
+  const nanos = parseNanos(text);
+  return nanos === undefined ? undefined : Number(nanos) / 1e6;
 }
 
 /** The way Go prints a duration: `1h0m0s`, `1.5s`, `250ms`, `0s`. */

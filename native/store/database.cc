@@ -2,9 +2,11 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "store/sync_mark.h"
 
@@ -31,6 +33,16 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const std::shared_ptr<rocksdb::Cache>
   return options;
 }
 
+// Where a file system tells the disk of freed blocks at once (mount option `discard`), deleting tens of megabytes holds up the log's
+// next fsync. So files that are done with shrink a mebibyte at a time, in the background.
+std::shared_ptr<rocksdb::SstFileManager> GentleDeletion(rocksdb::Env* env) {
+  constexpr int64_t kBytesPerSecond = 128 << 20;
+  // Measured against the tables alone, of which a store whose logs are large may have none.
+  constexpr double kTrashToTables = std::numeric_limits<double>::max();
+  return std::shared_ptr<rocksdb::SstFileManager>(
+      rocksdb::NewSstFileManager(env, nullptr, "", kBytesPerSecond, true, nullptr, kTrashToTables, 1 << 20));
+}
+
 }  // namespace
 
 rocksdb::Status Database::Open(const std::string& directory, const StoreOptions& options,
@@ -46,6 +58,7 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
   db.max_background_jobs = 2;
   db.max_total_wal_size = 8 * options.write_buffer_bytes;
   db.bytes_per_sync = 1 << 20;
+  db.sst_file_manager = GentleDeletion(db.env);
   db.keep_log_file_num = 2;
   db.max_log_file_size = 1 << 20;
   db.info_log_level = rocksdb::WARN_LEVEL;

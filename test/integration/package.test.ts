@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { nodeOptions } from '../../scripts/node-options.mjs';
 import { Switch } from './cluster/namespace.ts';
 import { requireRoot, TestNode } from './cluster/test-node.ts';
 
@@ -148,7 +149,7 @@ await t.test('the unpacked balsad becomes Ready, says so to systemd, and answers
   const asInstalled = (name: string): string[] => ['node', inPackage(`usr/lib/balsa/${name}.js`)];
   t.match(
     readFileSync(inPackage('usr/bin/balsad'), 'utf8'),
-    /^exec "\$node" --v8-pool-size=0 \/usr\/lib\/balsa\/balsad\.js "\$@"$/m,
+    `\nexec "$node" ${nodeOptions.join(' ')} /usr/lib/balsa/balsad.js "$@"\n`,
   );
   const node = new TestNode(wires.plug(`balsa-deb-${process.pid % 10_000}`), [], {
     balsad: ['env', `NOTIFY_SOCKET=${socket}`, 'WATCHDOG_USEC=2000000', ...asInstalled('balsad')],

@@ -5,7 +5,7 @@ import { JsonMap, toCel } from '../cel/json-values.ts';
 import { readDuration, readTimestamp } from '../cel/library/times.ts';
 import { reservedWords } from '../cel/parser.ts';
 import { CelMap, Duration, isList, Timestamp, UnorderedList, type Value } from '../cel/values.ts';
-import { wordedDuration } from './formats.ts';
+import { wordedDuration } from '../validation/formats.ts';
 import { type Fractions, fractionError } from './fractions.ts';
 import { isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 

@@ -4,8 +4,8 @@ import { compileGoPattern, patternProblem } from '../cel/go-pattern.ts';
 import { goFloat } from '../codec/go-value.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { type Errors, notSupported, tooMany } from '../validation/field-error.ts';
+import { matchesFormat } from '../validation/formats.ts';
 import type { Correlation } from './correlation.ts';
-import { matchesFormat } from './formats.ts';
 import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
 
 /**

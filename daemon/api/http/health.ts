@@ -64,3 +64,28 @@ export class HealthChecks {
     return { healthy, text: `${lines.join('\n')}\n` };
   }
 }
+
+/** The checks of a server. Their names are the original's, which probes use in `?exclude=`. */
+export function serverHealth(
+  state: Readonly<Record<'isLoaded' | 'isBootstrapped' | 'isStopping', () => boolean>>,
+): HealthChecks {
+  const [all, ready] = [['healthz', 'livez', 'readyz'], ['readyz']] as const;
+  const loaded = () => (state.isLoaded() ? undefined : 'the caches are not loaded');
+  return new HealthChecks([
+    { name: 'ping', endpoints: all, failure: () => undefined },
+    { name: 'log', endpoints: all, failure: () => undefined },
+    { name: 'etcd', endpoints: all, failure: loaded },
+    { name: 'etcd-readiness', endpoints: ready, failure: loaded },
+    { name: 'informer-sync', endpoints: ready, failure: loaded },
+    {
+      name: 'poststarthook/rbac/bootstrap-roles',
+      endpoints: all,
+      failure: () => (state.isBootstrapped() ? undefined : 'not finished'),
+    },
+    {
+      name: 'shutdown',
+      endpoints: ready,
+      failure: () => (state.isStopping() ? 'process is shutting down' : undefined),
+    },
+  ]);
+}

@@ -1,5 +1,8 @@
-import type { FieldError } from '../resources/resource-row.ts';
+import { selectionOf } from '../registry/selection.ts';
+import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { invalid } from '../status-errors.ts';
+import { integerParameter } from './options.ts';
+import type { ResourceRequest } from './request-info.ts';
 
 const forbidden = (field: string, why: string): FieldError => ({
   type: 'FieldValueForbidden',
@@ -56,4 +59,32 @@ export function checkListOptions(query: URLSearchParams, isWatch: boolean): void
 
 function refuse(errors: readonly FieldError[]): never {
   throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', errors);
+}
+
+export function selectionFrom(row: ResourceRow, request: ResourceRequest, query: URLSearchParams) {
+  const fieldSelector = query.get('fieldSelector') ?? '';
+  return selectionOf(row, {
+    namespace: row.handle.namespaced ? request.namespace : '',
+    labelSelector: query.get('labelSelector') ?? '',
+    // A watch of one object by its path is a watch of that name.
+    fieldSelector: request.name === '' ? fieldSelector : `metadata.name=${request.name}`,
+  });
+}
+
+export function selectorsOf(query: URLSearchParams): {
+  readonly labelSelector: string;
+  readonly fieldSelector: string;
+} {
+  return { labelSelector: query.get('labelSelector') ?? '', fieldSelector: query.get('fieldSelector') ?? '' };
+}
+
+export function listParameters(query: URLSearchParams) {
+  // A list is over before it counts, but it is a number all the same.
+  integerParameter(query, 'timeoutSeconds');
+  return {
+    resourceVersion: query.get('resourceVersion') ?? undefined,
+    resourceVersionMatch: query.get('resourceVersionMatch') ?? undefined,
+    limit: integerParameter(query, 'limit'),
+    continue: query.get('continue') ?? undefined,
+  };
 }

@@ -5,12 +5,10 @@ import type { Identity } from '../../client/api-client.ts';
 import { notesOn } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody } from '../codec/decode-body.ts';
-import { goQuoted } from '../codec/go-value.ts';
 import { builtInGroups, resourceFacts } from '../codec/schema.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
-import { selectionOf } from '../registry/selection.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { ResourceApi } from '../resource-api.ts';
@@ -19,19 +17,19 @@ import { badRequest, methodNotAllowed, methodNotSupported, noSuchResource, notFo
 import { scaleTable } from '../subresources/scale.ts';
 import { scaleKind } from '../subresources/scale-view.ts';
 import { toTable } from '../table/table.ts';
-import { pathSegment } from '../validation/names.ts';
 import { readObjectBody } from './body.ts';
 import { readDeleteOptions } from './delete-options.ts';
 import { formOf, protobufOf } from './encode.ts';
 import type { Exchange } from './exchange.ts';
-import { checkListOptions } from './list-options.ts';
+import { checkListOptions, listParameters, selectionFrom, selectorsOf } from './list-options.ts';
 import { sendList } from './list-response.ts';
 import { checkRoute, negotiate, negotiateAnswer, type Representation, routeTypes } from './negotiate.ts';
 import { checkForm } from './object-forms.ts';
-import { includeObjectParameter, integerParameter, writeParameters } from './options.ts';
+import { includeObjectParameter, writeParameters } from './options.ts';
 import { patchTypeOf, readPatch } from './patch-body.ts';
 import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from './request-info.ts';
 import { observeDeprecated } from './request-metrics.ts';
+import { checkMethod, isBeyondItsNamespace, isInScope, namespaceOf } from './resource-paths.ts';
 import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
 import { serveWatch } from './watch-response.ts';
 
@@ -76,7 +74,7 @@ export class ResourceHandler {
     if (row.deprecation !== undefined) warnOfDeprecation(context, row.deprecation);
     if (isBeyondItsNamespace(row.handle, request) || (request.legacyWatch && subresource !== ''))
       throw noSuchResource();
-    if (!isCustom && !isConnection(info)) checkMethod(context);
+    if (!isCustom && !isConnection(info)) checkMethod(context.exchange.method, request);
     const unsupported = () => (isCustom ? methodNotSupported(row.handle, info.verb) : methodNotAllowed());
     if (subresource !== '') {
       const known = own(resourceFacts(group, version, resource)?.sub, subresource);
@@ -385,62 +383,10 @@ function warnOfOrphans({ warnings }: HandlerContext, { orphansByDefault }: Resou
   if (orphansByDefault?.warning !== undefined) warnings.push(orphansByDefault.warning);
 }
 
-/** Of built-in resources there is no HEAD, and no object whose name could not be a key. */
-function checkMethod({ exchange, request }: HandlerContext): void {
-  if (exchange.method === 'HEAD') throw methodNotAllowed();
-  const problems = pathSegment(request.name);
-  if (problems.length > 0) throw badRequest(`Name parameter invalid: ${goQuoted(request.name)}: ${problems.join(';')}`);
-}
-
-/** A path with a namespace has been allowed by the roles of that namespace. Of what is in none, they reach only the namespace itself. */
-function isBeyondItsNamespace(
-  { namespaced }: { readonly namespaced: boolean },
-  { resource, namespace, name }: ResourceRequest,
-): boolean {
-  return !namespaced && namespace !== '' && !(resource === 'namespaces' && name === namespace);
-}
-
-/** Whether the path of a request has a namespace where the custom resource has one; lists and watches may span all. */
-function isInScope({ handle }: ResourceRow, { namespace }: ResourceRequest, verb: string): boolean {
-  return handle.namespaced ? namespace !== '' || verb === 'list' || verb === 'watch' : namespace === '';
-}
-
 /** How the answer is to be written. Custom resources have no protobuf form. Fails with 406. */
 export function representationFor(exchange: Exchange, row: ResourceRow, isCollection = false): Representation {
   const { accept } = exchange.headers;
   const isBuiltIn = !isCustomDefinition(row.handle.definition);
   if (isBuiltIn) checkRoute(accept, isCollection ? routeTypes.collection : routeTypes.object);
   return negotiate(accept, isBuiltIn);
-}
-
-/** The namespace part of the object's key. */
-function namespaceOf(row: ResourceRow, request: ResourceRequest): string {
-  if (!row.handle.namespaced) return '';
-  if (request.namespace === '' && request.name !== '') throw noSuchResource();
-  return request.namespace;
-}
-
-export function selectionFrom(row: ResourceRow, request: ResourceRequest, query: URLSearchParams) {
-  const fieldSelector = query.get('fieldSelector') ?? '';
-  return selectionOf(row, {
-    namespace: row.handle.namespaced ? request.namespace : '',
-    labelSelector: query.get('labelSelector') ?? '',
-    // A watch of one object by its path is a watch of that name.
-    fieldSelector: request.name === '' ? fieldSelector : `metadata.name=${request.name}`,
-  });
-}
-
-function selectorsOf(query: URLSearchParams): { readonly labelSelector: string; readonly fieldSelector: string } {
-  return { labelSelector: query.get('labelSelector') ?? '', fieldSelector: query.get('fieldSelector') ?? '' };
-}
-
-function listParameters(query: URLSearchParams) {
-  // A list is over before it counts, but it is a number all the same.
-  integerParameter(query, 'timeoutSeconds');
-  return {
-    resourceVersion: query.get('resourceVersion') ?? undefined,
-    resourceVersionMatch: query.get('resourceVersionMatch') ?? undefined,
-    limit: integerParameter(query, 'limit'),
-    continue: query.get('continue') ?? undefined,
-  };
 }

@@ -110,6 +110,8 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.#text = text;
     this.#isOwn = object !== undefined;
     this.#fresh = object;
+    // Now, while the text as it is stored is young garbage: a first list of all would leave as much of it in the old heap as there are objects.
+    this.#spliced = revision > 0 && this.#splice();
     if (object !== undefined && recent.push(this) === 1) setTimeout(StoredObject.#forgetFresh, freshMs).unref();
   }
 
@@ -189,7 +191,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   /** The JSON text that a client gets. */
   get json(): ByteText {
     // Revision 0: a dry run's result, never stored. Not in our form: written by another program (an API server on a shared store).
-    if (!this.#spliced && this.revision > 0 && !this.#splice()) {
+    if (!this.#spliced && this.revision > 0) {
       this.#text = byteText(stringifyExact(typeFirst(this.row, this.object)));
     }
     this.#spliced = true;
@@ -202,7 +204,8 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     const text = this.#text;
     if (this.row.normalizeStored !== undefined || !text.startsWith(prefix)) return false;
     const more = text.charCodeAt(prefix.length) === close ? '' : ',';
-    this.#text = `${prefix}"resourceVersion":"${this.revision}"${more}${text.slice(prefix.length)}`;
+    // Joined, it is one string, and not a tree that holds on to the former.
+    this.#text = [prefix, `"resourceVersion":"${this.revision}"${more}`, text.slice(prefix.length)].join('');
     return true;
   }
 

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -48,7 +49,7 @@ export interface Programs {
 }
 
 export const builtPrograms: Programs = {
-  balsad: [process.execPath, '--v8-pool-size=0', join(root, 'dist/balsad.js')],
+  balsad: [process.execPath, ...nodeOptions, join(root, 'dist/balsad.js')],
   balsactl: [process.execPath, join(root, 'dist/balsactl.js')],
 };
 

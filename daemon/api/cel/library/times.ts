@@ -1,4 +1,4 @@
-import { parseDuration } from '../../../apimachinery/duration.ts';
+import { parseNanos } from '../../../apimachinery/duration.ts';
 import { parseTime } from '../../../apimachinery/time.ts';
 import { spend } from '../cost.ts';
 import { fail } from '../errors.ts';
@@ -29,23 +29,10 @@ export function readTimestamp(text: string): Timestamp | undefined {
   return isInRange(nanos) ? new Timestamp(nanos) : undefined;
 }
 
-const unitNanos: Readonly<Record<string, bigint>> = {
-  ns: 1n,
-  ms: millisecond,
-  s: second,
-  m: 60n * second,
-  h: 3600n * second,
-};
-
 /** Of Go's form, `1h30m`; undefined for any other text. */
 export function readDuration(text: string): Duration | undefined {
-  if (text.length > 200 || parseDuration(text) === undefined) return undefined;
-  let nanos = 0n;
-  for (const [, whole, fraction = '', unit = ''] of text.matchAll(/(\d*)(?:\.(\d*))?([^\d.+-]+)/g)) {
-    nanos += (BigInt(whole + fraction) * (unitNanos[unit] ?? 1000n)) / 10n ** BigInt(fraction.length);
-  }
-  if (text.startsWith('-')) nanos = -nanos;
-  return isInt64(nanos) ? new Duration(nanos) : undefined;
+  const nanos = parseNanos(text);
+  return nanos !== undefined && isInt64(nanos) ? new Duration(nanos) : undefined;
 }
 
 const fractionText = (nanos: bigint): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?0*$/, '');
@@ -125,6 +112,6 @@ export const times: Library = {
     return { [`(timestamp).${name}(): int`]: run, [`(timestamp).${name}(string): int`]: run };
   }),
   ...forEach(Object.entries(durationUnits), ([name, unit]) => ({
-    [`(duration).${name}(): int`]: ({ value }: Duration) => value / unitNanos[unit]!,
+    [`(duration).${name}(): int`]: ({ value }: Duration) => value / parseNanos(`1${unit}`)!,
   })),
 };

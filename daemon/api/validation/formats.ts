@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import { own } from '../../apimachinery/own-keys.ts';
-import { isCidr } from '../validation/names.ts';
-import { parseRequestUri } from '../validation/request-uri.ts';
+import { isCidr } from './names.ts';
+import { parseRequestUri } from './request-uri.ts';
 
 type Check = (value: string) => boolean;
 

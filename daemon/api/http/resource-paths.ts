@@ -1,0 +1,34 @@
+// Which paths lead to a resource, and to which of its objects.
+
+import { goQuoted } from '../codec/go-value.ts';
+import type { ResourceRow } from '../resources/resource-row.ts';
+import { badRequest, methodNotAllowed, noSuchResource } from '../status-errors.ts';
+import { pathSegment } from '../validation/names.ts';
+import type { ResourceRequest } from './request-info.ts';
+
+/** Of built-in resources there is no HEAD, and no object whose name could not be a key. */
+export function checkMethod(method: string, request: ResourceRequest): void {
+  if (method === 'HEAD') throw methodNotAllowed();
+  const problems = pathSegment(request.name);
+  if (problems.length > 0) throw badRequest(`Name parameter invalid: ${goQuoted(request.name)}: ${problems.join(';')}`);
+}
+
+/** A path with a namespace has been allowed by the roles of that namespace. Of what is in none, they reach only the namespace itself. */
+export function isBeyondItsNamespace(
+  { namespaced }: { readonly namespaced: boolean },
+  { resource, namespace, name }: ResourceRequest,
+): boolean {
+  return !namespaced && namespace !== '' && !(resource === 'namespaces' && name === namespace);
+}
+
+/** Whether the path of a request has a namespace where the custom resource has one; lists and watches may span all. */
+export function isInScope({ handle }: ResourceRow, { namespace }: ResourceRequest, verb: string): boolean {
+  return handle.namespaced ? namespace !== '' || verb === 'list' || verb === 'watch' : namespace === '';
+}
+
+/** The namespace part of the object's key. */
+export function namespaceOf(row: ResourceRow, request: ResourceRequest): string {
+  if (!row.handle.namespaced) return '';
+  if (request.namespace === '' && request.name !== '') throw noSuchResource();
+  return request.namespace;
+}
