@@ -104,7 +104,9 @@ const measurements = rows
 const originals = await measureOriginal(bench, measurements);
 
 console.log(`${clients} clients, ${bench.seconds} s each`);
-console.log('slow sync: times that the disk took more than 32 ms during the run at half the rate');
+console.log(
+  'at half the rate: times that the disk took over 32 ms, collections of the whole heap, time that the host took away',
+);
 await printFloor(bench);
 printHead('request');
 const printed = new Rows();
@@ -114,11 +116,17 @@ for (const { title, goal, load, empties } of measurements) {
   const perSecond = result.count / result.seconds / 2;
   await printed.print(title, goal, result, {
     async half() {
-      let before = 0;
+      let before = bench.disturbances();
       const paced = await bench.run({ ...load, perSecond, from: result.next }, () => {
-        before = bench.slowSyncs();
+        before = bench.disturbances();
       });
-      return { ...paced, slowSyncs: bench.slowSyncs() - before };
+      const after = bench.disturbances();
+      return {
+        ...paced,
+        slowSyncs: after.slowSyncs - before.slowSyncs,
+        collections: after.collections - before.collections,
+        stolenMs: after.stolenMs - before.stolenMs,
+      };
     },
     original: originals.get(title),
   });

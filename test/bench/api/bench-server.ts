@@ -1,8 +1,8 @@
 import { fork } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { constants, monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
 import { startTestingServer, type TestingServer } from '../../../daemon/api/testing-server.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
@@ -17,6 +17,16 @@ import type { LoadResult, LoadTask } from './load.ts';
 export type Load = Omit<LoadTask, 'host' | 'port' | 'ca' | 'cert' | 'key' | 'clients' | 'seconds'> &
   Partial<Pick<LoadTask, 'port' | 'cert' | 'key' | 'clients' | 'seconds'>>;
 
+/** What delays requests now and then. */
+export interface Disturbances {
+  /** Writes to the store’s log that have taken the disk more than 32 ms. */
+  readonly slowSyncs: number;
+  /** Of the whole heap. */
+  readonly collections: number;
+  /** For which the host of a virtual machine has given its processors to others. */
+  readonly stolenMs: number;
+}
+
 /** Clients of each row, unless it says otherwise. */
 export const clients = 32;
 
@@ -30,8 +40,8 @@ export interface BenchServer {
   readonly seconds: number;
   /** Puts a load on the server. `onReady`: the watches are open. */
   run(load: Load, onReady?: () => void): Promise<LoadResult>;
-  /** How many writes to the store’s log have taken the disk more than 32 ms so far. */
-  slowSyncs(): number;
+  /** So far. */
+  disturbances(): Disturbances;
   stop(): Promise<void>;
 }
 
@@ -43,6 +53,17 @@ export async function startBenchServer(): Promise<BenchServer> {
       ? undefined
       : await startEmbeddedStore({ dataDir: directory, nodeName: 'bench', logger: createLogger('store', 'error') });
   const server = await startTestingServer({ store: embedded?.store ?? new MemoryStore() });
+  let collections = 0;
+  new PerformanceObserver((list) => {
+    const entries = list.getEntries() as unknown as { detail: { kind: number } }[];
+    collections += entries.filter(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR).length;
+  }).observe({ type: 'gc' });
+  const slowSyncs = () => {
+    if (!(embedded?.store instanceof EmbeddedStore)) return 0;
+    const samples = embedded.store.thread.fsyncs.samples('', {});
+    const upTo = (bound: number | string) => samples.find(({ labels }) => labels['le'] === bound)!.value;
+    return upTo('+Inf') - upTo(0.032);
+  };
   const base = {
     host: '127.0.0.1',
     port: Number(new URL(server.api.url).port),
@@ -71,12 +92,11 @@ export async function startBenchServer(): Promise<BenchServer> {
         generator.kill();
       }
     },
-    slowSyncs() {
-      if (!(embedded?.store instanceof EmbeddedStore)) return 0;
-      const samples = embedded.store.thread.fsyncs.samples('', {});
-      const upTo = (bound: number | string) => samples.find(({ labels }) => labels['le'] === bound)!.value;
-      return upTo('+Inf') - upTo(0.032);
-    },
+    disturbances: () => ({
+      slowSyncs: slowSyncs(),
+      collections,
+      stolenMs: 10 * Number(readFileSync('/proc/stat', 'utf8').split(/ +/)[8]),
+    }),
     async stop() {
       await server.stop();
       await embedded?.stop();
@@ -116,6 +136,8 @@ const columns = [
   'p99 ms',
   'half p99',
   'slow sync',
+  'full GC',
+  'stolen ms',
   'cpu us',
   'stall ms',
   'errors',
@@ -162,7 +184,7 @@ export class Rows {
       readonly original?: number | undefined;
       readonly count?: number;
       readonly seconds?: number;
-      readonly half?: () => Promise<LoadResult & { readonly slowSyncs: number }>;
+      readonly half?: () => Promise<LoadResult & Disturbances>;
     } = {},
   ): Promise<void> {
     const { user, system } = process.cpuUsage(this.#cpu);
@@ -175,7 +197,7 @@ export class Rows {
       result.p50.toFixed(2),
       result.p99.toFixed(2),
       atHalf?.p99.toFixed(2) ?? '',
-      String(atHalf?.slowSyncs ?? ''),
+      ...[atHalf?.slowSyncs, atHalf?.collections, atHalf?.stolenMs].map((count) => String(count ?? '')),
       ((user + system) / count).toFixed(1),
       stall.toFixed(0),
       String(result.errors + (atHalf?.errors ?? 0)),
