@@ -238,9 +238,8 @@ const left: readonly KnownDifference[] = [
   {
     why: 'audit records show options, empty values and unknown fields of a patch otherwise',
     title: /^audit of/,
-    line: /\.requestObject(\.(kind|apiVersion|metadata(\.managedFields|\S+behavior)?|spec\.expirationSeconds) is| is undefined.*Gadget)|mutated\\":false/,
+    line: /\.requestObject(\.(kind|apiVersion|metadata(\.managedFields|\S+behavior)?|spec\.expirationSeconds) is| is undefined.*Gadget)|mutated\\":false|patch\.webhook.*\/kind/,
   },
-  { why: 'a webhook that changes the kind is not heard', title: /^matching: .*"\/kind"/, line: any },
   { why: 'a part of an apply configuration may be named as any other', title: /^policies: > misnamed/, line: any },
   {
     why: 'both refuse, with more causes or other words',
@@ -264,7 +263,7 @@ const left: readonly KnownDifference[] = [
         'CustomResourceDefinition#',
         'update EndpointSlice.*addressType',
         '^(kinds|pods): GET .*(proxy/|/log)$',
-        '^escapes: .*(phase: Lost|%2F|services/new/status)',
+        '^escapes: .*(phase: Lost|\\.\\.%2F|services/new/status)',
       ].join('|'),
     ),
     line: otherWords,

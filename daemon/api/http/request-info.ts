@@ -23,6 +23,7 @@ export interface ResourceRequest {
   readonly legacyWatch: boolean;
 }
 
+const separator = /\/|%2f/i;
 const emptyQuery = new URLSearchParams();
 
 const verbs: Readonly<Record<string, string>> = {
@@ -77,7 +78,8 @@ export function isTrue(value: string | null): boolean {
 function parseResource(path: string): ResourceRequest | undefined | null {
   const core = path.startsWith('/api/');
   if (!core && !path.startsWith('/apis/')) return undefined;
-  const raw = path.split('/');
+  // Go reads escapes first, and so does an extension server that the request may be for: what is authorized is what that will see.
+  const raw = path.split(separator);
   if (raw[raw.length - 1] === '') raw.pop();
   const parts: string[] = [];
   for (const part of raw) {
@@ -113,8 +115,9 @@ function parseResource(path: string): ResourceRequest | undefined | null {
   }
   let rest = '';
   if (subresource === 'proxy') {
-    const trailing = path.endsWith('/') ? '/' : '';
-    rest = raw.length > restAt ? `/${raw.slice(restAt).join('/')}${trailing}` : trailing;
+    // As it came: what is behind the proxy may tell an escaped slash from a plain one.
+    const pieces = path.split(new RegExp(`(${separator.source})`, 'i')).slice(2 * restAt);
+    rest = pieces.length > 0 ? `/${pieces.join('')}` : '';
   } else if (raw.length > restAt) {
     subresource = parts.slice(restAt - 1).join('/');
   }

@@ -145,7 +145,9 @@ export class Update {
     } else if (version !== oldMetadata.resourceVersion) {
       throw modified(row.handle, name);
     }
-    const ignored = row.resetFields?.[subresource]?.includes('metadata') ? 'metadata.deletionTimestamp' : undefined;
+    const deletion = 'metadata.deletionTimestamp';
+    const ignored =
+      row.resetFields?.[subresource]?.some((field) => field === 'metadata' || field === deletion) && deletion;
     const changed = changedSystemMetadata(next, old).filter(({ field }) => field !== ignored);
     keepSystemMetadata(next, old);
     if (oldMetadata.managedFields !== undefined) metadata.managedFields ??= oldMetadata.managedFields;

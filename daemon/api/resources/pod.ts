@@ -26,6 +26,6 @@ export const podRow = defineRow(pods, {
     // A binding sets what an update may not touch; its own rules are in `subresources/binding.ts`.
     binding: { validateUpdate: () => [] },
   },
-  resetFields: { status: ['spec', 'metadata.ownerReferences'] },
+  resetFields: { status: ['spec', 'metadata.ownerReferences', 'metadata.deletionTimestamp'] },
   gracePeriod: podGracePeriod,
 });

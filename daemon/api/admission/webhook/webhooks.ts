@@ -1,4 +1,5 @@
 import { ApiError } from '../../../apimachinery/api-error.ts';
+import type { KubernetesObject } from '../../../apimachinery/resource.ts';
 import type {
   MatchCondition,
   MutatingWebhook,
@@ -15,8 +16,8 @@ import { applyJsonPatch } from '../../patch/json-patch.ts';
 import { copyJson, equalJson, jsonKind } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
-import { forbidden, internalError } from '../../status-errors.ts';
-import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
+import { forbidden, internalError, unexplained } from '../../status-errors.ts';
+import type { AdmissionPlugin, AdmissionRequest, ObjectKind } from '../admission.ts';
 import { type AdmissionStep, countFailOpen, observeWebhook } from '../metrics.ts';
 import { objectView } from '../object-view.ts';
 import { matchConditionsHold, PolicyEvaluationError } from '../policy/evaluation.ts';
@@ -174,8 +175,11 @@ export class Webhooks {
   #applyPatch(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceRow, operations: unknown[]): void {
     const view = objectView(request, shown);
     try {
-      view.take(applyJsonPatch(view.show(request.object), operations));
+      const patched = applyJsonPatch(view.show(request.object), operations);
+      refuseOtherKind(view.kind, patched);
+      view.take(patched);
     } catch (error) {
+      if (error instanceof OtherKind) throw unexplained(error.message);
       throw internalError(
         error instanceof DecodeError
           ? error.message
@@ -304,6 +308,16 @@ function operationsOf({ name }: AnyWebhook, { patch = '', patchType }: ReviewRes
   const operations = plainNumbers(parseJson(Buffer.from(String(patch), 'base64').toString(), undecodable)) ?? [];
   if (Array.isArray(operations)) return operations;
   throw undecodable(`json: cannot unmarshal ${jsonKind(operations)} into Go value of type jsonpatch.Patch`);
+}
+
+class OtherKind extends Error {}
+
+function refuseOtherKind({ group, version, kind }: ObjectKind, patched: unknown): void {
+  const made = (patched as KubernetesObject | null)?.kind;
+  if (!made || made === kind) return;
+  throw new OtherKind(
+    `converting (${version}.${made}) to (${group.split('.')[0] || 'core'}.${kind}): unknown conversion`,
+  );
 }
 
 /** A webhook could not be asked, or answered nonsense. */
