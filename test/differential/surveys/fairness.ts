@@ -77,8 +77,8 @@ export const fairness: Survey = async () => {
     return { ...type, response: { uid: request.uid, allowed: true } };
   });
   return {
-    settings: { maxRequestsInflight: 20, requestTimeoutMs: 8000 },
-    flags: { 'max-requests-inflight': 10, 'max-mutating-requests-inflight': 10, 'request-timeout': '8s' },
+    settings: { maxRequestsInflight: 20, requestTimeoutMs: 20_000 },
+    flags: { 'max-requests-inflight': 10, 'max-mutating-requests-inflight': 10, 'request-timeout': '20s' },
     stop: webhook.stop,
     async visit(visit) {
       const { admin, see } = visit;
@@ -90,6 +90,7 @@ export const fairness: Survey = async () => {
             name: 'slow.example.com',
             admissionReviewVersions: ['v1'],
             sideEffects: 'None',
+            timeoutSeconds: 30,
             clientConfig: { url: webhook.url, caBundle: btoa(authority.cert) },
             objectSelector: { matchLabels: { slow: 'yes' } },
             rules: [{ operations: ['CREATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['configmaps'] }],
