@@ -16,7 +16,7 @@ publishHistogram(
 const controllers = 'apiserver_admission_controller_admission_duration_seconds';
 publishHistogram(
   controllers,
-  'Admission controller latency histogram in seconds, identified by name and broken out for each operation and API resource and type (validate or admit).',
+  'Seconds that each admission plug-in takes, by operation, step and whether it refused.',
   () => samplesOf(controllers, true),
 );
 

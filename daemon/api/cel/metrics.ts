@@ -4,7 +4,7 @@ import { publishHistogram } from '../../metrics/read-histogram.ts';
 function durations(of: string): Buckets {
   const name = `apiserver_cel_${of}_duration_seconds`;
   const buckets = new Buckets([0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]);
-  publishHistogram(name, `CEL ${of} time in seconds.`, () => buckets.samples(name, {}));
+  publishHistogram(name, `Seconds that the ${of} of one expression takes.`, () => buckets.samples(name, {}));
   return buckets;
 }
 

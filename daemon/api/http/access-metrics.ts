@@ -8,8 +8,8 @@ export const attempts = {
 };
 
 const counters = [
-  ['authentication_attempts', 'Counter of authenticated attempts.', attempts.authentication],
-  ['authorization_attempts_total', 'Counter of authorization attempts broken down by result.', attempts.authorization],
+  ['authentication_attempts', 'Requests by whether their credentials were accepted.', attempts.authentication],
+  ['authorization_attempts_total', 'Requests by what the authorizers decided.', attempts.authorization],
 ] as const;
 
 for (const [name, help, counts] of counters) {

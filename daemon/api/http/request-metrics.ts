@@ -55,7 +55,7 @@ const terminations = new Counter({
 
 const deprecatedUses = new Gauge({
   name: 'apiserver_requested_deprecated_apis',
-  help: 'Gauge of deprecated APIs that have been requested, broken out by API group, version, resource, subresource, and removed_release.',
+  help: '1 for each deprecated resource that a client has used since the start.',
   labelNames: ['group', 'version', 'resource', 'subresource', 'removed_release'],
   registers: [metrics],
 });

@@ -29,7 +29,7 @@ new Gauge({
 
 new Gauge({
   name: 'apiserver_storage_size_bytes',
-  help: 'Size of the storage database file physically allocated in bytes.',
+  help: 'Bytes that the store takes on disk.',
   labelNames: ['storage_cluster_id'],
   registers: [metrics],
   async collect() {
@@ -42,7 +42,7 @@ new Gauge({
 
 new Gauge({
   name: 'aggregator_unavailable_apiservice',
-  help: 'Gauge of APIServices which are marked as unavailable broken down by APIService name.',
+  help: '1 for an APIService that is not available, 0 for the others.',
   labelNames: ['name'],
   registers: [metrics],
   collect() {
@@ -71,7 +71,7 @@ publishHistogram(durations, 'Etcd request latency in seconds for each operation 
 
 new Counter({
   name: 'etcd_requests_total',
-  help: 'Etcd request counts for each operation and object type.',
+  help: 'Requests to the store, by operation and resource.',
   labelNames: ['operation', 'group', 'resource'],
   registers: [metrics],
   collect() {
