@@ -38,29 +38,29 @@ export interface WorkQueueOptions {
 const registers = [metrics];
 const labelNames = ['name'] as const;
 const seconds = [1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 0.1, 1, 10];
-const depth = new Gauge({ name: 'workqueue_depth', help: 'Current depth of workqueue', labelNames, registers });
+const depth = new Gauge({ name: 'workqueue_depth', help: 'Keys that wait', labelNames, registers });
 const adds = new Counter({
   name: 'workqueue_adds_total',
-  help: 'Total number of adds handled by workqueue',
+  help: 'Keys that have been added',
   labelNames,
   registers,
 });
 const retries = new Counter({
   name: 'workqueue_retries_total',
-  help: 'Total number of retries handled by workqueue',
+  help: 'Keys that have been put back for another try',
   labelNames,
   registers,
 });
 const queueDuration = new Histogram({
   name: 'workqueue_queue_duration_seconds',
-  help: 'How long in seconds an item stays in workqueue before being requested',
+  help: 'Seconds that a key waits until a worker takes it',
   labelNames,
   buckets: seconds,
   registers,
 });
 const workDuration = new Histogram({
   name: 'workqueue_work_duration_seconds',
-  help: 'How long in seconds processing an item from workqueue takes',
+  help: 'Seconds that a worker spends on a key',
   labelNames,
   buckets: seconds,
   registers,

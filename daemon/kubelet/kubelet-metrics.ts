@@ -41,19 +41,11 @@ export function createKubeletMetrics(): KubeletMetrics {
     new Counter({ name: `kubelet_${name}`, help, labelNames, registers });
 
   const operation = ['operation_type'];
-  const calls = counter(
-    'runtime_operations_total',
-    'Cumulative number of runtime operations by operation type.',
-    operation,
-  );
-  const errors = counter(
-    'runtime_operations_errors_total',
-    'Cumulative number of runtime operation errors.',
-    operation,
-  );
+  const calls = counter('runtime_operations_total', 'Calls of the container runtime, by their type.', operation);
+  const errors = counter('runtime_operations_errors_total', 'Calls of the container runtime that failed.', operation);
   const durations = histogram(
     'runtime_operations_duration_seconds',
-    'Duration in seconds of runtime operations.',
+    'Seconds that calls of the container runtime take.',
     operation,
   );
   return {
@@ -67,14 +59,12 @@ export function createKubeletMetrics(): KubeletMetrics {
     podWorkerDuration: histogram('pod_worker_duration_seconds', 'Duration in seconds of one step of a pod.', operation),
     podStartDuration: histogram(
       'pod_start_duration_seconds',
-      'Duration in seconds from the kubelet seeing a pod for the first time to the pod running.',
+      'Seconds from when a pod arrives at the node until it runs.',
       [],
       startLatencies,
     ),
-    startedPods: counter('started_pods_total', 'Cumulative number of pods started'),
-    startedContainers: counter('started_containers_total', 'Cumulative number of containers started', [
-      'container_type',
-    ]),
+    startedPods: counter('started_pods_total', 'Pods that have been started'),
+    startedContainers: counter('started_containers_total', 'Containers that have been started', ['container_type']),
     relistDuration: histogram('pleg_relist_duration_seconds', 'Duration in seconds for listing what the runtime has.'),
     relistInterval: histogram('pleg_relist_interval_seconds', 'Interval in seconds between two such lists.'),
     lastRelist: new Gauge({
@@ -82,6 +72,6 @@ export function createKubeletMetrics(): KubeletMetrics {
       help: 'When the runtime was last listed, in seconds since the epoch.',
       registers,
     }),
-    evictions: counter('evictions', 'Cumulative number of pod evictions by eviction signal', ['eviction_signal']),
+    evictions: counter('evictions', 'Pods that were evicted, by what ran short', ['eviction_signal']),
   };
 }

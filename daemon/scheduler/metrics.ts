@@ -11,38 +11,38 @@ function exponential(start: number, factor: number, count: number): number[] {
 
 const pending = new Gauge({
   name: 'scheduler_pending_pods',
-  help: 'Number of pending pods, by the queue type.',
+  help: 'Pods that wait in each queue.',
   labelNames: ['queue'],
   registers,
 });
 const incoming = new Counter({
   name: 'scheduler_queue_incoming_pods_total',
-  help: 'Number of pods added to scheduling queues by event and queue type.',
+  help: 'Pods that have entered each queue, by what put them there.',
   labelNames: ['event', 'queue'],
   registers,
 });
 const attempts = new Counter({
   name: 'scheduler_schedule_attempts_total',
-  help: "Number of attempts to schedule pods, by the result. 'unschedulable' means a pod could not be scheduled, while 'error' means an internal scheduler problem.",
+  help: 'Attempts to place a pod: it was scheduled, it fits nowhere (unschedulable), or the scheduler failed (error).',
   labelNames: ['profile', 'result'],
   registers,
 });
 const attemptDuration = new Histogram({
   name: 'scheduler_scheduling_attempt_duration_seconds',
-  help: 'Scheduling attempt latency in seconds (scheduling algorithm + binding)',
+  help: 'Seconds that an attempt takes, binding included.',
   labelNames: ['profile', 'result'],
   buckets: exponential(0.001, 2, 15),
   registers,
 });
 const algorithmDuration = new Histogram({
   name: 'scheduler_scheduling_algorithm_duration_seconds',
-  help: 'Scheduling algorithm latency in seconds',
+  help: 'Seconds that choosing a node takes.',
   buckets: exponential(0.001, 2, 15),
   registers,
 });
 const podAttempts = new Histogram({
   name: 'scheduler_pod_scheduling_attempts',
-  help: 'Number of attempts to successfully schedule a pod.',
+  help: 'Attempts that a pod needed until it was placed.',
   buckets: exponential(1, 2, 5),
   registers,
 });
@@ -55,18 +55,18 @@ const podDuration = new Histogram({
 });
 const preemptionAttempts = new Counter({
   name: 'scheduler_preemption_attempts_total',
-  help: 'Total preemption attempts in the cluster till now',
+  help: 'Times that room was sought by preemption.',
   registers,
 });
 const preemptionVictims = new Histogram({
   name: 'scheduler_preemption_victims',
-  help: 'Number of selected preemption victims',
+  help: 'Pods that one preemption takes away.',
   buckets: exponential(1, 2, 7),
   registers,
 });
 const cacheSize = new Gauge({
   name: 'scheduler_cache_size',
-  help: 'Number of nodes, pods, and assumed (bound) pods in the scheduler cache.',
+  help: 'Nodes and pods that the scheduler knows, and pods that it takes as bound already.',
   labelNames: ['type'],
   registers,
 });

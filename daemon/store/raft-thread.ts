@@ -50,6 +50,7 @@ export class RaftThread {
   /** Seconds that writes to the log have taken until they were on disk. */
   readonly fsyncs: Buckets;
   #state: MemberState | undefined;
+  #leadersSeen = 0;
   #failed: StoreError | undefined;
   #next = 1;
   #batch: Uint8Array[] = [];
@@ -106,6 +107,11 @@ export class RaftThread {
 
   get state(): MemberState | undefined {
     return this.#state;
+  }
+
+  /** How often the leader has become another one, or known again, since this member started. */
+  get leadersSeen(): number {
+    return this.#leadersSeen;
   }
 
   /** Whether what is applied here now is linearizable without asking anyone. */
@@ -226,6 +232,7 @@ export class RaftThread {
         for (const read of message.reads) this.#reads.take(read)?.resolve();
         return;
       case 'state':
+        if (message.state.leader !== 0 && message.state.leader !== this.#state?.leader) this.#leadersSeen++;
         this.#state = message.state;
         this.#events.onState(message.state);
         return;

@@ -7,10 +7,8 @@ import { publishHistogram } from '../../metrics/read-histogram.ts';
 export type AdmissionStep = 'admit' | 'validate';
 
 const steps = 'apiserver_admission_step_admission_duration_seconds';
-publishHistogram(
-  steps,
-  'Admission sub-step latency histogram in seconds, broken out for each operation and API resource and step type (validate or admit).',
-  () => samplesOf(steps, false),
+publishHistogram(steps, 'Seconds that all mutating, and all validating, plug-ins together take for a request.', () =>
+  samplesOf(steps, false),
 );
 
 const controllers = 'apiserver_admission_controller_admission_duration_seconds';
@@ -22,7 +20,7 @@ publishHistogram(
 
 const webhooks = new Histogram({
   name: 'apiserver_admission_webhook_admission_duration_seconds',
-  help: 'Admission webhook latency histogram in seconds, identified by name and broken out for each operation and API resource and type (validate or admit).',
+  help: 'Seconds that each webhook takes to answer.',
   labelNames: ['name', 'type', 'operation', 'rejected'],
   buckets: [0.005, 0.025, 0.1, 0.5, 1, 2.5, 10, 25],
   registers: [metrics],
@@ -30,28 +28,28 @@ const webhooks = new Histogram({
 
 const requests = new Counter({
   name: 'apiserver_admission_webhook_request_total',
-  help: 'Admission webhook request total, identified by name and broken out for each admission type (validating or mutating) and operation.',
+  help: 'Calls of each webhook, by how they ended.',
   labelNames: ['name', 'type', 'operation', 'code', 'rejected'],
   registers: [metrics],
 });
 
 const rejections = new Counter({
   name: 'apiserver_admission_webhook_rejection_count',
-  help: 'Admission webhook rejection count, identified by name and broken out for each admission type (validating or admit) and operation.',
+  help: 'Requests that were refused by a webhook, or because it failed.',
   labelNames: ['name', 'type', 'operation', 'error_type', 'rejection_code'],
   registers: [metrics],
 });
 
 const failOpens = new Counter({
   name: 'apiserver_admission_webhook_fail_open_count',
-  help: 'Admission webhook fail open count, identified by name and broken out for each admission type (validating or mutating).',
+  help: 'Requests that went on although a webhook had failed.',
   labelNames: ['name', 'type'],
   registers: [metrics],
 });
 
 const checks = new Counter({
   name: 'apiserver_validating_admission_policy_check_total',
-  help: 'Validation admission policy check total, labeled by policy and further identified by binding and enforcement action taken.',
+  help: 'Checks by validating policies, by binding and by what came of them.',
   labelNames: ['policy', 'policy_binding', 'enforcement_action', 'error_type'],
   registers: [metrics],
 });

@@ -4,20 +4,20 @@ import type { AuditDecision } from './policy.ts';
 
 const events = new Counter({
   name: 'apiserver_audit_event_total',
-  help: 'Counter of audit events generated and sent to the audit backend.',
+  help: 'Audit records that have been made.',
   registers: [metrics],
 });
 
 const levels = new Counter({
   name: 'apiserver_audit_level_total',
-  help: 'Counter of policy levels for audit events (1 per request).',
+  help: 'Requests, by the level that the audit policy gave them.',
   labelNames: ['level'],
   registers: [metrics],
 });
 
 const errors = new Counter({
   name: 'apiserver_audit_error_total',
-  help: 'Counter of audit events that failed to be audited properly. Plugin identifies the plugin affected by the error.',
+  help: 'Audit records that could not be written, by where they should have gone.',
   labelNames: ['plugin'],
   registers: [metrics],
 });

@@ -21,10 +21,8 @@ const remaining = new Buckets([
   ...[0, hour / 2, hour, 2 * hour, 6 * hour, 12 * hour],
   ...[1, 2, 4, 7, 30, 90, 180, 360].map((days) => days * day),
 ]);
-publishHistogram(
-  lifetimes,
-  'Distribution of the remaining lifetime on the certificate used to authenticate a request.',
-  () => remaining.samples(lifetimes, {}),
+publishHistogram(lifetimes, 'Seconds until the certificates that clients show expire.', () =>
+  remaining.samples(lifetimes, {}),
 );
 
 /** Which client certificates are good. Read each time: both may change. */

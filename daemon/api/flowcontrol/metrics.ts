@@ -16,13 +16,9 @@ export const flowControlMetrics = new Set<Source>();
 const prefix = 'apiserver_flowcontrol_';
 
 const byFlow: readonly [name: string, help: string, value: (counts: FlowCounts) => number][] = [
-  ['current_inqueue_requests', 'Number of requests currently pending in queues.', ({ waiting }) => waiting],
-  ['current_executing_requests', 'Number of requests in regular execution phase.', ({ executing }) => executing],
-  [
-    'current_executing_seats',
-    'Concurrency (number of seats) occupied by the currently executing requests.',
-    ({ executingSeats }) => executingSeats,
-  ],
+  ['current_inqueue_requests', 'Requests that wait for seats now.', ({ waiting }) => waiting],
+  ['current_executing_requests', 'Requests that hold seats now.', ({ executing }) => executing],
+  ['current_executing_seats', 'Seats that are taken now.', ({ executingSeats }) => executingSeats],
 ];
 for (const [name, help, value] of byFlow) {
   new Gauge({
@@ -41,14 +37,14 @@ for (const [name, help, value] of byFlow) {
 }
 
 const byLevel: readonly [name: string, help: string, value: (level: PriorityLevel) => number][] = [
-  ['nominal_limit_seats', 'Nominal number of execution seats of each priority level.', (level) => level.nominalSeats],
+  ['nominal_limit_seats', 'Seats that a priority level has by its shares.', (level) => level.nominalSeats],
   [
     'current_limit_seats',
     'Number of execution seats that a priority level has now, with those that it has borrowed.',
     (level) => Math.max(level.nominalSeats, level.seatsInUse),
   ],
-  ['lower_limit_seats', 'Lower bound on the seats that a priority level keeps.', (level) => level.lowerSeats],
-  ['upper_limit_seats', 'Upper bound on the seats that a priority level may take.', (level) => level.upperSeats],
+  ['lower_limit_seats', 'Seats that a priority level never lends.', (level) => level.lowerSeats],
+  ['upper_limit_seats', 'The most seats that a priority level can have by borrowing.', (level) => level.upperSeats],
 ];
 for (const [name, help, value] of byLevel) {
   new Gauge({
@@ -66,7 +62,7 @@ for (const [name, help, value] of byLevel) {
 
 new Counter({
   name: `${prefix}dispatched_requests_total`,
-  help: 'Number of requests executed by API Priority and Fairness.',
+  help: 'Requests that have been given seats.',
   labelNames: ['priority_level', 'flow_schema'],
   registers: [metrics],
   collect() {
@@ -81,7 +77,7 @@ new Counter({
 
 new Counter({
   name: `${prefix}rejected_requests_total`,
-  help: 'Number of requests rejected by API Priority and Fairness.',
+  help: 'Requests that got no seat, by the reason.',
   labelNames: ['priority_level', 'flow_schema', 'reason'],
   registers: [metrics],
   collect() {
@@ -106,13 +102,13 @@ function ofFlows(read: (counts: FlowCounts, labels: Record<string, string>) => R
 }
 
 const waits = `${prefix}request_wait_duration_seconds`;
-publishHistogram(waits, 'Length of time a request spent waiting in its queue.', () =>
+publishHistogram(waits, 'Seconds that requests wait for seats.', () =>
   ofFlows((counts, labels) =>
     (['true', 'false'] as const).flatMap((execute) => counts.waits[execute].samples(waits, { ...labels, execute })),
   ),
 );
 
 const executions = `${prefix}request_execution_seconds`;
-publishHistogram(executions, 'Duration of initial stage of request execution in API Priority and Fairness.', () =>
+publishHistogram(executions, 'Seconds that requests hold their seats.', () =>
   ofFlows((counts, labels) => counts.executions.samples(executions, { ...labels, type: 'regular' })),
 );

@@ -9,7 +9,7 @@ import { isConnection, type RequestInfo, type ResourceRequest } from './request-
 
 new Counter({
   name: 'apiserver_request_total',
-  help: 'Counter of apiserver requests broken out for each verb, dry run value, group, version, resource, scope, component, and HTTP response code.',
+  help: 'Requests that have been answered, by what they asked for and the status of the answer.',
   labelNames: ['verb', 'dry_run', 'group', 'version', 'resource', 'subresource', 'scope', 'component', 'code'],
   registers: [metrics],
   collect() {
@@ -24,31 +24,25 @@ const durations = 'apiserver_request_duration_seconds';
 const durationBounds = [
   0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60,
 ];
-publishHistogram(
-  durations,
-  'Response latency distribution in seconds for each verb, dry run value, group, version, resource, subresource, scope and component.',
-  () => [...series.values()].flatMap((one) => one.whole.samples(durations, { ...one.labels, dry_run: one.dry_run })),
+publishHistogram(durations, 'Seconds from a request to the end of its answer.', () =>
+  [...series.values()].flatMap((one) => one.whole.samples(durations, { ...one.labels, dry_run: one.dry_run })),
 );
 
 const objective = 'apiserver_request_sli_duration_seconds';
 const objectiveBounds = [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
-publishHistogram(
-  objective,
-  'Response latency distribution (not counting webhook duration and priority & fairness queue wait times) in seconds for each verb, group, version, resource, subresource, scope and component.',
-  () => [...series.values()].flatMap((one) => one.own.samples(objective, one.labels)),
+publishHistogram(objective, 'Seconds that requests take without their waits for webhooks and for a seat.', () =>
+  [...series.values()].flatMap((one) => one.own.samples(objective, one.labels)),
 );
 
 const sizes = 'apiserver_response_sizes';
 const sizeBounds = [1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
-publishHistogram(
-  sizes,
-  'Response size distribution in bytes for each group, version, verb, resource, subresource, scope and component.',
-  () => [...series.values()].flatMap((one) => one.sizes?.samples(sizes, one.labels) ?? []),
+publishHistogram(sizes, 'Bytes that answers have.', () =>
+  [...series.values()].flatMap((one) => one.sizes?.samples(sizes, one.labels) ?? []),
 );
 
 const terminations = new Counter({
   name: 'apiserver_request_terminations_total',
-  help: 'Number of requests which apiserver terminated in self-defense.',
+  help: 'Requests that the server has cut off or turned away to protect itself.',
   labelNames: ['verb', 'group', 'version', 'resource', 'subresource', 'scope', 'component', 'code'],
   registers: [metrics],
 });
@@ -89,7 +83,7 @@ export const inflightRequests: { readonly readOnly: Level; readonly mutating: Le
 
 new Gauge({
   name: 'apiserver_current_inflight_requests',
-  help: 'Maximal number of currently used inflight request limit of this apiserver per request kind in last second.',
+  help: 'The most reads, and the most writes, that were served at once within the last second.',
   labelNames: ['request_kind'],
   registers: [metrics],
   collect() {
@@ -100,7 +94,7 @@ new Gauge({
 
 const longRunning = new Gauge({
   name: 'apiserver_longrunning_requests',
-  help: 'Gauge of all active long-running apiserver requests broken out by verb, group, version, resource, scope and component.',
+  help: 'Watches, streams and other requests without a time limit that are open now.',
   labelNames: ['verb', 'group', 'version', 'resource', 'subresource', 'scope', 'component'],
   registers: [metrics],
 });

@@ -13,7 +13,7 @@ import { Http2Exchange } from './http2-exchange.ts';
 
 const handshakeErrors = new Counter({
   name: 'apiserver_tls_handshake_errors_total',
-  help: 'Number of requests dropped with a TLS handshake error.',
+  help: 'Connections that ended because their TLS handshake failed.',
   registers: [metrics],
 });
 

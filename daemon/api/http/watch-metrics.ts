@@ -6,7 +6,7 @@ import { publishHistogram } from '../../metrics/read-histogram.ts';
 
 const events = new Counter({
   name: 'apiserver_watch_events_total',
-  help: 'Number of events sent in watch clients',
+  help: 'Events that watchers have been sent.',
   labelNames: ['group', 'version', 'resource'],
   registers: [metrics],
 });
@@ -20,7 +20,7 @@ interface Series {
 const series = new Map<string, Series>();
 const name = 'apiserver_watch_events_sizes';
 const bounds = [1, 2, 4, 8, 16, 32, 64, 128].map((kibibytes) => kibibytes * 1024);
-publishHistogram(name, 'Watch event size distribution in bytes', () =>
+publishHistogram(name, 'Bytes that events of watches have.', () =>
   [...series.values()].flatMap(({ buckets, labels }) => buckets.samples(name, labels)),
 );
 

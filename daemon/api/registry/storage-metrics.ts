@@ -13,7 +13,7 @@ const registries = new Map<Registry, Store>();
 
 new Gauge({
   name: 'apiserver_storage_objects',
-  help: 'Number of stored objects at the time of last check split by kind.',
+  help: 'Objects that each resource has.',
   labelNames: ['resource'],
   registers: [metrics],
   collect() {
@@ -65,7 +65,7 @@ export function measureStorage(registry: Registry, store: Store): () => void {
 const durations = 'etcd_request_duration_seconds';
 const bounds = [0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 const series = new Map<string, { readonly labels: Readonly<Record<string, string>>; readonly buckets: Buckets }>();
-publishHistogram(durations, 'Etcd request latency in seconds for each operation and object type.', () =>
+publishHistogram(durations, 'Seconds that the store takes to answer, by operation and resource.', () =>
   [...series.values()].flatMap(({ labels, buckets }) => buckets.samples(durations, labels)),
 );
 

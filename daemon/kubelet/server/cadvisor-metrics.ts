@@ -29,69 +29,48 @@ type Row<Of> = readonly [
 
 /** cAdvisor's names (its docs/storage/prometheus.md), which dashboards and alerts of Kubernetes are made of. */
 const cgroupRows: readonly Row<CgroupUsage>[] = [
-  [
-    'container_cpu_usage_seconds_total',
-    'Cumulative cpu time consumed in seconds.',
-    (u) => u.cpuSeconds,
-    { cpu: 'total' },
-  ],
-  ['container_cpu_user_seconds_total', 'Cumulative user cpu time consumed in seconds.', (u) => u.userSeconds],
-  ['container_cpu_system_seconds_total', 'Cumulative system cpu time consumed in seconds.', (u) => u.systemSeconds],
-  ['container_memory_usage_bytes', 'Current memory usage in bytes, whenever it was accessed', (u) => u.memoryBytes],
-  ['container_memory_working_set_bytes', 'Current working set in bytes.', (u) => u.workingSetBytes],
-  ['container_memory_max_usage_bytes', 'Maximum memory usage recorded in bytes', (u) => u.maxMemoryBytes],
-  ['container_memory_rss', 'Size of RSS in bytes.', (u) => u.rssBytes],
-  ['container_memory_cache', 'Number of bytes of page cache memory.', (u) => u.cacheBytes],
-  ['container_memory_mapped_file', 'Size of memory mapped files in bytes.', (u) => u.mappedFileBytes],
-  ['container_memory_swap', 'Container swap usage in bytes.', (u) => u.swapBytes],
-  ['container_memory_failcnt', 'Number of memory usage hits limits', (u) => u.memoryFailures],
-  ['container_processes', 'Number of processes running inside the container.', (u) => u.processes],
-  ['container_spec_cpu_shares', 'CPU share of the container.', (u) => u.cpuShares],
-  ['container_spec_cpu_period', 'CPU period of the container.', (u) => u.cpuPeriodMicros],
-  ['container_spec_memory_limit_bytes', 'Memory limit for the container.', (u) => u.memoryLimitBytes],
+  ['container_cpu_usage_seconds_total', 'Seconds of processor time so far.', (u) => u.cpuSeconds, { cpu: 'total' }],
+  ['container_cpu_user_seconds_total', 'Processor seconds spent outside the kernel.', (u) => u.userSeconds],
+  ['container_cpu_system_seconds_total', 'Processor seconds spent in the kernel.', (u) => u.systemSeconds],
+  ['container_memory_usage_bytes', 'All memory that is charged to it', (u) => u.memoryBytes],
+  ['container_memory_working_set_bytes', 'Its memory without idle cached files.', (u) => u.workingSetBytes],
+  ['container_memory_max_usage_bytes', 'The most memory that it has ever had', (u) => u.maxMemoryBytes],
+  ['container_memory_rss', 'Its anonymous memory, in bytes.', (u) => u.rssBytes],
+  ['container_memory_cache', 'Its share of the page cache, in bytes.', (u) => u.cacheBytes],
+  ['container_memory_mapped_file', 'Bytes of files that it has mapped.', (u) => u.mappedFileBytes],
+  ['container_memory_swap', 'Bytes that have been swapped out.', (u) => u.swapBytes],
+  ['container_memory_failcnt', 'Times that it ran into its memory limit', (u) => u.memoryFailures],
+  ['container_processes', 'Processes that it has.', (u) => u.processes],
+  ['container_spec_cpu_shares', 'Its weight when processors are contended.', (u) => u.cpuShares],
+  ['container_spec_cpu_period', 'Microseconds over which its quota counts.', (u) => u.cpuPeriodMicros],
+  ['container_spec_memory_limit_bytes', 'The most memory that it may have.', (u) => u.memoryLimitBytes],
 ];
 
 /** Only those whose CPU time is limited have these. */
 const quotaRows: readonly Row<CgroupUsage>[] = [
-  ['container_cpu_cfs_periods_total', 'Number of elapsed enforcement period intervals.', (u) => u.periods],
-  ['container_cpu_cfs_throttled_periods_total', 'Number of throttled period intervals.', (u) => u.throttledPeriods],
-  ['container_cpu_cfs_throttled_seconds_total', 'Total time the container was throttled.', (u) => u.throttledSeconds],
-  ['container_spec_cpu_quota', 'CPU quota of the container.', (u) => u.cpuQuotaMicros],
+  ['container_cpu_cfs_periods_total', 'Periods in which its quota was counted.', (u) => u.periods],
+  ['container_cpu_cfs_throttled_periods_total', 'Periods in which it used up its quota.', (u) => u.throttledPeriods],
+  ['container_cpu_cfs_throttled_seconds_total', 'Seconds that it has waited for quota.', (u) => u.throttledSeconds],
+  ['container_spec_cpu_quota', 'Processor microseconds that it may use in a period.', (u) => u.cpuQuotaMicros],
 ];
 
 const deviceRows: readonly Row<DeviceUsage>[] = [
-  ['container_fs_reads_bytes_total', 'Cumulative count of bytes read', (u) => u.readBytes],
-  ['container_fs_writes_bytes_total', 'Cumulative count of bytes written', (u) => u.writtenBytes],
-  ['container_fs_reads_total', 'Cumulative count of reads completed', (u) => u.reads],
-  ['container_fs_writes_total', 'Cumulative count of writes completed', (u) => u.writes],
+  ['container_fs_reads_bytes_total', 'Bytes that it has read from disks', (u) => u.readBytes],
+  ['container_fs_writes_bytes_total', 'Bytes that it has written to disks', (u) => u.writtenBytes],
+  ['container_fs_reads_total', 'Reads that disks have done for it', (u) => u.reads],
+  ['container_fs_writes_total', 'Writes that disks have done for it', (u) => u.writes],
 ];
 
 /** Columns of /proc/<pid>/net/dev: eight for what is received, then eight for what is sent. */
 const interfaceRows: readonly Row<readonly number[]>[] = [
-  ['container_network_receive_bytes_total', 'Cumulative count of bytes received', (c) => c[0] ?? 0],
-  ['container_network_receive_packets_total', 'Cumulative count of packets received', (c) => c[1] ?? 0],
-  [
-    'container_network_receive_errors_total',
-    'Cumulative count of errors encountered while receiving',
-    (c) => c[2] ?? 0,
-  ],
-  [
-    'container_network_receive_packets_dropped_total',
-    'Cumulative count of packets dropped while receiving',
-    (c) => c[3] ?? 0,
-  ],
-  ['container_network_transmit_bytes_total', 'Cumulative count of bytes transmitted', (c) => c[8] ?? 0],
-  ['container_network_transmit_packets_total', 'Cumulative count of packets transmitted', (c) => c[9] ?? 0],
-  [
-    'container_network_transmit_errors_total',
-    'Cumulative count of errors encountered while transmitting',
-    (c) => c[10] ?? 0,
-  ],
-  [
-    'container_network_transmit_packets_dropped_total',
-    'Cumulative count of packets dropped while transmitting',
-    (c) => c[11] ?? 0,
-  ],
+  ['container_network_receive_bytes_total', 'Bytes that have come in', (c) => c[0] ?? 0],
+  ['container_network_receive_packets_total', 'Packets that have come in', (c) => c[1] ?? 0],
+  ['container_network_receive_errors_total', 'Incoming packets that were faulty', (c) => c[2] ?? 0],
+  ['container_network_receive_packets_dropped_total', 'Incoming packets that were dropped', (c) => c[3] ?? 0],
+  ['container_network_transmit_bytes_total', 'Bytes that have gone out', (c) => c[8] ?? 0],
+  ['container_network_transmit_packets_total', 'Packets that have gone out', (c) => c[9] ?? 0],
+  ['container_network_transmit_errors_total', 'Outgoing packets that could not be sent', (c) => c[10] ?? 0],
+  ['container_network_transmit_packets_dropped_total', 'Outgoing packets that were dropped', (c) => c[11] ?? 0],
 ];
 
 /** Gauges of one table, filled as subjects come. */
@@ -191,7 +170,7 @@ export async function cadvisorMetrics(context: KubeletContext): Promise<string> 
 function addMachine(registry: Registry): void {
   const set = (name: string, help: string, value: number): void =>
     new Gauge({ name, help, registers: [registry] }).set(value);
-  set('machine_cpu_cores', 'Number of logical CPU cores.', cpus().length);
-  set('machine_memory_bytes', 'Amount of memory installed on the machine.', totalmem());
+  set('machine_cpu_cores', 'Processors that the host has.', cpus().length);
+  set('machine_memory_bytes', 'Memory that the host has, in bytes.', totalmem());
   set('container_scrape_error', '1 if there was an error while getting container metrics, 0 otherwise', 0);
 }

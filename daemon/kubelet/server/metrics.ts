@@ -24,18 +24,18 @@ export async function kubeletMetrics(context: KubeletContext, nodeName: string):
   ]);
   new Gauge({
     name: 'kubelet_node_name',
-    help: "The node's name. The count is always 1.",
+    help: 'Always 1; the label names the node.',
     labelNames: ['node'],
     registers: [registry],
   }).set({ node: nodeName }, 1);
   new Gauge({
     name: 'kubelet_running_pods',
-    help: 'Number of pods that have a running pod sandbox',
+    help: 'Pods whose sandbox runs',
     registers: [registry],
   }).set(sandboxes.filter(({ state }) => state === PodSandboxState.SANDBOX_READY).length);
   const running = new Gauge({
     name: 'kubelet_running_containers',
-    help: 'Number of containers currently running',
+    help: 'Containers, by their state',
     labelNames: ['container_state'],
     registers: [registry],
   });
@@ -52,12 +52,12 @@ export async function kubeletMetrics(context: KubeletContext, nodeName: string):
 
 /** What operators watch to enlarge a claim in time. */
 const volumeMetrics = [
-  ['capacity_bytes', 'Capacity in bytes of the volume', 'capacityBytes'],
-  ['available_bytes', 'Number of available bytes in the volume', 'availableBytes'],
-  ['used_bytes', 'Number of used bytes in the volume', 'usedBytes'],
-  ['inodes', 'Maximum number of inodes in the volume', 'inodes'],
-  ['inodes_free', 'Number of free inodes in the volume', 'inodesFree'],
-  ['inodes_used', 'Number of used inodes in the volume', 'inodesUsed'],
+  ['capacity_bytes', 'Bytes that the volume can hold', 'capacityBytes'],
+  ['available_bytes', 'Bytes that can still be written to the volume', 'availableBytes'],
+  ['used_bytes', 'Bytes that the volume holds', 'usedBytes'],
+  ['inodes', 'Inodes that the volume has', 'inodes'],
+  ['inodes_free', 'Inodes of the volume that are free', 'inodesFree'],
+  ['inodes_used', 'Inodes of the volume that are taken', 'inodesUsed'],
 ] as const;
 
 async function addVolumeMetrics(context: KubeletContext, registry: Registry): Promise<void> {
@@ -83,7 +83,7 @@ const probeResults = { success: 'successful', failure: 'failed', unknown: 'unkno
 export async function probeMetrics(context: KubeletContext): Promise<string> {
   const registry = new Registry();
   const labelNames = ['probe_type', 'result', 'container', 'pod', 'namespace', 'pod_uid'] as const;
-  const help = 'Cumulative number of a liveness, readiness or startup probe for a container by result.';
+  const help = 'Probes that have been made, by container, type and result.';
   const total = new Gauge({ name: 'prober_probe_total', help, labelNames, registers: [registry] });
   for (const { kind, target, counts } of context.probes.workers) {
     const { name: pod = '', namespace = '', uid: pod_uid = '' } = target.pod.metadata ?? {};
@@ -104,20 +104,19 @@ export async function resourceMetrics(context: KubeletContext): Promise<string> 
   const perContainer = ['container', 'namespace', 'pod'] as const;
   const containerCpu = gauge(
     'container_cpu_usage_seconds_total',
-    '[STABLE] Cumulative cpu time consumed by the container in core-seconds',
+    '[STABLE] Seconds of processor time that a container has had',
     [...perContainer],
   );
   const containerMemory = gauge(
     'container_memory_working_set_bytes',
-    '[STABLE] Current working set of the container in bytes',
+    '[STABLE] Memory of a container without idle cached files',
     [...perContainer],
   );
-  const podCpu = gauge(
-    'pod_cpu_usage_seconds_total',
-    '[STABLE] Cumulative cpu time consumed by the pod in core-seconds',
-    ['namespace', 'pod'],
-  );
-  const podMemory = gauge('pod_memory_working_set_bytes', '[STABLE] Current working set of the pod in bytes', [
+  const podCpu = gauge('pod_cpu_usage_seconds_total', '[STABLE] Seconds of processor time that a pod has had', [
+    'namespace',
+    'pod',
+  ]);
+  const podMemory = gauge('pod_memory_working_set_bytes', '[STABLE] Memory of a pod without idle cached files', [
     'namespace',
     'pod',
   ]);
@@ -130,15 +129,13 @@ export async function resourceMetrics(context: KubeletContext): Promise<string> 
       containerMemory.set({ ...pod, container: container.name }, container.memory.workingSetBytes);
     }
   }
-  gauge('node_cpu_usage_seconds_total', '[STABLE] Cumulative cpu time consumed by the node in core-seconds').set(
+  gauge('node_cpu_usage_seconds_total', '[STABLE] Seconds that the processors of the node have been busy').set(
     usage.cpuSeconds,
   );
-  gauge('node_memory_working_set_bytes', '[STABLE] Current working set of the node in bytes').set(
+  gauge('node_memory_working_set_bytes', '[STABLE] Memory in use on the node without idle cached files').set(
     usage.workingSetBytes,
   );
-  gauge('resource_scrape_error', '[STABLE] 1 if there was an error while getting container metrics, 0 otherwise').set(
-    0,
-  );
-  gauge('scrape_error', '[ALPHA] 1 if there was an error while getting container metrics, 0 otherwise').set(0);
+  gauge('resource_scrape_error', '[STABLE] 1 when usage could not be read').set(0);
+  gauge('scrape_error', '[ALPHA] 1 when usage could not be read').set(0);
   return countersOf(await registry.metrics());
 }

@@ -23,3 +23,8 @@ t.test('each write that is waited for shows as a wait for the disk', async (t) =
   t.ok((await fsyncs('bucket{le="+Inf"}')) >= count + 5);
   t.ok((await fsyncs('sum')) > sum);
 });
+
+t.test('a member that is alone has seen one leader', async (t) => {
+  const text = await (await fetch(`http://127.0.0.1:${running.clientAddress!.port}/metrics`)).text();
+  t.match(text, /^etcd_server_leader_changes_seen_total 1$/m);
+});

@@ -10,53 +10,60 @@ interface Figure {
 /** What dashboards and alerts of etcd, and `etcdctl check`, look for: under etcd's names, asked when somebody looks. */
 const figures: Readonly<Record<string, Figure>> = {
   etcd_server_has_leader: {
-    help: 'Whether or not a leader exists. 1 is existence, 0 is not.',
+    help: '1 while this member knows of a leader.',
     value: ({ thread }) => ((thread.state?.leader ?? 0) === 0 ? 0 : 1),
   },
   etcd_server_is_leader: {
-    help: 'Whether or not this member is a leader. 1 if is, 0 otherwise.',
+    help: '1 while this member leads.',
     value: (store) => (store.isLeader() ? 1 : 0),
   },
+  etcd_server_leader_changes_seen_total: {
+    help: 'Times that this member has learnt of a new leader since it started.',
+    value: ({ thread }) => thread.leadersSeen,
+  },
   etcd_server_proposals_committed_total: {
-    help: 'The total number of consensus proposals committed.',
+    help: 'Entries of the log that a majority has.',
     value: ({ native }) => native.logState().hardState.commit,
   },
   etcd_server_proposals_applied_total: {
-    help: 'The total number of consensus proposals applied.',
+    help: 'Entries of the log that this member has applied.',
     value: ({ native }) => native.state().appliedIndex,
   },
   etcd_server_quota_backend_bytes: {
-    help: 'Current backend storage quota size in bytes.',
+    help: 'Bytes that the store may grow to.',
     value: ({ native }) => native.stats().quotaBytes,
   },
   etcd_mvcc_db_total_size_in_bytes: {
-    help: 'Total size of the underlying database physically allocated in bytes.',
+    help: 'Bytes that the store takes on disk.',
     value: ({ native }) => native.stats().dbSize,
   },
   etcd_mvcc_db_total_size_in_use_in_bytes: {
-    help: 'Total size of the underlying database logically in use in bytes.',
+    help: 'Bytes on disk that hold data which is still needed.',
     value: ({ native }) => native.stats().dbSizeInUse,
   },
   etcd_debugging_mvcc_current_revision: {
-    help: 'The current revision of store.',
+    help: 'The revision that the store is at.',
     value: ({ native }) => native.state().revision,
   },
   etcd_debugging_mvcc_compact_revision: {
-    help: 'The revision of the last compaction in store.',
+    help: 'The revision up to which history is gone.',
     value: ({ native }) => Math.max(native.state().compactRevision, 0),
   },
-  etcd_debugging_mvcc_keys_total: { help: 'Total number of keys.', value: ({ native }) => native.stats().keys },
+  etcd_debugging_mvcc_keys_total: { help: 'Keys that exist.', value: ({ native }) => native.stats().keys },
   etcd_debugging_mvcc_watcher_total: {
-    help: 'Total number of watchers.',
+    help: 'Watchers that are open.',
     value: ({ native }) => native.stats().watchers,
   },
   etcd_debugging_mvcc_slow_watcher_total: {
-    help: 'Total number of unsynced slow watchers.',
+    help: 'Watchers that are behind.',
     value: ({ native }) => native.stats().slowWatchers,
   },
-  process_resident_memory_bytes: { help: 'Resident memory size in bytes.', value: () => process.memoryUsage.rss() },
+  process_resident_memory_bytes: {
+    help: 'Bytes that the process has in memory.',
+    value: () => process.memoryUsage.rss(),
+  },
   process_start_time_seconds: {
-    help: 'Start time of the process since unix epoch in seconds.',
+    help: 'When the process began, in seconds since 1970.',
     value: () => Math.round(Date.now() / 1000 - process.uptime()),
   },
 };
