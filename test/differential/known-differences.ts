@@ -149,9 +149,19 @@ const meant: readonly KnownDifference[] = [
   { why: 'a webhook that fails is named', title: /^delegation: .*broken/, line: /status 400.*unknown reason/ },
   { why: 'a path is passed on as it came', title: /^aggregation: a read/, line: /a%2Fb/ },
   {
-    why: 'audit records say more of refused requests',
-    title: /^audit of/,
-    line: /^\.\w+\.(response(Status\.\w+|Object)|requestObject|objectRef\.name|\S+deprecated) is [{"].*, not undefined$/,
+    why: 'audit records say why a read was refused',
+    title: /^audit of \w+: GET/,
+    line: /^\.\w+\.(responseStatus\.(reason|message|details) is |responseObject is \{"kind":"Status").*, not undefined$/,
+  },
+  {
+    why: 'audit records show what was refused for its unknown fields',
+    title: /^audit of \w+: POST \S+fieldValidation=Strict/,
+    line: /^\.\w+\.(requestObject|objectRef\.name) is .*, not undefined$/,
+  },
+  {
+    why: 'the status of a deprecated version is noted as deprecated too',
+    title: /^audit of custom: GET \S+\/status$/,
+    line: /deprecated is "true", not undefined$/,
   },
   {
     why: 'more is served: tables of subresources, selectors of ReplicaSets and nodes',
@@ -164,36 +174,31 @@ const meant: readonly KnownDifference[] = [
 /** Nobody has made these the same yet. */
 const left: readonly KnownDifference[] = [
   {
-    why: 'an empty list or map counts as none, where Go tells them apart',
-    title:
-      /(overhead|supplementalGroups|claims|ephemeralContainers\.\S+|webhook\S*|conditions|except|requests|\.metadata\.\w+)=(\[\]|\{\})|conversion\.webhook/,
-    line: any,
+    why: 'a definition whose conditions are emptied has null for them',
+    title: /^update\/status CustomResourceDefinition#.*status\.conditions=\[\]/,
+    line: /^\.status\.conditions is null/,
   },
   {
     why: 'managers of empty lists, of fields that are dropped, and of what is never stored',
-    title: /=\[\]|secrets|clusterTrustBundle|podCertificate|Lease#|^pods: POST \$t|^webhooks: .*scale/,
+    title: /=\[\]|secrets|clusterTrustBundle|podCertificate|Lease#|^webhooks: .*scale/,
     line: managers,
   },
   {
     why: 'no new generation comes of an empty value in the place of none, or of a field that is dropped',
-    title: / NetworkPolicy#.*=(\[\]|\{\})|caBundle=""|ValidatingWebhookConfiguration#1|deprecatedTopology/,
+    title:
+      / NetworkPolicy#.*=(\[\]|\{\})|caBundle=""|ValidatingWebhookConfiguration#1|deprecatedTopology|matchConditions=\[\]/,
     line: /^\.metadata\.generation/,
   },
 
   {
-    why: 'odd metadata in updates',
-    title: /^(update|apply).* metadata\.(generateName|selfLink|deletion|name=)|^update\/status CronJob.*finalizers/,
-    line: any,
+    why: 'a dry run does not hand back the selfLink that it was sent',
+    title: /^(update|apply).* metadata\.selfLink/,
+    line: /^\.metadata\.selfLink is undefined/,
   },
   {
     why: 'webhooks see more: uid and version of an object that was sent without, each name of a collection that is deleted',
     title: /^webhooks: (PUT|DELETE \$c\?)/,
     line: /^\.(object\.metadata\.|name )/,
-  },
-  {
-    why: 'rare rules: the second family of a headless Service, paths of type warnings',
-    title: /Service#3 .*ipFamil|fieldRef=/,
-    line: /secondary IP family|invalid JSONPath/,
   },
   {
     why: 'a dry run of autoscaling/v1 does not show current metrics as an annotation',
@@ -221,16 +226,6 @@ const left: readonly KnownDifference[] = [
     line: /^\.review\.error is ".*", not "/,
   },
   {
-    why: "critical extensions of a client's own certificate are not looked at",
-    title: /^certificates: .*critical/,
-    line: any,
-  },
-  {
-    why: 'dumps of priority levels do not show what is being served',
-    title: /^fairness: dump_(requests|queues of queued)/,
-    line: any,
-  },
-  {
     why: 'headers that no client reads',
     title: /^(audit of|aggregation: a re[df])/,
     line: /^\.headers\.(x-content-type-options|vary|cache-control is "public"|x-kubernetes-pf)/,
@@ -240,7 +235,6 @@ const left: readonly KnownDifference[] = [
     title: /^audit of/,
     line: /\.requestObject(\.(kind|apiVersion|metadata(\.managedFields|\S+behavior)?|spec\.expirationSeconds) is| is undefined.*Gadget)|mutated\\":false|patch\.webhook.*\/kind/,
   },
-  { why: 'a part of an apply configuration may be named as any other', title: /^policies: > misnamed/, line: any },
   {
     why: 'both refuse, with more causes or other words',
     title: new RegExp(
@@ -249,6 +243,9 @@ const left: readonly KnownDifference[] = [
         'Service#.*ipFamilies',
         'Job#.* (metadata.name|spec=|spec.template)',
         'allocatedResources=',
+        '^apply .* metadata.name=',
+        'Namespace#0 metadata.deletionTimestamp',
+        'PersistentVolumeClaim#2 spec.resources.requests=',
         'requestMappings=',
         'PersistentVolume#.*nodeAffinity',
         'update ControllerRevision',
@@ -256,7 +253,7 @@ const left: readonly KnownDifference[] = [
         'clientConfig.service',
         'spec.variables',
         '^served: GET /apis/apps/v1 accept',
-        '^policies: > (missing$|.*JSONPatch\\{z)',
+        '^policies: > .*JSONPatch\\{z',
         '^definitions: > metadata: .*kind:',
 
         'spec.request=',

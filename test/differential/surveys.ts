@@ -30,7 +30,9 @@ export const compareSurveys: Part = async ({ withPair, only, directory }) => {
     const prepared = await survey(directory);
     await withPair(prepared, async ({ balsa, original, report }) => {
       const ours = new Map(await observe(prepared, balsa));
-      const theirs = await observe(prepared, original);
+      const theirs = await observe(prepared, original, true).catch((cause: unknown) => {
+        throw new Error(`kube-apiserver, in ${name}`, { cause });
+      });
       for (const [title, seen] of theirs) report.add(`${name}: ${title}`, valueDifferences(ours.get(title), seen));
       writeRecording(name, theirs);
     }).finally(() => prepared.stop?.());

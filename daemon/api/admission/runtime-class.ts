@@ -2,6 +2,7 @@ import { own } from '../../apimachinery/own-keys.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
+import { sentEmpty } from '../codec/sent-empty.ts';
 import { equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
@@ -50,8 +51,9 @@ export function runtimeClass(registry: () => Registry): AdmissionPlugin {
     },
     async validate(request) {
       if (request.subresource !== '') return;
-      const { overhead } = (request.object as Pod).spec ?? {};
-      if (overhead === undefined || Object.keys(overhead).length === 0) return;
+      const { spec } = request.object as Pod;
+      const overhead = spec?.overhead ?? (sentEmpty(spec).includes('overhead') ? {} : undefined);
+      if (overhead === undefined) return;
       const fixed = (await classOf(request))?.overhead?.podFixed;
       if (fixed === undefined) {
         throw refusal(request, 'pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead');

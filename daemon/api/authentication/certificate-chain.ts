@@ -1,5 +1,8 @@
+// Needed by @peculiar/x509's dependency injection before it is loaded.
+import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate } from 'node:tls';
+import { X509Certificate as ParsedCertificate } from '@peculiar/x509';
 
 /** Milliseconds since 1970. */
 export interface Validity {
@@ -15,6 +18,21 @@ const longestChain = 8;
 /** Extended key usage, when there, must allow client authentication; that of an issuer binds all below it. */
 const isForClients = ({ keyUsage }: X509Certificate): boolean =>
   keyUsage === undefined || clientUsages.some((usage) => keyUsage.includes(usage));
+
+/** Key usage, other names, basic and name constraints, points of distribution, policies and their limits, extended key usage. */
+const knownExtensions = new Set([15, 17, 19, 30, 31, 32, 33, 36, 37, 54].map((number) => `2.5.29.${number}`));
+
+/** Who does not know what a critical extension says must refuse the certificate (RFC 5280, 4.2). */
+function isUnderstood(raw: Buffer): boolean {
+  try {
+    return new ParsedCertificate(new Uint8Array(raw)).extensions.every(
+      ({ critical, type }) => !critical || knownExtensions.has(type),
+    );
+  } catch {
+    // Whatever the parser throws, it is about the bytes.
+    return false;
+  }
+}
 
 const hasIssued = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
@@ -42,6 +60,8 @@ export function chainValidity(
     if (!isForClients(last)) return undefined;
     // An authority that has been renewed with its key may be there twice.
     const ways = authorities.filter((each) => hasIssued(each, last)).map((each) => validityOf([...chain, each]));
+    // What OpenSSL has not passed is parsed here: slowly, so only when an authority has signed it.
+    if (ways.length > 0 && !isAuthorized && !isUnderstood(peer.raw)) return undefined;
     if (ways.length > 0) return ways.sort((a, b) => b.to - a.to).find((way) => isWithin(way, Date.now())) ?? ways[0];
     const raw = sent.issuerCertificate?.raw;
     if (!isAuthorized || raw === undefined || raw.equals(sent.raw)) return undefined;

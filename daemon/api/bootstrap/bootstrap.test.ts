@@ -27,3 +27,11 @@ t.test('what the server has made for itself is told in every form', async (t) =>
     t.equal((await http.get(path, { accept: 'application/vnd.kubernetes.protobuf' })).code, 200, path);
   }
 });
+
+t.test('a server that has only a loopback address is no endpoint, and that is no fault', async (t) => {
+  const server = await startTestingServer({ settings: { advertiseAddress: '127.0.0.1' } });
+  const http = new TestingHttp(server);
+  t.teardown(() => http.close().then(server.stop));
+  const { code, body } = await http.get('/api/v1/namespaces/default/endpoints/kubernetes');
+  t.same([code, body.subsets], [200, undefined]);
+});

@@ -5,6 +5,7 @@ import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Logger } from '../../log/logger.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
+import { setOrDelete } from '../resources/status-separation.ts';
 import { ensure, reconcile } from './bootstrap.ts';
 import { ServerLeases } from './server-leases.ts';
 
@@ -73,7 +74,7 @@ export async function maintainKubernetesService(
   const leases = new ServerLeases(registry.store, address.advertiseAddress);
   const publish = () =>
     publishKubernetesService(registry, address, leases).catch((error: unknown) =>
-      // Such as a loopback address: the API itself serves all the same.
+      // The API itself serves all the same.
       logger.error({ err: error }, 'cannot publish the service default/kubernetes'),
     );
   let publishing = publish();
@@ -105,16 +106,18 @@ export async function maintainKubernetesService(
   };
 }
 
-async function setEndpoints(registry: Registry, addresses: readonly string[], port: number): Promise<void> {
+async function setEndpoints(registry: Registry, servers: readonly string[], port: number): Promise<void> {
+  // As on a host without a network. No pod could reach it there, and no endpoint may have such an address.
+  const addresses = servers.filter((address) => !address.startsWith('127.') && address !== '::1');
   const ports = [{ name: 'https', port, protocol: 'TCP' }];
-  const subsets = addresses.length === 0 ? [] : [{ addresses: addresses.map((ip) => ({ ip })), ports }];
+  const subsets = addresses.length === 0 ? undefined : [{ addresses: addresses.map((ip) => ({ ip })), ports }];
   const endpoints: Endpoints = {
     metadata: {
       name: 'kubernetes',
       namespace: 'default',
       labels: { 'endpointslice.kubernetes.io/skip-mirror': 'true' },
     },
-    subsets,
+    ...(subsets && { subsets }),
   };
   const slice: EndpointSlice = {
     metadata: { name: 'kubernetes', namespace: 'default', labels: { 'kubernetes.io/service-name': 'kubernetes' } },
@@ -125,7 +128,7 @@ async function setEndpoints(registry: Registry, addresses: readonly string[], po
   try {
     await reconcile(registry, '', 'v1', 'endpoints', endpoints, (current) => {
       const next = copyJson(current) as Endpoints;
-      next.subsets = subsets;
+      setOrDelete(next, 'subsets', subsets);
       return next;
     });
     await reconcile(registry, 'discovery.k8s.io', 'v1', 'endpointslices', slice, (current) => {

@@ -5,7 +5,7 @@ import { index, keyText } from './library/operators.ts';
 import { accumulator } from './macros.ts';
 import type { Call, Entries, Expression, Field, Item, Loop } from './syntax.ts';
 import { type CelType, dyn } from './types.ts';
-import { CelMap, isList, longTypeName, MadeMap, Optional, typeOfValue, type Value } from './values.ts';
+import { CelMap, isList, longTypeName, MadeMap, MadeMessage, Optional, typeOfValue, type Value } from './values.ts';
 
 /** Turns a checked tree into functions that call each other. */
 
@@ -101,7 +101,7 @@ function entriesEvaluator({ entries, message }: Entries, names: Names): Evaluate
   const parts = entries.map((entry) => [evaluatorOf(entry.key, names), itemEvaluator(entry, names)] as const);
   return (frame) => {
     spend(message === undefined ? creationCosts.map : creationCosts.message);
-    const map = new MadeMap();
+    const map = message === undefined ? new MadeMap() : new MadeMessage(message);
     for (const [key, item] of parts) {
       const [name, value] = [key(frame), item(frame)];
       if (value !== undefined) map.set(name, value);

@@ -142,6 +142,16 @@ export class MadeMap extends CelMap {
   }
 }
 
+/** What `Type{field: value}` makes. */
+export class MadeMessage extends MadeMap {
+  readonly typeName: string;
+
+  constructor(typeName: string) {
+    super();
+    this.typeName = typeName;
+  }
+}
+
 /** A list that its schema declares to be a set or a map: order does not count, and adding to it merges. */
 export class UnorderedList extends Array<Value> {
   static override get [Symbol.species](): ArrayConstructor {

@@ -6,6 +6,7 @@ import { customDefinition } from './custom-definitions.ts';
 import { countKeys, mostStrictProblems } from './duplicate-keys.ts';
 import { goFields } from './go-fields.ts';
 import { type Definition, definitionOf, type FieldType } from './schema.ts';
+import { noteSentEmpty, toldFromNone } from './sent-empty.ts';
 import { emptyObject, zeroValue } from './zero-value.ts';
 
 /** A JSON value that does not fit its field; the message is the one Go's JSON decoder gives. */
@@ -256,6 +257,7 @@ interface CompiledField {
   readonly decode: Decoder;
   /** Empty or zero, it is the same as left out. */
   readonly omitEmpty: boolean;
+  readonly isToldFromNone: boolean;
 }
 
 function compileStruct(name: string, definition: Definition): Decoder {
@@ -271,7 +273,7 @@ function compileStruct(name: string, definition: Definition): Decoder {
       const isMessage = typeof schema.t === 'string' && schema.t.startsWith('@');
       compiled.set(field, {
         decode: compileType(schema.t),
-
+        isToldFromNone: toldFromNone.has(`${struct}.${field}`),
         omitEmpty: !isPointer && !isMessage && !meantEmpty.has(`${struct}.${field}`),
       });
     }
@@ -296,8 +298,8 @@ function compileStruct(name: string, definition: Definition): Decoder {
       if (item === null && state.asSent) result[key] = null;
       if (item === null || item === undefined) continue;
       const decoded = field.decode(item, state, { parent: place, key, struct });
-      if (field.omitEmpty && !state.asSent && isEmpty(decoded)) continue;
-      result[key] = decoded;
+      if (!field.omitEmpty || state.asSent || !isEmpty(decoded)) result[key] = decoded;
+      else if (field.isToldFromNone) noteSentEmpty(result, key);
     }
     if (!state.asSent) for (const key of always) if (result[key] === undefined) result[key] = copyJson(empty[key]);
     return result;

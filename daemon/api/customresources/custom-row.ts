@@ -155,6 +155,7 @@ function rowOf(
   };
   const statusStrategy: UpdateStrategy<KubernetesObject> = {
     prepareForUpdate: keepAllButStatus,
+    overlooks: ['deletionTimestamp'],
     validateUpdate: validate,
   };
   const { scale } = version.subresources ?? {};

@@ -1,4 +1,6 @@
+import type { Identity } from '../../client/api-client.ts';
 import { Buckets } from '../../metrics/buckets.ts';
+import type { RequestInfo } from '../http/request-info.ts';
 import type { PriorityLevel } from './priority-level.ts';
 
 /** Why a request was not let in, in the words of Kubernetes' metrics. */
@@ -42,4 +44,16 @@ export interface Flow {
   readonly distinguish: 'ByUser' | 'ByNamespace' | undefined;
   readonly level: PriorityLevel;
   readonly counts: FlowCounts;
+}
+
+/** Who asks for what. */
+export interface Asking {
+  readonly identity: Identity;
+  readonly info: RequestInfo;
+}
+
+/** What tells the flows of one schema apart. With one queue or none, nothing needs to. */
+export function distinguisherOf({ distinguish, level }: Flow, { identity, info }: Asking): string {
+  if (distinguish === undefined || level.queueCount < 2) return '';
+  return distinguish === 'ByUser' ? identity.name : (info.resource?.namespace ?? '');
 }

@@ -3,10 +3,10 @@ import type { Identity } from '../../client/api-client.ts';
 import type { RequestInfo } from '../http/request-info.ts';
 import type { CacheEvent, ResourceCache } from '../registry/resource-cache.ts';
 import { mandatory } from './default-objects.ts';
-import { type Flow, type FlowCounts, newCounts, type Rejection } from './flow.ts';
+import { type Asking, distinguisherOf, type Flow, type FlowCounts, newCounts, type Rejection } from './flow.ts';
 import { schemaMatches } from './flow-matching.ts';
 import { flowControlMetrics } from './metrics.ts';
-import { PriorityLevel, type SeatPool, sharesOf, type Waiting } from './priority-level.ts';
+import { PriorityLevel, type SeatPool, type Serving, sharesOf, type Waiting } from './priority-level.ts';
 
 const maxMemo = 4096;
 
@@ -134,16 +134,14 @@ export class PriorityAndFairness {
   enter(
     flow: Flow,
     seats: number,
-    request: { readonly identity: Identity; readonly info: RequestInfo; readonly gone: (listener: () => void) => void },
+    request: Asking & { readonly gone: (listener: () => void) => void },
   ): (() => void) | Promise<(() => void) | Rejection> {
-    const { level, counts } = flow;
+    const { level } = flow;
     if (!level.tryEnter(seats)) return this.#wait(flow, seats, request);
-    begin(counts, seats);
-    counts.waits.true.observe(0);
     const started = performance.now();
+    const serving = begin({ flow, seats, asking: request, arrived: started, started, queue: undefined });
     return () => {
-      end(counts, seats, (performance.now() - started) / 1000);
-      level.leave(seats);
+      end(serving);
       if (this.#waiting > 0) this.#dispatch(level);
     };
   }
@@ -156,15 +154,9 @@ export class PriorityAndFairness {
   #wait(
     flow: Flow,
     seats: number,
-    { identity, info, gone }: Parameters<PriorityAndFairness['enter']>[2],
+    asking: Parameters<PriorityAndFairness['enter']>[2],
   ): Promise<(() => void) | Rejection> {
     const { level, counts } = flow;
-    const distinguisher =
-      flow.distinguish === 'ByUser'
-        ? identity.name
-        : flow.distinguish === 'ByNamespace'
-          ? (info.resource?.namespace ?? '')
-          : '';
     const arrived = performance.now();
     return new Promise((resolve) => {
       const refuse = (why: Rejection): void => {
@@ -180,20 +172,15 @@ export class PriorityAndFairness {
       };
       const request: Waiting = {
         flow,
-        distinguisher,
+        distinguisher: distinguisherOf(flow, asking),
         seats,
-        arrived: Date.now(),
-        describe: () => describeRequest(identity, info),
+        asking,
+        arrived,
         start: () => {
           over();
-          begin(counts, seats);
-          const started = performance.now();
-          counts.waits.true.observe((started - arrived) / 1000);
+          const serving = begin({ flow, seats, asking, arrived, started: performance.now(), queue });
           resolve(() => {
-            const lasted = (performance.now() - started) / 1000;
-            end(counts, seats, lasted);
-            level.settle(queue!, seats, lasted);
-            level.leave(seats);
+            end(serving);
             this.#dispatch(level);
           });
         },
@@ -211,7 +198,7 @@ export class PriorityAndFairness {
         refuse(why);
       };
       const timer = setTimeout(() => giveUp('time-out'), this.#queueWaitMs);
-      gone(() => giveUp('cancelled'));
+      asking.gone(() => giveUp('cancelled'));
     });
   }
 }
@@ -224,20 +211,24 @@ export function changesSpec(events: readonly CacheEvent[]): boolean {
   );
 }
 
-function begin(counts: FlowCounts, seats: number): void {
+function begin(serving: Serving): Serving {
+  const { level, counts } = serving.flow;
+  counts.waits.true.observe((serving.started - serving.arrived) / 1000);
   counts.dispatched++;
   counts.executing++;
-  counts.executingSeats += seats;
+  counts.executingSeats += serving.seats;
+  level.serving.add(serving);
+  return serving;
 }
 
-function end(counts: FlowCounts, seats: number, seconds: number): void {
+function end(serving: Serving): void {
+  const { flow, seats, queue } = serving;
+  const { level, counts } = flow;
+  const seconds = (performance.now() - serving.started) / 1000;
   counts.executions.observe(seconds);
   counts.executing--;
   counts.executingSeats -= seats;
-}
-
-/** As `dump_requests?includeRequestDetails=1` shows it. */
-function describeRequest(identity: Identity, { verb, path, resource }: RequestInfo): readonly string[] {
-  const { namespace = '', name = '', version = '', resource: kind = '', subresource = '' } = resource ?? {};
-  return [identity.name, verb, path, namespace, name, version, kind, subresource];
+  level.serving.delete(serving);
+  if (queue !== undefined) level.settle(queue, seats, seconds);
+  level.leave(seats);
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import type { Flow, FlowCounts } from './flow.ts';
+import type { Asking, Flow, FlowCounts } from './flow.ts';
 import { PriorityLevel, type SeatPool } from './priority-level.ts';
 
 function levelOf(pool: SeatPool, name: string, shares: number, lendablePercent: number, total: number): PriorityLevel {
@@ -43,7 +43,7 @@ t.test('who asks little does not wait behind who asks much', async (t) => {
       distinguisher,
       seats: 1,
       arrived: 0,
-      describe: () => [],
+      asking: {} as Asking,
       start: () => order.push(distinguisher),
     });
     t.ok(queue);

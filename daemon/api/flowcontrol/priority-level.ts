@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { Flow } from './flow.ts';
+import type { Asking, Flow } from './flow.ts';
 
 /** The seats of one server, shared by its priority levels. */
 export interface SeatPool {
@@ -13,16 +13,24 @@ export interface Waiting {
   readonly flow: Flow;
   readonly distinguisher: string;
   readonly seats: number;
+  readonly asking: Asking;
+  /** By `performance.now()`, as all times here. */
   readonly arrived: number;
-  readonly describe: () => readonly string[];
   readonly start: () => void;
 }
 
+/** A request that holds seats. */
+export interface Serving extends Pick<Waiting, 'flow' | 'seats' | 'asking' | 'arrived'> {
+  readonly started: number;
+  /** Undefined: it did not have to wait. */
+  readonly queue: Queue | undefined;
+}
+
 interface Queue {
+  readonly index: number;
   readonly waiting: Waiting[];
   waitingSeats: number;
   executing: number;
-  executingSeats: number;
   /** Virtual time at which its next request starts, in seat-seconds. */
   nextStart: number;
 }
@@ -49,6 +57,8 @@ export class PriorityLevel {
   readonly queues: Map<number, Queue> = new Map();
   /** 0: what does not fit is refused. */
   readonly queueCount: number;
+  /** For dumps. */
+  readonly serving: Set<Serving> = new Set();
   #virtualTime = 0;
   seatsInUse = 0;
   executing = 0;
@@ -145,7 +155,6 @@ export class PriorityLevel {
       if (next === undefined || request === undefined || !this.#hasRoom(request.seats)) return;
       this.withdraw(next, request);
       next.executing++;
-      next.executingSeats += request.seats;
       this.#virtualTime = next.nextStart;
       next.nextStart += expectedSeconds * request.seats;
       this.#take(request.seats);
@@ -156,14 +165,18 @@ export class PriorityLevel {
   /** A request that had waited is done: its queue pays for what it really took. */
   settle(queue: Queue, seats: number, seconds: number): void {
     queue.executing--;
-    queue.executingSeats -= seats;
     queue.nextStart += (seconds - expectedSeconds) * seats;
+  }
+
+  /** The first queue that a flow is dealt, where its requests are when nobody waits; -1 when there are no queues. */
+  firstQueueOf({ schemaName }: Flow, distinguisher: string): number {
+    return this.queueCount === 0 ? -1 : hashOf(schemaName, distinguisher) % this.queueCount;
   }
 
   #queue(index: number): Queue {
     let queue = this.queues.get(index);
     if (queue === undefined) {
-      queue = { waiting: [], waitingSeats: 0, executing: 0, executingSeats: 0, nextStart: 0 };
+      queue = { index, waiting: [], waitingSeats: 0, executing: 0, nextStart: 0 };
       this.queues.set(index, queue);
     }
     return queue;

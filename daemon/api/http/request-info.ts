@@ -10,13 +10,7 @@ export interface RequestInfo {
   readonly resource?: ResourceRequest;
 }
 
-export interface ResourceRequest {
-  readonly group: string;
-  readonly version: string;
-  readonly resource: string;
-  readonly subresource: string;
-  readonly namespace: string;
-  readonly name: string;
+export interface ResourceRequest extends Omit<AuthorizedResource, 'fieldSelector' | 'labelSelector'> {
   /** What follows a proxy subresource, with its leading slash; empty when nothing does. */
   readonly rest: string;
   /** Deprecated `/watch/` paths. */

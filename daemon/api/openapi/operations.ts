@@ -1,7 +1,6 @@
 // The operations of a resource, as Kubernetes publishes them. Generators make client libraries of these: ids become the names of methods.
 
 import { definitionOfKind, type SubresourceFacts } from '../codec/schema.ts';
-import { returnsDeleted } from '../registry/deletion.ts';
 import {
   connectionParameters,
   deleteParameters,
@@ -123,7 +122,7 @@ const variants: Readonly<Record<string, (place: Place) => Variant>> = {
     description: `delete ${one(place)}`,
     parameters: deleteParameters,
     body: deleteOptions,
-    ...((place.of.isCustom || !returnsDeleted.has(place.of.resource)) && { result: `${meta}.Status` }),
+    ...(!place.of.returnsDeleted && { result: `${meta}.Status` }),
     codes: [200, 202],
   }),
   deletecollection: ({ of }) => ({

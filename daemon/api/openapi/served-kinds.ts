@@ -1,4 +1,5 @@
 import { apiFacts, definitionOfKind, type SubresourceFacts } from '../codec/schema.ts';
+import { resourceRows } from '../resources/table.ts';
 
 /** A resource as an OpenAPI document shows it. */
 export interface ServedKind {
@@ -14,6 +15,8 @@ export interface ServedKind {
   readonly listDefinition: string;
   /** Of a custom resource: strategic merge and protobuf are not for it. */
   readonly isCustom?: boolean;
+  /** A deletion is answered with the object. */
+  readonly returnsDeleted?: boolean;
 }
 
 const stable = /^v\d+$/;
@@ -22,8 +25,9 @@ const stable = /^v\d+$/;
 export const builtinKinds: readonly ServedKind[] = Object.entries(apiFacts.resources).flatMap(([path, facts]) => {
   const [group = '', version = '', resource = ''] = path.split('/');
   const definition = definitionOfKind(group, version, facts.kind);
+  const returnsDeleted = resourceRows.some((row) => row.returnsDeleted && row.handle.definition === definition);
   return stable.test(version) && definition !== undefined
-    ? [{ ...facts, group, version, resource, definition, listDefinition: `${definition}List` }]
+    ? [{ ...facts, group, version, resource, definition, returnsDeleted, listDefinition: `${definition}List` }]
     : [];
 });
 

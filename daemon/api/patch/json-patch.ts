@@ -9,9 +9,10 @@ const maxOperations = 10_000;
 /** Bytes that the `copy` operations of one patch may add: each can double the object. */
 const maxCopyBytes = 3 * 1024 * 1024;
 
-/** What Kubernetes answers to a patch that is well formed and does not fit the object; it does not say why. */
-export function unprocessablePatch(): Error {
-  return apiError('Invalid', 'the server rejected our request due to an error in our request', {});
+/** What Kubernetes answers to a patch that is well formed and does not fit the object; it does not say why. The error's `cause` does. */
+export function unprocessablePatch(cause: string): Error {
+  const error = apiError('Invalid', 'the server rejected our request due to an error in our request', {});
+  return Object.assign(error, { cause });
 }
 
 function undecodable(value: unknown, what: string): Error {
@@ -40,17 +41,19 @@ function placeOf(document: unknown, pointer: string | null | undefined): Place {
   let place: Place | undefined;
   for (const step of (pointer ?? '').split('/').slice(1)) {
     const parent = place === undefined ? document : read(place);
-    if (!isObject(parent) && !Array.isArray(parent)) throw unprocessablePatch();
+    if (!isObject(parent) && !Array.isArray(parent))
+      throw unprocessablePatch(`doc is missing path: "${pointer}": missing value`);
     place = [parent, step.includes('~') ? step.replaceAll('~1', '/').replaceAll('~0', '~') : step];
   }
-  if (place === undefined) throw unprocessablePatch();
+  if (place === undefined) throw unprocessablePatch(`doc is missing path: "${pointer ?? ''}": missing value`);
   return place;
 }
 
 /** One of `count` positions; negative ones count from the end. */
 function indexOf(key: string, count: number): number {
   const index = Number(key);
-  if (!/^[-+]?\d+$/.test(key) || index >= count || index < -count) throw unprocessablePatch();
+  if (!/^[-+]?\d+$/.test(key) || index >= count || index < -count)
+    throw unprocessablePatch(`Unable to access invalid index: ${key}: invalid index referenced`);
   return index < 0 ? index + count : index;
 }
 
@@ -68,10 +71,14 @@ function replace([parent, key]: Place, value: unknown): void {
   else parent[key] = value;
 }
 
-function remove([parent, key]: Place): unknown {
+function remove(document: unknown, pointer: Operation['path']): unknown {
+  const [parent, key] = placeOf(document, pointer);
   if (Array.isArray(parent)) return parent.splice(indexOf(key, parent.length), 1)[0];
   const value = own(parent, key);
-  if (value === undefined) throw unprocessablePatch();
+  if (value === undefined)
+    throw unprocessablePatch(
+      `error in remove for path: '${pointer}': Unable to remove nonexistent key: ${key}: missing value`,
+    );
   delete parent[key];
   return value;
 }
@@ -103,14 +110,14 @@ export function applyJsonPatch(
         add(placeOf(document, path), copyJson(value));
         break;
       case 'remove':
-        remove(placeOf(document, path));
+        remove(document, path);
         break;
       case 'replace':
         if (path === '') document = copyJson(value);
         else replace(placeOf(document, path), copyJson(value));
         break;
       case 'move': {
-        const moved = remove(placeOf(document, from));
+        const moved = remove(document, from);
         add(placeOf(document, path), moved);
         break;
       }
@@ -118,16 +125,16 @@ export function applyJsonPatch(
         const copied = read(placeOf(document, from));
         requireShallow(copied);
         copiedBytes += Buffer.byteLength(stringifyWritten(copied));
-        if (copiedBytes > maxCopyBytes) throw unprocessablePatch();
+        if (copiedBytes > maxCopyBytes) throw unprocessablePatch(`more than ${maxCopyBytes} bytes are copied`);
         add(placeOf(document, path), copyJson(copied));
         break;
       }
       case 'test':
         if (equalJson(path === '' ? document : read(placeOf(document, path)), value)) break;
-        if (failedTest === undefined) throw unprocessablePatch();
+        if (failedTest === undefined) throw unprocessablePatch(`the test of ${path} has failed`);
         return copyJson(object);
       default:
-        throw unprocessablePatch();
+        throw unprocessablePatch(`Unexpected kind: ${op ?? 'unknown'}`);
     }
   }
   requireShallow(document);
@@ -136,5 +143,5 @@ export function applyJsonPatch(
 
 /** Operations can stack values deeper than any body may have them. */
 function requireShallow(value: unknown): void {
-  if (isTooDeep(value)) throw unprocessablePatch();
+  if (isTooDeep(value)) throw unprocessablePatch('values are nested too deeply');
 }

@@ -24,7 +24,7 @@ export function applyPatch<T>({ type, patch, object, definition }: PatchRequest<
       : type === 'merge'
         ? applyMergePatch(object, patch)
         : applyStrategicMergePatch(object, patch, definition);
-  if (!isObject(result)) throw unprocessablePatch();
+  if (!isObject(result)) throw unprocessablePatch('the result is no object');
   return result as T;
 }
 

@@ -127,7 +127,7 @@ export class CacheHub {
     for (;;) {
       const page = await this.#store.range({ key, rangeEnd, limit: pageSize, revision });
       if (revision === 0) revision = page.revision;
-      for (const kv of page.kvs) objects.push(decodeKeyValue(row, kv.key.toString('latin1', prefix.length), kv));
+      for (const kv of page.kvs) objects.push(this.#decode(row, kv.key.toString('latin1', prefix.length), kv));
       const last = page.kvs[page.kvs.length - 1];
       if (!page.more || last === undefined) return { objects, revision };
       key = Buffer.concat([last.key, Buffer.from([0])]);
@@ -181,7 +181,7 @@ export class CacheHub {
       for (const kv of page.kvs) {
         const place = this.#place(kv.key);
         if (place === undefined || !this.#isObject(kv)) continue;
-        byCache.get(place.cache)!.push(decodeKeyValue(place.cache.row, place.key, kv));
+        byCache.get(place.cache)!.push(this.#decode(place.cache.row, place.key, kv));
       }
       const last = page.kvs[page.kvs.length - 1];
       if (!page.more || last === undefined) break;
@@ -219,7 +219,7 @@ export class CacheHub {
       const { row } = place.cache;
       const object = gone
         ? undefined
-        : (this.ownWrites.reported(row, place.key, event.kv) ?? decodeKeyValue(row, place.key, event.kv));
+        : (this.ownWrites.reported(row, place.key, event.kv) ?? this.#decode(row, place.key, event.kv));
       list.push({ key: place.key, revision, object });
     }
     const now = performance.now();
@@ -242,6 +242,12 @@ export class CacheHub {
     if (looksLikeObject(value)) return true;
     this.#logger.error({ key: key.toString() }, 'the store holds something that is no object; it is left out');
     return false;
+  }
+
+  #decode(row: ResourceRow, key: string, kv: KeyValue): StoredObject {
+    return decodeKeyValue(row, key, kv, (err) =>
+      this.#logger.error({ err, key: kv.key.toString() }, 'a stored object is damaged; only its name is served'),
+    );
   }
 
   #advance(revision: number): void {
@@ -289,6 +295,11 @@ export class CacheHub {
   }
 }
 
-export function decodeKeyValue(row: ResourceRow, key: string, kv: KeyValue): StoredObject {
-  return new StoredObject(row, key, kv.modRevision, textOfValue(row, kv.value));
+export function decodeKeyValue(
+  row: ResourceRow,
+  key: string,
+  kv: KeyValue,
+  onDamage?: (error: unknown) => void,
+): StoredObject {
+  return new StoredObject(row, key, kv.modRevision, textOfValue(row, kv.value, onDamage));
 }

@@ -1,7 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { conflict, invalid, notFound, successStatus } from '../status-errors.ts';
 import type { Contender, Contention } from './contention.ts';
@@ -19,27 +18,6 @@ export interface DeleteRequest {
 
 /** The object as it is left or was, or the Status that says it is gone. */
 export type Deleted = { readonly object: StoredObject; readonly gone: boolean } | { readonly status: Status };
-
-/** Built-in resources whose deletion answers with the object itself rather than a Status. */
-export const returnsDeleted: ReadonlySet<string> = new Set([
-  'pods',
-  'persistentvolumeclaims',
-  'persistentvolumes',
-  'podtemplates',
-  'resourcequotas',
-  'serviceaccounts',
-  'services',
-  'csidrivers',
-  'csinodes',
-  'storageclasses',
-  'volumeattachments',
-  'volumeattributesclasses',
-  'deviceclasses',
-  'devicetaintrules',
-  'resourceclaims',
-  'resourceclaimtemplates',
-  'resourceslices',
-]);
 
 /** DELETE: `rest.BeforeDelete` and the finalizer handling of Kubernetes' generic store. */
 export class Deletion {
@@ -134,7 +112,7 @@ export class Deletion {
   }
 
   #gone(row: ResourceRow, object: StoredObject, revision?: number): Deleted {
-    if (!isCustomDefinition(row.handle.definition) && returnsDeleted.has(row.handle.resource))
+    if (row.returnsDeleted)
       return { object: revision === undefined ? object : object.withRevision(revision), gone: true };
     return { status: successStatus(row.handle, object.name, object.object.metadata?.uid) };
   }

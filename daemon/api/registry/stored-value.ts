@@ -15,15 +15,16 @@ const [open, close, newline] = [0x7b, 0x7d, 0x0a];
 export const looksLikeObject = (value: Buffer): boolean =>
   value[0] === open ? value.at(-1) === close || value.at(-1) === newline : isEnvelope(value);
 
-/** The JSON of a value. */
-export function textOfValue(row: ResourceRow, value: Buffer): ByteText {
+/** The JSON of a value. `onDamage` is told why one that has to be decoded cannot be. */
+export function textOfValue(row: ResourceRow, value: Buffer, onDamage?: (error: unknown) => void): ByteText {
   if (value[0] === open && value.at(-1) === close) return byteTextOf(value);
   // Those say in which version they are stored, and get their defaults as they are read.
   if (isCustomDefinition(row.handle.definition)) return byteTextOf(value).trimEnd();
   try {
     return byteText(stringifyExact(adopted(row, value)));
-  } catch {
-    // Damaged: its reader finds no JSON, and serves what lets it be deleted.
+  } catch (error) {
+    onDamage?.(error);
+    // Its reader finds no JSON, and serves what lets it be deleted.
     return '';
   }
 }

@@ -145,10 +145,10 @@ export class Update {
     } else if (version !== oldMetadata.resourceVersion) {
       throw modified(row.handle, name);
     }
-    const deletion = 'metadata.deletionTimestamp';
-    const ignored =
-      row.resetFields?.[subresource]?.some((field) => field === 'metadata' || field === deletion) && deletion;
-    const changed = changedSystemMetadata(next, old).filter(({ field }) => field !== ignored);
+    const { overlooks } = strategyOf(row, subresource);
+    const changed = changedSystemMetadata(next, old).filter(
+      ({ field }) => !overlooks?.includes(field.slice('metadata.'.length)),
+    );
     keepSystemMetadata(next, old);
     if (oldMetadata.managedFields !== undefined) metadata.managedFields ??= oldMetadata.managedFields;
     row.defaults?.(next);

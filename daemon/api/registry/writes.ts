@@ -2,9 +2,8 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
-import { decodeBody, invalidPatch, type RequestBody } from '../codec/decode-body.ts';
+import { decodeBody, type FieldValidation, invalidPatch, type RequestBody } from '../codec/decode-body.ts';
 import { inFieldOrder } from '../codec/field-order.ts';
-import { cloneWithFractions } from '../customresources/fractions.ts';
 import { withManagedFields } from '../patch/managers.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { conflict } from '../status-errors.ts';
@@ -68,23 +67,34 @@ export class Writes {
     requireCreate: () => Promise<void>,
   ): Promise<{ object: StoredObject; created: boolean }> {
     const { row, name, namespace } = target;
-    const next = decodeBody<KubernetesObject>(row.handle, body, write.fieldValidation, write.warn);
-    next.metadata ??= {};
-    if (next.metadata.name !== name) throw nameMismatch(next.metadata.name ?? '', name);
-    setNamespace(row, next, namespace);
-    dropRepeatedOwners(next, write.warn, false);
+    const decoded = (validation: FieldValidation, warn: (text: string) => void): KubernetesObject => {
+      const next = decodeBody<KubernetesObject>(row.handle, body, validation, warn);
+      next.metadata ??= {};
+      if (next.metadata.name !== name) throw nameMismatch(next.metadata.name ?? '', name);
+      setNamespace(row, next, namespace);
+      dropRepeatedOwners(next, warn, false);
+      return next;
+    };
+    let unused: KubernetesObject | undefined = decoded(write.fieldValidation, write.warn);
+    const { uid } = unused.metadata!;
+    /** Each attempt changes its object. Nearly always there is but one. */
+    const take = (): KubernetesObject => {
+      const next = unused ?? decoded('Ignore', () => undefined);
+      unused = undefined;
+      return next;
+    };
     const allowCreate = row.allowCreateOnUpdate === true && target.subresource === '';
     const compute = (current: KubernetesObject) => {
-      checkPrecondition(row, cacheKey(namespace, name), next.metadata?.uid, current.metadata?.uid);
-      return cloneWithFractions(next);
+      checkPrecondition(row, cacheKey(namespace, name), uid, current.metadata?.uid);
+      return take();
     };
     try {
       return { object: await this.update(target, compute, write), created: false };
     } catch (error) {
       if (!allowCreate || !isApiError(error, 'NotFound') || error.status.details?.name !== name) throw error;
-      checkPrecondition(row, cacheKey(namespace, name), next.metadata.uid, '');
+      checkPrecondition(row, cacheKey(namespace, name), uid, '');
       await requireCreate();
-      return { object: await this.createObject(row, namespace, cloneWithFractions(next), write, name), created: true };
+      return { object: await this.createObject(row, namespace, take(), write, name), created: true };
     }
   }
 

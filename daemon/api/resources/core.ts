@@ -102,6 +102,7 @@ export const coreRows: readonly ResourceRow[] = [
     },
   }),
   defineRow(persistentvolumeclaims, {
+    returnsDeleted: true,
     shortNames: ['pvc'],
     defaults: defaultPersistentVolumeClaim,
     ...separateStatus({ initialStatus: () => ({ phase: 'Pending' }) }),
@@ -117,6 +118,7 @@ export const coreRows: readonly ResourceRow[] = [
     },
   }),
   defineRow(persistentvolumes, {
+    returnsDeleted: true,
     shortNames: ['pv'],
     defaults: defaultPersistentVolume,
     prepareForCreate: (volume, { now }) => {
@@ -130,7 +132,7 @@ export const coreRows: readonly ResourceRow[] = [
       },
     },
   }),
-  defineRow(podtemplates, { hasGeneration: true, defaults: defaultPodTemplateObject }),
+  defineRow(podtemplates, { returnsDeleted: true, hasGeneration: true, defaults: defaultPodTemplateObject }),
   defineRow(replicationcontrollers, {
     shortNames: ['rc'],
     categories: ['all'],
@@ -143,12 +145,14 @@ export const coreRows: readonly ResourceRow[] = [
     ...separateStatus({ initialStatus: () => ({ replicas: 0 }) }),
   }),
   defineRow(resourcequotas, {
+    returnsDeleted: true,
     shortNames: ['quota'],
     defaults: defaultResourceQuota,
     ...separateStatus({ initialStatus: () => ({}) }),
   }),
   defineRow(secrets, { defaults: defaultSecret, selectableFields: secretFields }),
   defineRow(serviceaccounts, {
+    returnsDeleted: true,
     shortNames: ['sa'],
     prepareForCreate: keepSecretNames,
     prepareForUpdate: keepSecretNames,

@@ -52,7 +52,7 @@ export const platformRows: readonly ResourceRow[] = [
     storage: 'apiregistration.k8s.io/apiservices',
     allowUnconditionalUpdate: false,
     defaults: defaultApiService,
-    ...separateStatus(emptyStatus),
+    ...separateStatus({ ...emptyStatus, statusKeeps: 'written metadata' }),
   }),
   defineRow(certificatesigningrequests, {
     shortNames: ['csr'],
@@ -103,12 +103,12 @@ export const platformRows: readonly ResourceRow[] = [
     tableOrder: ({ metadata: left, spec }, { metadata: right, spec: other }) =>
       (spec.matchingPrecedence ?? 0) - (other.matchingPrecedence ?? 0) ||
       ((left.name ?? '') < (right.name ?? '') ? -1 : 1),
-    ...separateStatus(emptyStatus),
+    ...separateStatus({ ...emptyStatus, statusKeeps: 'all metadata' }),
   }),
   defineRow(prioritylevelconfigurations, {
     hasGeneration: true,
     defaults: defaultPriorityLevel,
-    ...separateStatus(emptyStatus),
+    ...separateStatus({ ...emptyStatus, statusKeeps: 'all metadata' }),
   }),
   defineRow(leases, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false, defaults: defaultLease }),
   defineRow(poddisruptionbudgets, {
@@ -126,9 +126,14 @@ export const platformRows: readonly ResourceRow[] = [
     generationIgnores: new Set(['metadata', 'description', 'globalDefault']),
     defaults: defaultPriorityClass,
   }),
-  defineRow(deviceclasses, { hasGeneration: true }),
-  defineRow(resourceclaims, { defaults: defaultResourceClaim, ...separateStatus(emptyStatus) }),
-  defineRow(resourceclaimtemplates, { defaults: defaultResourceClaimTemplate }),
-  defineRow(resourceslices, { hasGeneration: true, defaults: defaultResourceSlice, selectableFields: sliceFields }),
+  defineRow(deviceclasses, { returnsDeleted: true, hasGeneration: true }),
+  defineRow(resourceclaims, { returnsDeleted: true, defaults: defaultResourceClaim, ...separateStatus(emptyStatus) }),
+  defineRow(resourceclaimtemplates, { returnsDeleted: true, defaults: defaultResourceClaimTemplate }),
+  defineRow(resourceslices, {
+    returnsDeleted: true,
+    hasGeneration: true,
+    defaults: defaultResourceSlice,
+    selectableFields: sliceFields,
+  }),
   defineRow(runtimeclasses, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false }),
 ];

@@ -12,6 +12,7 @@ import {
 import { podFields } from './selectable-fields.ts';
 
 export const podRow = defineRow(pods, {
+  returnsDeleted: true,
   shortNames: ['po'],
   categories: ['all'],
   hasGeneration: true,
@@ -19,7 +20,7 @@ export const podRow = defineRow(pods, {
   selectableFields: podFields,
   prepareForCreate: preparePodForCreate,
   prepareForUpdate: preparePodForUpdate,
-  statusStrategy: { prepareForUpdate: preparePodStatusForUpdate },
+  statusStrategy: { prepareForUpdate: preparePodStatusForUpdate, overlooks: ['deletionTimestamp'] },
   subresourceStrategies: {
     ephemeralcontainers: { prepareForUpdate: preparePodEphemeralContainers },
     resize: { prepareForUpdate: preparePodResize },

@@ -50,6 +50,8 @@ export interface UpdateStrategy<T> {
   /** In place: resets what this path may not change (status on the main path, everything else on `status`). */
   readonly prepareForUpdate?: (object: T, old: T, context: WriteContext) => void;
   readonly validateUpdate?: (object: T, old: T, context: WriteContext) => FieldError[];
+  /** Fields of metadata whose change this path overlooks, where other paths refuse it. */
+  readonly overlooks?: readonly string[];
 }
 
 /** Conversion between a served version and the stored one (two groups that share a storage, two versions of a group). */
@@ -115,6 +117,8 @@ export interface ResourceRow<T extends KubernetesObject = KubernetesObject> exte
   readonly convert?: (objects: readonly KubernetesObject[]) => Promise<KubernetesObject[]>;
   /** Where the scale subresource finds its numbers: absent, the resource has none. */
   readonly scale?: ScalePaths<T>;
+  /** A deletion is answered with the object, not with a Status. */
+  readonly returnsDeleted?: true;
   /** Kind keeps `metadata.generation`: 1 at first, bumped when anything but metadata and status changes. */
   readonly hasGeneration?: boolean;
   /** Fields that may change without a new generation; absent: metadata and status. */

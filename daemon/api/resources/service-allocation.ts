@@ -114,7 +114,7 @@ export class ServiceAllocator {
     const own = old === undefined ? { ips: [], ports: [] } : holdings(old);
     // Another address in place of the first is for validation to refuse.
     const isReplaced = own.ips.length > 0 && service.spec.clusterIP !== old?.spec.clusterIP;
-    if (!isReplaced) this.#allocateIps(service, new Set(own.ips), errors, undo);
+    if (!isReplaced) this.#allocateIps(service, old, new Set(own.ips), errors, undo);
     if (errors.length === 0 && mayHaveNodePorts(service))
       this.#allocatePorts(service, new Set(own.ports), errors, undo);
     const release = () => {
@@ -134,13 +134,19 @@ export class ServiceAllocator {
     undo.push(() => this.#ports.release(port));
   }
 
-  #allocateIps(service: Service, own: ReadonlySet<string>, errors: Errors, undo: (() => void)[]): void {
+  #allocateIps(
+    service: Service,
+    old: Service | undefined,
+    own: ReadonlySet<string>,
+    errors: Errors,
+    undo: (() => void)[],
+  ): void {
     const { spec } = service;
     if (!wantsClusterIp(service)) return;
     // What is malformed would be allocated from, or refused in words that mislead.
     validateServiceFamilies(service, errors);
     if (errors.length > 0) return;
-    chooseFamilies(service, this.#families, errors);
+    chooseFamilies(service, old, this.#families, errors);
     if (errors.length > 0 || spec.clusterIP === 'None') return;
     const chosen: string[] = [];
     for (const [index, family] of (spec.ipFamilies ?? []).entries()) {

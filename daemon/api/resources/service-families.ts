@@ -7,9 +7,14 @@ const other = { IPv4: 'IPv6', IPv6: 'IPv4' } as const;
 
 /**
  * Settles, in place, which IP families a service has: those it names, those of its addresses, or those of the cluster
- * (`configured`, the default first), as many as its policy asks for. What it names must have passed validation.
+ * (`configured`, the default first), as many as its policy asks for. What it names must have passed validation. `old`: what it replaces.
  */
-export function chooseFamilies({ spec }: Service, configured: readonly IpFamily[], errors: Errors): void {
+export function chooseFamilies(
+  { spec }: Service,
+  old: Service | undefined,
+  configured: readonly IpFamily[],
+  errors: Errors,
+): void {
   // A headless service without a selector has endpoints of its author: those may be of families the cluster lacks.
   const isFree = spec.clusterIP === 'None' && Object.keys(spec.selector ?? {}).length === 0;
   spec.ipFamilyPolicy ??= isFree ? 'RequireDualStack' : 'SingleStack';
@@ -22,6 +27,13 @@ export function chooseFamilies({ spec }: Service, configured: readonly IpFamily[
     if (!isSingle || (list?.length ?? 0) < 2) continue;
     const detail = `must be 'RequireDualStack' or 'PreferDualStack' when multiple ${what} are specified`;
     invalid(errors, policyField, spec.ipFamilyPolicy, detail);
+  }
+  for (const [list, what] of [
+    ['clusterIPs', 'cluster IP'],
+    ['ipFamilies', 'IP family'],
+  ] as const) {
+    if (isSingle || spec[list]?.length !== 1 || old?.spec[list]?.length !== 2) continue;
+    invalid(errors, policyField, spec.ipFamilyPolicy, `must be 'SingleStack' to release the secondary ${what}`);
   }
   const chosen = [...((spec.ipFamilies ?? []) as IpFamily[])];
   for (const [index, ip] of (spec.clusterIPs ?? []).entries()) {

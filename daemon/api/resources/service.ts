@@ -6,6 +6,7 @@ import { prepareServiceForCreate, prepareServiceForUpdate } from './service-stra
 import { keepSpec } from './status-separation.ts';
 
 export const serviceRow = defineRow(services, {
+  returnsDeleted: true,
   shortNames: ['svc'],
   categories: ['all'],
   storage: 'services/specs',

@@ -6,11 +6,21 @@ interface WithStatus extends KubernetesObject {
   status?: unknown;
 }
 
+const written = ['labels', 'annotations', 'finalizers', 'ownerReferences'] as const;
+
+/** How much of the metadata a path leaves alone: the original's kinds differ in that. */
+const keptMetadata = {
+  labels: ['labels'],
+  'written metadata': written,
+  metadata: [...written, 'deletionTimestamp'],
+  'all metadata': [...written, 'deletionTimestamp', 'deletionGracePeriodSeconds', 'generateName'],
+} as const;
+
 interface Separation<T> {
   /** The status of a new object: what a client sends on create is dropped. */
   readonly initialStatus: (object: T, context: WriteContext) => unknown;
   /** What the status path leaves alone of the metadata (default: nothing). */
-  readonly statusKeeps?: 'labels' | 'metadata';
+  readonly statusKeeps?: keyof typeof keptMetadata;
 }
 
 interface SeparatedStrategies<T> {
@@ -36,9 +46,9 @@ export function separateStatus<T extends KubernetesObject>(separation: Separatio
     statusStrategy: {
       prepareForUpdate: (object, old) => {
         keepSpec(object, old);
-        if (separation.statusKeeps === 'labels') setOrDelete(object.metadata!, 'labels', old.metadata?.labels);
-        else if (separation.statusKeeps === 'metadata') keepMetadata(object, old);
+        if (separation.statusKeeps) keepMetadata(object, old, separation.statusKeeps);
       },
+      ...(separation.statusKeeps && { overlooks: keptMetadata[separation.statusKeeps] }),
     },
   };
 }
@@ -54,10 +64,12 @@ export function keepStatus<T extends KubernetesObject>(object: T, old: T): void 
 }
 
 /** A path for a part of the spec: of the metadata only what the server keeps changes. */
-export function keepMetadata<T extends KubernetesObject>(object: T, old: T): void {
-  for (const name of ['labels', 'annotations', 'finalizers', 'ownerReferences', 'deletionTimestamp'] as const) {
-    setOrDelete(object.metadata!, name, old.metadata?.[name]);
-  }
+export function keepMetadata<T extends KubernetesObject>(
+  object: T,
+  old: T,
+  kept: keyof typeof keptMetadata = 'metadata',
+): void {
+  for (const name of keptMetadata[kept]) setOrDelete(object.metadata!, name, old.metadata?.[name]);
 }
 
 /** Never leaves a key that holds undefined: it would show in comparisons and in iteration. */

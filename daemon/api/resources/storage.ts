@@ -14,18 +14,20 @@ import { separateStatus } from './status-separation.ts';
 /** The group storage.k8s.io, v1. */
 export const storageRows: readonly ResourceRow[] = [
   defineRow(csidrivers, {
+    returnsDeleted: true,
     hasGeneration: true,
     generationStartsUnset: true,
     allowUnconditionalUpdate: false,
     defaults: defaultCsiDriver,
   }),
-  defineRow(csinodes, { allowUnconditionalUpdate: false }),
+  defineRow(csinodes, { returnsDeleted: true, allowUnconditionalUpdate: false }),
   defineRow(csistoragecapacities, { allowUnconditionalUpdate: false }),
-  defineRow(storageclasses, { shortNames: ['sc'], defaults: defaultStorageClass }),
+  defineRow(storageclasses, { returnsDeleted: true, shortNames: ['sc'], defaults: defaultStorageClass }),
   defineRow(volumeattachments, {
+    returnsDeleted: true,
     allowUnconditionalUpdate: false,
     defaults: defaultVolumeAttachment,
     ...separateStatus({ initialStatus: () => ({ attached: false }), statusKeeps: 'metadata' }),
   }),
-  defineRow(volumeattributesclasses, { shortNames: ['vac'] }),
+  defineRow(volumeattributesclasses, { returnsDeleted: true, shortNames: ['vac'] }),
 ];

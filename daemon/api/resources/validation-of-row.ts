@@ -57,15 +57,15 @@ export function validationOf(handle: Resource): RowValidation {
     name === pathSegment || namedOnce.has(handle.resource)
       ? pathSegment
       : (text) => [...pathSegment(text), ...name(text)];
-  const withMeta = (object: KubernetesObject, rest: (errors: Errors) => void, checkName = name): Errors => {
+  const isLoose = kind.anyFinalizer ?? looseGroups.has(handle.group);
+  const withMeta = (
+    object: KubernetesObject,
+    rest: (errors: Errors) => void,
+    checkName = name,
+    anyFinalizer = isLoose,
+  ): Errors => {
     const errors: Errors = [];
-    validateObjectMeta(
-      object,
-      handle.namespaced,
-      checkName,
-      errors,
-      kind.anyFinalizer ?? looseGroups.has(handle.group),
-    );
+    validateObjectMeta(object, handle.namespaced, checkName, errors, anyFinalizer);
     rest(errors);
     return errors;
   };
@@ -81,7 +81,12 @@ export function validationOf(handle: Resource): RowValidation {
         nameInUpdate,
       ),
     validateStatusUpdate: (object, old) =>
-      withMeta(object, (errors) => runValidateUpdate(kind.validateStatusUpdate, object, old, errors), pathSegment),
+      withMeta(
+        object,
+        (errors) => runValidateUpdate(kind.validateStatusUpdate, object, old, errors),
+        kind.statusChecks === 'names too' ? nameInUpdate : pathSegment,
+        isLoose || kind.statusChecks === 'no finalizers',
+      ),
     subresource: (subresource) => (object, old) =>
       withMeta(object, (errors) => runValidateUpdate(kind.subresources?.[subresource], object, old, errors)),
   };

@@ -5,6 +5,7 @@ import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { BearerTokens } from '../authentication/bearer-token.ts';
 import type { BoundObject, ServiceAccountTokens } from '../authentication/service-account-token.ts';
 import { nodeNameOf } from '../authorization/node.ts';
+import { trackUnstored } from '../patch/managed-fields.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { CreatedSubresource, ResourceApi, SubresourceCreate, VirtualResource } from '../resource-api.ts';
 import { badRequest, conflict, forbidden, invalid, notFound } from '../status-errors.ts';
@@ -18,13 +19,15 @@ const extendedFrom = 3607;
 const extendedSeconds = 365 * 24 * 3600;
 
 const boundResources = { Pod: 'pods', Secret: 'secrets', Node: 'nodes' } as const;
+const requestKind = {
+  ...authentication,
+  kind: 'TokenRequest',
+  definition: 'io.k8s.api.authentication.v1.TokenRequest',
+};
 
 /** `serviceaccounts/token`: a signed token for a service account, bound to an object when asked. */
 export function tokenRequests(tokens: ServiceAccountTokens, apiAudiences: readonly string[]): CreatedSubresource {
-  return {
-    kind: { ...authentication, kind: 'TokenRequest', definition: 'io.k8s.api.authentication.v1.TokenRequest' },
-    create: (request) => issue(request, tokens, apiAudiences),
-  };
+  return { kind: requestKind, create: (request) => issue(request, tokens, apiAudiences) };
 }
 
 async function issue(
@@ -121,10 +124,12 @@ async function issue(
   // What is done with the token can be traced to who has asked for it.
   write.notes?.annotate('authentication.kubernetes.io/issued-credential-id', credentialId);
   const told = extended ? new Date(Date.now() + seconds * 1000) : expiresAt;
+  const asked: TokenRequest = { metadata: {}, spec: { ...request.spec, expirationSeconds: seconds } };
+  trackUnstored(asked, requestKind, write.fieldManager, 'token');
   return {
     kind: 'TokenRequest',
     apiVersion: 'authentication.k8s.io/v1',
-    metadata: { name, namespace, uid: account.metadata.uid, creationTimestamp: formatTime() },
+    metadata: { name, namespace, uid: account.metadata.uid, creationTimestamp: formatTime(), ...asked.metadata },
     spec: { audiences, expirationSeconds: seconds, boundObjectRef: reference ?? null },
     status: { token, expirationTimestamp: formatTime(told) },
   };

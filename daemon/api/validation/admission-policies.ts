@@ -180,14 +180,26 @@ export function validatePolicyBinding({ spec }: ValidatingAdmissionPolicyBinding
   }
 }
 
+/** As much of a text as consists of the parts of a JSONPath: fields and names, indexes and filters, quoted text. */
+const jsonPathStart = /^(?:[\s@$]|\.\.|[.+\-\w][^\s.,[\]$@{}]*|\[[^\]]*\]|"[^"]*"|'[^']*')*/;
+
 export function validatePolicyStatus(
   { status }: ValidatingAdmissionPolicy,
   _old: ValidatingAdmissionPolicy,
   errors: Errors,
 ): void {
   for (const [index, warning] of (status?.typeChecking?.expressionWarnings ?? []).entries()) {
-    for (const name of ['warning', 'fieldRef'] as const)
-      if (!warning[name]) required(errors, `status.typeChecking.expressionWarnings[${index}].${name}`);
+    const at = `status.typeChecking.expressionWarnings[${index}]`;
+    for (const name of ['warning', 'fieldRef'] as const) if (!warning[name]) required(errors, `${at}.${name}`);
+    const stray = warning.fieldRef?.replace(jsonPathStart, '').codePointAt(0);
+    if (stray === undefined) continue;
+    const character = `U+${stray.toString(16).toUpperCase().padStart(4, '0')} '${String.fromCodePoint(stray)}'`;
+    invalid(
+      errors,
+      `${at}.fieldRef`,
+      warning.fieldRef,
+      `invalid JSONPath: unrecognized character in action: ${character}`,
+    );
   }
   validateConditions(status?.conditions, 'status.conditions', errors);
 }

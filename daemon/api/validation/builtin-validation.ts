@@ -45,6 +45,8 @@ export interface KindRules {
   readonly name?: NameCheck;
   /** Its finalizers need no domain. */
   readonly anyFinalizer?: true;
+  /** How a write of the status checks the metadata, where that is unlike other kinds. */
+  readonly statusChecks?: 'names too' | 'no finalizers';
   readonly validate?: Validate;
   /** Of the main path; default: `validate` of the new object. */
   readonly validateUpdate?: ValidateUpdate;
@@ -164,7 +166,11 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateUpdate: autoscaling.validateAutoscalerV1Update,
     validateStatusUpdate: workloadStatus.validateAutoscalerStatus,
   },
-  'batch/cronjobs': { validate: batch.validateCronJob, validateUpdate: batch.validateCronJobUpdate },
+  'batch/cronjobs': {
+    validate: batch.validateCronJob,
+    validateUpdate: batch.validateCronJobUpdate,
+    statusChecks: 'no finalizers',
+  },
   'batch/jobs': {
     validate: batch.validateJob,
     validateUpdate: batch.validateJobUpdate,
@@ -264,6 +270,7 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateUpdate: storage.validateStorageClassUpdate,
   },
   'storage.k8s.io/volumeattachments': {
+    statusChecks: 'names too',
     validate: storage.validateVolumeAttachment,
     validateUpdate: storage.validateVolumeAttachmentUpdate,
     validateStatusUpdate: storage.validateVolumeAttachmentStatus,

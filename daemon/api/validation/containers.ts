@@ -5,6 +5,7 @@ import type {
   Volume,
   VolumeMount,
 } from '../../apimachinery/types/core-v1.ts';
+import { sentEmpty } from '../codec/sent-empty.ts';
 import { validateEnv, validateEnvFrom } from './env.ts';
 import {
   duplicate,
@@ -338,9 +339,9 @@ export function validateEphemeralContainers(
     if (container.targetContainerName && !others.has(container.targetContainerName)) {
       notFound(errors, `${at}.targetContainerName`, container.targetContainerName);
     }
-    for (const name of Object.keys(container)) {
-      const value = container[name as keyof EphemeralContainer];
-      if (ephemeralFields.has(name) || (name === 'resources' && Object.keys(value as object).length === 0)) continue;
+    const hasResources = Object.keys(container.resources ?? {}).length + sentEmpty(container.resources).length > 0;
+    for (const name of [...Object.keys(container), ...sentEmpty(container)]) {
+      if (ephemeralFields.has(name) || (name === 'resources' && !hasResources)) continue;
       forbidden(errors, `${at}.${name}`, 'cannot be set for an Ephemeral Container');
     }
     for (const [place, mount] of (container.volumeMounts ?? []).entries()) {

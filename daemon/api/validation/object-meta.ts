@@ -1,6 +1,7 @@
 import { labelKeyErrors, labelValueErrors } from '../../apimachinery/label-syntax.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ObjectMeta, OwnerReference } from '../../apimachinery/types/meta-v1.ts';
+import { sentEmpty } from '../codec/sent-empty.ts';
 import { type Errors, forbidden, invalid, invalidAll, tooLong } from './field-error.ts';
 import { asPrefix } from './names.ts';
 
@@ -115,5 +116,6 @@ export function validateTemplateMetadata(metadata: ObjectMeta | undefined, at: s
   const { labels, annotations, ...others } = metadata ?? {};
   validateAnnotations(annotations, `${at}.annotations`, errors);
   validateLabels(labels, `${at}.labels`, errors);
-  for (const name in others) forbidden(errors, `${at}.${name}`, 'cannot be set');
+  for (const name of [...Object.keys(others), ...sentEmpty(metadata)])
+    forbidden(errors, `${at}.${name}`, 'cannot be set');
 }

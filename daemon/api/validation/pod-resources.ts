@@ -2,6 +2,7 @@ import { own } from '../../apimachinery/own-keys.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import { containerAmounts } from '../../apimachinery/quota-usage.ts';
 import type { PodSpec } from '../../apimachinery/types/core-v1.ts';
+import { sentEmpty } from '../codec/sent-empty.ts';
 import { type Errors, forbidden, invalid, notSupported } from './field-error.ts';
 import { isHugePages, validateResourceName, validateResourceRequirements } from './resources.ts';
 
@@ -28,7 +29,7 @@ export function validatePodResources(
     forbidden(errors, field, 'may not be set for a windows pod');
     return;
   }
-  if (resources.claims !== undefined) {
+  if (resources.claims !== undefined || sentEmpty(resources).includes('claims')) {
     forbidden(errors, `${field}.claims`, 'claims may not be set for Resources at pod-level');
   }
   validateResourceRequirements(resources, field, errors, claimNames, validatePodResourceName);

@@ -5,6 +5,7 @@ import type {
   SecurityContext,
   WindowsSecurityContextOptions,
 } from '../../apimachinery/types/core-v1.ts';
+import { sentEmpty } from '../codec/sent-empty.ts';
 import { type Errors, forbidden, invalid, invalidAll } from './field-error.ts';
 import { dns1123Subdomain } from './names.ts';
 
@@ -133,7 +134,7 @@ export function validateWindowsPod(spec: PodSpec, field: string, errors: Errors)
     const isOfSpec = name.startsWith('host') || name === 'shareProcessNamespace';
     const value = isOfSpec ? spec[name as keyof PodSpec] : spec.securityContext?.[name as keyof PodSecurityContext];
     const isUnset = value === undefined || (value === false && (name === 'hostPID' || name === 'hostIPC'));
-    if (isUnset || (Array.isArray(value) && value.length === 0)) continue;
+    if (isUnset && !sentEmpty(spec.securityContext).includes(name)) continue;
     forbidden(errors, isOfSpec ? `${field}.${name}` : `${field}.securityContext.${name}`, windowsMessage);
   }
   for (const [{ securityContext }, at] of containersOf(spec, field)) {

@@ -68,6 +68,9 @@ async function dump({ admin }: Visit, name: string, level: string): Promise<stri
   );
 }
 
+const retried = (ask: () => Promise<Answer>, attempts = 10): Promise<Answer> =>
+  attempts === 1 ? ask() : ask().catch(() => retried(ask, attempts - 1));
+
 /** Priority and fairness: where requests belong, and what becomes of them when the one seat of their level is taken. */
 export const fairness: Survey = async () => {
   const authority = newAuthority('webhooks');
@@ -133,11 +136,12 @@ export const fairness: Survey = async () => {
         await eventually('the seat is taken', async () => held.length > 0);
         const ask = () => admin.get(maps, as(level));
         const waiting = level === 'queued' ? [ask(), ask()] : [];
-        await eventually(
-          'they wait',
-          async () =>
-            (await dump(visit, 'dump_requests', level)).filter((row) => / list,/.test(row)).length === waiting.length,
+        const queued = new RegExp(
+          `^apiserver_flowcontrol_current_inqueue_requests.*"${level}".* ${waiting.length}$`,
+          'm',
         );
+        if (waiting.length > 0)
+          await eventually('they wait', async () => queued.test((await admin.get('/metrics')).text));
         for (const name of ['dump_priority_levels', 'dump_queues', 'dump_requests'])
           see(`${name} of ${level}`, await dump(visit, name, level));
         see(`${level}: one too many`, outcome(await ask()));
@@ -156,9 +160,11 @@ export const fairness: Survey = async () => {
           );
         see(`${level}: metrics`, counted.map((line) => line.split(/[{,}]/).sort().join(' ')).sort());
       }
-      const late = await admin.post(`${maps}?timeout=1s`, { metadata: { name: 'a', labels: { slow: 'yes' } } });
+      const tooLong = () => admin.post(`${maps}?timeout=1s`, { metadata: { name: 'a', labels: { slow: 'yes' } } });
+      // At the deadline the original now and then closes the connection without an answer.
+      const late = visit.isOriginal ? await retried(tooLong) : await tooLong();
       see('a request that takes too long', [late.code, late.body.reason]);
-      held.pop()!();
+      for (const release of held) release();
     },
   };
 };

@@ -14,6 +14,7 @@ import type { Setup } from '../pair.ts';
 /** One server, as a survey has it before it. */
 export interface Visit {
   readonly server: TestingServer;
+  readonly isOriginal: boolean;
   readonly admin: TestingHttp;
   /** A client with that certificate, or none. It is closed after the visit. */
   client(credentials: TestingPair | null): TestingHttp;
@@ -29,13 +30,19 @@ export interface PreparedSurvey extends Setup {
 /** Questions that a script cannot ask, as they need a server that is set up for them, or others beside it. `directory`: for files. */
 export type Survey = (directory: string) => Promise<PreparedSurvey>;
 
-export async function observe(survey: PreparedSurvey, server: TestingServer): Promise<[title: string, unknown][]> {
+export async function observe(
+  survey: PreparedSurvey,
+  server: TestingServer,
+  isOriginal = false,
+): Promise<[title: string, unknown][]> {
   const seen: [string, unknown][] = [];
   const clients: TestingHttp[] = [];
   const client = (credentials: TestingPair | null) => clients[clients.push(new TestingHttp(server, credentials)) - 1]!;
   try {
     const see = (title: string, value: unknown) => void seen.push([title, settledValue(value ?? null)]);
-    await survey.visit({ server, admin: client(server.admin), client, see });
+    await survey.visit({ server, isOriginal, admin: client(server.admin), client, see });
+  } catch (cause) {
+    throw new Error(`the survey has failed after "${seen.at(-1)?.[0] ?? 'its start'}"`, { cause });
   } finally {
     await Promise.all(clients.map((each) => each.close()));
   }

@@ -4,6 +4,7 @@ import type { Mutation } from '../../../apimachinery/types/admissionregistration
 import { metered } from '../../cel/cost.ts';
 import { CelRuntimeError } from '../../cel/errors.ts';
 import { fromCel } from '../../cel/json-values.ts';
+import { isList, MadeMap, MadeMessage, type Value } from '../../cel/values.ts';
 import { isCustomDefinition } from '../../codec/custom-definitions.ts';
 import { DecodeError, decodeObject } from '../../codec/decode.ts';
 import { mergeApplied } from '../../patch/apply-merge.ts';
@@ -31,7 +32,27 @@ export function mutated(
   } catch (error) {
     throw error instanceof CelRuntimeError ? new PolicyEvaluationError(error.message) : error;
   }
+  // After the conversion, which has refused what is too large to be walked through.
+  const roots =
+    isPatch && isList(outcome) ? outcome.map((each) => each instanceof MadeMessage && each.get('value')) : [outcome];
+  const misnamed = roots.flatMap((root) => (root instanceof MadeMessage ? misnamedParts(root, root.typeName) : []));
+  if (misnamed.length > 0) throw new PolicyEvaluationError(`type mismatch: ${misnamed.join('\n')}`);
   return isPatch ? patched(object, value, definition) : merged(object, value, definition);
+}
+
+/** The type of each part must be named by the path to it, as `Object.spec.containers` is. */
+function misnamedParts(value: Value, expected: string): string[] {
+  if (isList(value)) return value.flatMap((item) => misnamedParts(item, expected));
+  if (!(value instanceof MadeMap)) return [];
+  const isMessage = value instanceof MadeMessage;
+  const below = value
+    .keys()
+    .flatMap((key) => misnamedParts(value.get(key)!, isMessage ? `${expected}.${key}` : expected));
+  if (!isMessage || value.typeName === expected) return below;
+  return [
+    `unexpected type name "${value.typeName}", expected "${expected}", which matches field name path from root Object type`,
+    ...below,
+  ];
 }
 
 /** Fields that the kind does not have. Throws a `DecodeError`. */
@@ -44,7 +65,7 @@ function patched(object: KubernetesObject, patch: unknown, definition: string): 
     // A `test` is how a patch says when it is meant.
     result = applyJsonPatch(object, patch, { failedTest: 'changes nothing' });
   } catch (error) {
-    throw error instanceof ApiError ? new PolicyEvaluationError(`JSON Patch: ${error.message}`) : error;
+    throw error instanceof ApiError ? new PolicyEvaluationError(`JSON Patch: ${error.cause ?? error.message}`) : error;
   }
   if (!isObject(result)) throw new PolicyEvaluationError('JSON Patch: the result is no object');
   try {

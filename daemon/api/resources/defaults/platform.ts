@@ -49,7 +49,9 @@ export function defaultCustomResourceDefinition(crd: CustomResourceDefinition): 
   const stored = spec.versions?.find(({ storage }) => storage);
   if (stored !== undefined && !crd.status?.storedVersions?.length)
     crd.status = { ...crd.status, storedVersions: [stored.name] };
-  const { service } = spec.conversion.webhook?.clientConfig ?? {};
+  const { clientConfig, conversionReviewVersions } = spec.conversion.webhook ?? {};
+  if (clientConfig === undefined && !conversionReviewVersions?.length) delete spec.conversion.webhook;
+  const { service } = clientConfig ?? {};
   if (service !== undefined) service.port ??= 443;
 }
 
