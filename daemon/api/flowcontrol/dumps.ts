@@ -66,7 +66,7 @@ const queueOf = ({ queue, flow, asking }: Serving): number =>
 const mostIdleQueues = 1024;
 
 function queueRows({ name, queues, queueCount, serving }: PriorityLevel): Row[] {
-  const served = [...serving].map((request) => [queueOf(request), request.seats] as const);
+  const served = serving.map((request) => [queueOf(request), request.seats] as const);
   const first = Array.from({ length: Math.min(queueCount, mostIdleQueues) }, (_, index) => index);
   const used = [...queues.keys(), ...served.map(([index]) => index).filter((index) => index >= 0)];
   return [...new Set([...first, ...used])]
@@ -82,7 +82,7 @@ function queueRows({ name, queues, queueCount, serving }: PriorityLevel): Row[] 
 
 function activeQueues({ queues, serving }: PriorityLevel): number {
   const waitedIn = [...queues.values()].filter(({ waiting }) => waiting.length > 0).map(({ index }) => index);
-  return new Set([...waitedIn, ...[...serving].map(queueOf).filter((index) => index >= 0)]).size;
+  return new Set([...waitedIn, ...serving.map(queueOf).filter((index) => index >= 0)]).size;
 }
 
 const timeOf = (moment: number): string => formatMicroTime(new Date(Date.now() - (performance.now() - moment)));
@@ -120,7 +120,7 @@ export const dumps: Readonly<Record<string, Dump>> = {
         ...[...queues.values()].flatMap(({ index, waiting }) =>
           waiting.map((request, position) => requestRow(request, index, position, details)),
         ),
-        ...[...serving].map((request) => requestRow(request, queueOf(request), -1, details)),
+        ...serving.map((request) => requestRow(request, queueOf(request), -1, details)),
       ]),
     ]),
 };

@@ -139,7 +139,7 @@ export class PriorityAndFairness {
     const { level } = flow;
     if (!level.tryEnter(seats)) return this.#wait(flow, seats, request);
     const started = performance.now();
-    const serving = begin({ flow, seats, asking: request, arrived: started, started, queue: undefined });
+    const serving = begin({ flow, seats, asking: request, arrived: started, started, queue: undefined, place: 0 });
     return () => {
       end(serving);
       if (this.#waiting > 0) this.#dispatch(level);
@@ -178,7 +178,7 @@ export class PriorityAndFairness {
         arrived,
         start: () => {
           over();
-          const serving = begin({ flow, seats, asking, arrived, started: performance.now(), queue });
+          const serving = begin({ flow, seats, asking, arrived, started: performance.now(), queue, place: 0 });
           resolve(() => {
             end(serving);
             this.#dispatch(level);
@@ -217,7 +217,7 @@ function begin(serving: Serving): Serving {
   counts.dispatched++;
   counts.executing++;
   counts.executingSeats += serving.seats;
-  level.serving.add(serving);
+  serving.place = level.serving.push(serving) - 1;
   return serving;
 }
 
@@ -228,7 +228,11 @@ function end(serving: Serving): void {
   counts.executions.observe(seconds);
   counts.executing--;
   counts.executingSeats -= seats;
-  level.serving.delete(serving);
+  const last = level.serving.pop()!;
+  if (last !== serving) {
+    level.serving[serving.place] = last;
+    last.place = serving.place;
+  }
   if (queue !== undefined) level.settle(queue, seats, seconds);
   level.leave(seats);
 }

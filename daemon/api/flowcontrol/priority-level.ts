@@ -24,6 +24,8 @@ export interface Serving extends Pick<Waiting, 'flow' | 'seats' | 'asking' | 'ar
   readonly started: number;
   /** Undefined: it did not have to wait. */
   readonly queue: Queue | undefined;
+  /** Its index among those that its level serves. */
+  place: number;
 }
 
 interface Queue {
@@ -57,8 +59,8 @@ export class PriorityLevel {
   readonly queues: Map<number, Queue> = new Map();
   /** 0: what does not fit is refused. */
   readonly queueCount: number;
-  /** For dumps. */
-  readonly serving: Set<Serving> = new Set();
+  /** For dumps, in no order. A `Set` would keep what has left it in memory: see `InFlight`. */
+  readonly serving: Serving[] = [];
   #virtualTime = 0;
   seatsInUse = 0;
   executing = 0;
