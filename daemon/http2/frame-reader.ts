@@ -49,13 +49,23 @@ export class FrameReader {
 
   /** Throws Http2Error. */
   read(chunk: Buffer): void {
+    const kept = this.#kept;
+    const isMeasured = kept !== undefined && !this.#awaitsPreface && kept.length >= frameHeaderBytes;
+    const missing = isMeasured ? frameHeaderBytes + kept.readUIntBE(0, 3) - kept.length : chunk.length;
+    // Of a long body nearly every frame lies across two chunks: no more is copied than completes it.
+    if (missing >= chunk.length) this.#cut(chunk);
+    else if (this.#cut(chunk.subarray(0, missing))) this.#cut(chunk.subarray(missing));
+  }
+
+  /** Yields whether more is wanted. */
+  #cut(chunk: Buffer): boolean {
     const bytes = this.#kept === undefined ? chunk : Buffer.concat([this.#kept, chunk]);
     let at = 0;
     if (this.#awaitsPreface) {
       at = Math.min(bytes.length, preface.length);
       if (bytes.compare(preface, 0, at, 0, at) !== 0) throw new Http2Error(errorCode.protocol, 'this is not HTTP/2');
       this.#kept = bytes;
-      if (at < preface.length) return;
+      if (at < preface.length) return true;
       this.#awaitsPreface = false;
     }
     while (bytes.length - at >= frameHeaderBytes) {
@@ -64,10 +74,11 @@ export class FrameReader {
       const end = at + frameHeaderBytes + length;
       if (end > bytes.length) break;
       const stream = bytes.readInt32BE(at + 5) & 0x7fff_ffff;
-      if (!this.#take(bytes[at + 3]!, bytes[at + 4]!, stream, bytes.subarray(at + frameHeaderBytes, end))) return;
+      if (!this.#take(bytes[at + 3]!, bytes[at + 4]!, stream, bytes.subarray(at + frameHeaderBytes, end))) return false;
       at = end;
     }
     this.#kept = at === bytes.length ? undefined : bytes.subarray(at);
+    return true;
   }
 
   #take(type: number, flags: number, stream: number, payload: Buffer): boolean {

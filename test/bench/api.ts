@@ -14,17 +14,20 @@ import { measureOriginal } from './api/original.ts';
 
 /**
  * Requests per second of the API server at 32 clients, over each protocol, with the load generator in another process on
- * the same machine; `half p99` is the latency at half that rate. `BALSA_BENCH_ONLY=get`: rows whose name begins so.
+ * the same machine; `half p99` is the latency at half that rate. `BALSA_BENCH_ONLY='get|list'`: rows whose name begins so.
  */
-const only = process.env['BALSA_BENCH_ONLY'] ?? '';
+const only = (process.env['BALSA_BENCH_ONLY'] ?? '').split('|');
+const isWanted = (title: string): boolean => only.some((start) => title.startsWith(start));
 const bench = await startBenchServer();
 const { client } = bench;
 
+// Writes give objects labels and managers: those that are listed stay as they are, and so 1 KiB.
 await fillConfigMaps(client, 'lists', 3000);
+await fillConfigMaps(client, 'written', 3000);
 await fillConfigMaps(client, 'watched', 0);
 await fillConfigMaps(client, 'created', 0);
 
-const item = '/api/v1/namespaces/lists/configmaps/item-{n}';
+const item = '/api/v1/namespaces/written/configmaps/item-{n}';
 const configMap = (name: string, more: object = {}) =>
   JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, ...more }, data: kibibyte });
 const labels = '{"metadata":{"labels":{"n":"{n}"}}}';
@@ -100,7 +103,7 @@ const measurements = rows
       };
     }),
   )
-  .filter(({ title }) => title.startsWith(only));
+  .filter(({ title }) => isWanted(title));
 const originals = await measureOriginal(bench, measurements);
 
 console.log(`${clients} clients, ${bench.seconds} s each`);
@@ -136,7 +139,7 @@ await printFloor(bench);
 
 for (const watchers of [100, 5000]) {
   const title = `watch, ${watchers.toLocaleString('en')} watchers, events`;
-  if (!title.startsWith(only)) continue;
+  if (!isWanted(title)) continue;
   const changes = 300_000 / watchers;
   const namespace = `watched-${watchers}`;
   await client.create(namespaces, { metadata: { name: namespace }, spec: {} });

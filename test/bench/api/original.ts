@@ -37,6 +37,7 @@ export async function measureOriginal(
       );
     };
     await fill('lists', 3000);
+    await fill('written', 3000);
     await fill('created', 0);
     for (const { title, load, empties } of measurements) {
       if (empties !== undefined) await fill(empties, deletable);
