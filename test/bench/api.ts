@@ -15,6 +15,7 @@ import { measureOriginal } from './api/original.ts';
 /**
  * Requests per second of the API server at 32 clients, over each protocol, with the load generator in another process on
  * the same machine; `half p99` is the latency at half that rate. `BALSA_BENCH_ONLY='get|list'`: rows whose name begins so.
+ * `BALSA_BENCH_HALF=goal`: the latency at half of a row's goal, where it has one.
  */
 const only = (process.env['BALSA_BENCH_ONLY'] ?? '').split('|');
 const isWanted = (title: string): boolean => only.some((start) => title.startsWith(start));
@@ -116,7 +117,8 @@ const printed = new Rows();
 for (const { title, goal, load, empties } of measurements) {
   if (empties !== undefined) await fillConfigMaps(client, empties, deletable);
   const result = await bench.run(load, () => printed.begin());
-  const perSecond = result.count / result.seconds / 2;
+  const ofGoal = goal !== '' && process.env['BALSA_BENCH_HALF'] === 'goal';
+  const perSecond = (ofGoal ? Number(goal.replace(',', '')) : result.count / result.seconds) / 2;
   await printed.print(title, goal, result, {
     async half() {
       let before = bench.disturbances();
