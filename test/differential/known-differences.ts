@@ -150,7 +150,7 @@ const meant: readonly KnownDifference[] = [
   { why: 'a path is passed on as it came', title: /^aggregation: a read/, line: /a%2Fb/ },
   {
     why: 'audit records say why a read was refused',
-    title: /^audit of \w+: GET/,
+    title: /^audit of (\w+: GET|matching: >)/,
     line: /^\.\w+\.(responseStatus\.(reason|message|details) is |responseObject is \{"kind":"Status").*, not undefined$/,
   },
   {
@@ -186,7 +186,7 @@ const left: readonly KnownDifference[] = [
   {
     why: 'no new generation comes of an empty value in the place of none, or of a field that is dropped',
     title:
-      / NetworkPolicy#.*=(\[\]|\{\})|caBundle=""|ValidatingWebhookConfiguration#1|deprecatedTopology|matchConditions=\[\]/,
+      /(NetworkPolicy|WebhookConfiguration)#.*=(\[\]|\{\})|caBundle=""|ValidatingWebhookConfiguration#1|deprecatedTopology/,
     line: /^\.metadata\.generation/,
   },
 
