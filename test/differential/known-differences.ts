@@ -151,7 +151,7 @@ const meant: readonly KnownDifference[] = [
   {
     why: 'audit records say why a read was refused',
     title: /^audit of (\w+: GET|matching: >)/,
-    line: /^\.\w+\.(responseStatus\.(reason|message|details) is |responseObject is \{"kind":"Status").*, not undefined$/,
+    line: /^\.\w+\.(responseStatus\.(status|reason|message|details) is |responseObject is \{"kind":"Status").*, not undefined$/,
   },
   {
     why: 'audit records show what was refused for its unknown fields',
@@ -159,8 +159,13 @@ const meant: readonly KnownDifference[] = [
     line: /^\.\w+\.(requestObject|objectRef\.name) is .*, not undefined$/,
   },
   {
-    why: 'the status of a deprecated version is noted as deprecated too',
-    title: /^audit of custom: GET \S+\/status$/,
+    why: 'audit records name an object that cannot be decoded',
+    title: /^audit of \w+: POST/,
+    line: /^\.\w+\.objectRef\.name is .*, not undefined$/,
+  },
+  {
+    why: 'status, scale and watches of a deprecated version are noted as deprecated too',
+    title: /^audit of (custom|versions): GET \S+(\/status$|\/scale$|watch=)/,
     line: /deprecated is "true", not undefined$/,
   },
   {
