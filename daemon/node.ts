@@ -1,7 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { collectDefaultMetrics } from 'prom-client';
-import { clientTls, localAccess, type Role, remoteAccess, type Started, servingWith, startAgent } from './agent.ts';
+import { startAgent } from './agent.ts';
+import { clientTls, localAccess, type Role, remoteAccess, type Started, servingWith } from './agent-access.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from './api/api-server.ts';
 import { raiseFence } from './api/registry/fence.ts';
 import { accessOf } from './api-access.ts';
