@@ -31,7 +31,8 @@ async function run(): Promise<void> {
   if (port === null) throw new Error('the Raft worker is started by the embedded store');
   const setup = workerData as RaftThreadSetup;
   const logger = createLogger('store', setup.logLevel);
-  const tell = (message: FromRaftThread, transfer: ArrayBuffer[] = []) => port.postMessage(message, transfer);
+  // Copied, never transferred: large buffers from the addon are external memory, which cannot change threads.
+  const tell = (message: FromRaftThread) => port.postMessage(message);
   recentLines.follow((line) => tell({ type: 'line', line }));
   const store = openStore(setup.dataDir);
 
@@ -115,7 +116,7 @@ async function run(): Promise<void> {
     keepEntries: setup.peer === undefined ? 500 : 5000,
     onApplied: (results) => {
       // What other members proposed nobody here waits for.
-      if (anyMine(results)) tell(results, [results]);
+      if (anyMine(results)) tell(results);
     },
     onReadable: (reads) => tell({ type: 'readable', reads }),
     onState: (state) => {
