@@ -34,7 +34,8 @@ const variants = {
   asan: {
     directory: 'native/build/asan',
     configuration: 'Release',
-    flags: ['-g', '-O1', '-fno-omit-frame-pointer', '-fsanitize=address,undefined', '-fno-sanitize=vptr'],
+    // Warnings fail this build, which the tests make, and not a user's, whose compiler may be newer than ours.
+    flags: ['-g', '-O1', '-Werror', '-fno-omit-frame-pointer', '-fsanitize=address,undefined', '-fno-sanitize=vptr'],
   },
   tsan: { directory: 'native/build/tsan', configuration: 'Release', flags: ['-g', '-O1', '-fsanitize=thread'] },
 };

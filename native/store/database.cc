@@ -4,6 +4,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <limits>
@@ -78,7 +79,13 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
   };
   // Which there are before RocksDB has read and removed them.
   std::string logs = WriteAheadLogs(directory);
+#if ROCKSDB_MAJOR >= 10
+  std::unique_ptr<rocksdb::DB> owned;
+  rocksdb::Status status = rocksdb::DB::Open(db, directory, families, &database->families_, &owned);
+  database->db_ = owned.release();
+#else
   rocksdb::Status status = rocksdb::DB::Open(db, directory, families, &database->families_, &database->db_);
+#endif
   if (status.ok()) status = CheckSyncMark(directory, logs, database->db_->GetLatestSequenceNumber());
   if (status.ok()) *opened = std::move(database);
   return status;

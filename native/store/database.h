@@ -1,6 +1,10 @@
 #pragma once
 
 #include <rocksdb/db.h>
+// From RocksDB 8 on, cache.h only declares Cache.
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <atomic>
 #include <memory>
