@@ -36,6 +36,7 @@ export function servingWith(config: Config, pair: KeyPair, ca: () => string, ren
     key: () => pair.key,
     clientCa: ca,
     renewals: () => renewals,
+    tlsMinVersion: () => config.tlsMinVersion,
   });
 }
 

@@ -357,6 +357,7 @@ async function startServer(
         renewals: () => renewals,
         isRevoked: () => removedNodes.isRevoked,
       }),
+      tlsMinVersion: config.tlsMinVersion,
       serviceAccount: {
         signingKey: pki.serviceAccount.privateKey,
         verificationKeys: [pki.serviceAccount.publicKey],

@@ -8,6 +8,7 @@ import type { Logger } from '../log/logger.ts';
 import type { Store } from '../store/store.ts';
 import { live } from '../tls/live.ts';
 import type { Renewals } from '../tls/renewals.ts';
+import type { TlsVersion } from '../tls/versions.ts';
 import { type AccessOptions, authenticatorsOf, authorizersOf, bearerTokens } from './access.ts';
 import { AdmissionChain } from './admission/admission.ts';
 import { connectionRequest } from './admission/connection-request.ts';
@@ -84,6 +85,8 @@ export interface ApiServerOptions {
     readonly renewals?: Renewals | undefined;
     readonly isRevoked?: ClientTrust['isRevoked'];
   };
+  /** Default: TLS 1.2. */
+  readonly tlsMinVersion?: TlsVersion;
   /** Keys in PEM. */
   readonly serviceAccount: {
     readonly signingKey: string;
@@ -304,6 +307,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       clientCa: () => [options.tls.clientCa, options.tls.requestHeaderCa ?? ''].join('\n'),
       renewals: () => options.tls.renewals,
     }),
+    tlsMinVersion: options.tlsMinVersion,
     onExchange: (exchange) => void door?.handle(exchange),
     logger,
   });

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { parse as parseYaml } from 'yaml';
 import { AddressPool } from '../loadbalancer/address-pool.ts';
+import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir, nthAddress } from './host-facts.ts';
 import { type Config, environmentName, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
@@ -66,6 +67,7 @@ export function loadConfig(flags: Record<string, unknown>, environment: NodeJS.P
   if (values['join'] !== '' && !saysRole) values['role'] = ['agent'];
   values['nodeName'] ??= defaultNodeName();
   values['nodeIp'] ??= defaultNodeIp();
+  values['cniBinDir'] ??= defaultCniBinDir();
   values['podLogsDir'] ??= defaultPodLogsDir(String(values['dataDir']));
   values['clusterDns'] ??= nthAddress(String(values['serviceCidr']).split(',')[0]!, 10);
   return validate(values as Config);

@@ -1,3 +1,5 @@
+import { cniBinDirs } from './cni-bin-dir.ts';
+
 /** How a value is written on the command line, in the environment and in the configuration file. */
 export type OptionKind =
   | 'string'
@@ -260,7 +262,11 @@ export const optionRows = [
     fallback: '',
     help: 'socket of a CRI v1 runtime (default: a containerd of our own)',
   },
-  { name: 'cniBinDir', kind: 'path', fallback: '/usr/lib/cni', help: 'where the CNI plugins are' },
+  {
+    name: 'cniBinDir',
+    kind: 'path',
+    help: `where the CNI plugins are (default: the first of ${cniBinDirs.join(', ')} that has them)`,
+  },
   {
     name: 'storeEndpoints',
     kind: 'list',
@@ -268,6 +274,13 @@ export const optionRows = [
     help: 'use this etcd v3 cluster instead of the embedded store',
   },
   { name: 'tlsSan', kind: 'list', fallback: [], help: "further names and addresses in the API server's certificate" },
+  {
+    name: 'tlsMinVersion',
+    kind: 'choice',
+    fallback: 'VersionTLS12',
+    choices: ['VersionTLS12', 'VersionTLS13'],
+    help: 'oldest TLS version that the API and the kubelet accept: VersionTLS12 or VersionTLS13',
+  },
   {
     name: 'certificateLifetime',
     kind: 'duration',

@@ -7,6 +7,7 @@ import { Http2Connection } from '../../http2/connection.ts';
 import type { Logger } from '../../log/logger.ts';
 import { metrics } from '../../metrics/metrics.ts';
 import { followRenewals, type Renewals } from '../../tls/renewals.ts';
+import { publicTlsOptions, type TlsVersion } from '../../tls/versions.ts';
 import type { Exchange } from './exchange.ts';
 import { Http1Exchange } from './http1-exchange.ts';
 import { Http2Exchange } from './http2-exchange.ts';
@@ -30,6 +31,7 @@ export interface ListenerOptions {
   readonly host: string;
   readonly port: number;
   readonly tls: ListenerTls;
+  readonly tlsMinVersion?: TlsVersion | undefined;
   readonly onExchange: (exchange: Exchange) => void;
   readonly logger: Logger;
 }
@@ -106,9 +108,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     cert: options.tls.cert,
     key: options.tls.key,
     ca: options.tls.clientCa,
-    minVersion: 'TLSv1.3',
-    // In Go's order. OpenSSL begins with AES-256, which makes long lists slower.
-    ciphers: 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256',
+    ...publicTlsOptions(options.tlsMinVersion),
   });
   const tls = createTlsServer({
     ...context(),

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from '../../log/logger.ts';
 import { followRenewals, type Renewals } from '../../tls/renewals.ts';
+import { publicTlsOptions, type TlsVersion } from '../../tls/versions.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isRuntimeError } from '../runtime.ts';
@@ -33,6 +34,8 @@ export interface ServingOptions {
   readonly clientCa: string;
   /** When the three above have other values. */
   readonly renewals?: Renewals;
+  /** Default: TLS 1.2. */
+  readonly tlsMinVersion?: TlsVersion;
 }
 
 export interface KubeletServer {
@@ -192,7 +195,7 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
     cert: serving.cert,
     key: serving.key,
     ca: serving.clientCa,
-    minVersion: 'TLSv1.3',
+    ...publicTlsOptions(serving.tlsMinVersion),
   });
   const server = createServer(
     // Those without a certificate may still show a token; `AccessControl` decides.
