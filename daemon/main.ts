@@ -2,6 +2,7 @@ import { Command, CommanderError } from 'commander';
 import { clean } from './cluster/clean.ts';
 import { leave } from './cluster/leave.ts';
 import { doNotRestart, LeftClusterError } from './cluster/left-cluster.ts';
+import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
 import { addConfigOptions, ConfigError, loadConfig } from './config/config.ts';
 import { createLogger } from './log/logger.ts';
@@ -48,6 +49,7 @@ function fail(message: string, code = 1): never {
 async function run(): Promise<void> {
   command.parse();
   const config = loadConfig(flags, process.env);
+  requirePrivileges(config, (['leave', 'clean'] as const).find((name) => flags[name] === true) ?? 'start');
   if (flags['leave'] === true) {
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
     process.stdout.write(`${config.nodeName} has left the cluster; balsad --clean removes what is left here\n`);
