@@ -33,6 +33,20 @@ export interface Netlink {
   neighbours(family: 'ip' | 'ip6' | 'bridge'): Promise<Neighbour[]>;
   neighbourReplace(neighbour: NeighbourChange): Promise<void>;
   neighbourDelete(neighbour: NeighbourChange): Promise<void>;
+  /** Sizes and offsets of a table of iptables-legacy: they change when rules come or go. Asking creates the table. */
+  xtablesOutline(family: 'ip' | 'ip6', table: string): Promise<string>;
+  /**
+   * Reports changes by other programs until the returned function is called; changes of links are reported whoever made
+   * them. Throws when the kernel refuses the subscription.
+   */
+  monitor(source: 'nftables' | 'routing', listener: (events: readonly KernelEvent[]) => void): () => void;
+}
+
+export interface KernelEvent {
+  /** `overflow`: events were lost, so anything may have changed. */
+  readonly kind: 'table' | 'link' | 'address' | 'route' | 'neighbour' | 'overflow';
+  /** The name of the nftables table or the link, the address, the route's destination, or the index of the neighbour's link. */
+  readonly name: string;
 }
 
 /** What a call of `Netlink` rejects with. `operation`: index of the failed operation of a transaction, if known. */
@@ -214,6 +228,10 @@ export interface AddressChange {
   readonly scope?: number;
   /** The kernel drops the address when so many seconds have passed without another `addressReplace`; absent: never. */
   readonly validSeconds?: number;
+  /** The host answers on the address, but IPv6 does not choose it as the source of a new connection. */
+  readonly deprecated?: boolean;
+  /** IPv4 only: the interface name that `getifaddrs` lists the address under. */
+  readonly label?: string;
 }
 
 export interface LinkAddress extends AddressChange {

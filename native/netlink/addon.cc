@@ -8,6 +8,8 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   balsa::netlink::RegisterConntrack(env, exports);
   balsa::netlink::RegisterIpvs(env, exports);
   balsa::netlink::RegisterAnnounce(env, exports);
+  balsa::netlink::RegisterMonitor(env, exports);
+  balsa::netlink::RegisterXtables(env, exports);
   return exports;
 }
 

@@ -226,7 +226,7 @@ Napi::Value Addresses(const Napi::CallbackInfo& info) {
   return DumpRows(info.Env(), RTM_GETADDR, header, ReadAddress);
 }
 
-// {index, address, prefixLength, scope?, validSeconds?}: without validSeconds it stays until it is deleted.
+// {index, address, prefixLength, scope?, validSeconds?, deprecated?, label?}: without validSeconds it stays until it is deleted.
 Napi::Value ChangeAddress(const Napi::CallbackInfo& info, uint16_t type, uint16_t flags) {
   const Properties properties(info[0].As<Napi::Object>());
   Address address;
@@ -242,9 +242,11 @@ Napi::Value ChangeAddress(const Napi::CallbackInfo& info, uint16_t type, uint16_
   writer.Append(header);
   writer.Bytes(IFA_LOCAL, address.bytes, address.size());
   writer.Bytes(IFA_ADDRESS, address.bytes, address.size());
-  if (properties.Has("validSeconds")) {
+  if (address.family == AF_INET && properties.Has("label")) writer.String(IFA_LABEL, properties.String("label"));
+  if (properties.Has("validSeconds") || properties.Flag("deprecated")) {
     ifa_cacheinfo lifetime{};
-    lifetime.ifa_valid = lifetime.ifa_prefered = properties.U32("validSeconds");
+    lifetime.ifa_valid = properties.U32("validSeconds", UINT32_MAX);
+    lifetime.ifa_prefered = properties.Flag("deprecated") ? 0 : lifetime.ifa_valid;
     writer.Bytes(IFA_CACHEINFO, reinterpret_cast<const uint8_t*>(&lifetime), sizeof lifetime);
   }
   writer.EndMessage();

@@ -4,6 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
+
 namespace balsa::netlink {
 
 namespace {
@@ -31,7 +33,22 @@ Error ErrorOf(const nlmsghdr* message) {
   return error;
 }
 
+bool BindOwnPort(int fd) {
+  static std::atomic<uint32_t> next{0};
+  sockaddr_nl address{};
+  address.nl_family = AF_NETLINK;
+  for (uint32_t attempt = 0; attempt < kOwnPortCount; attempt++) {
+    address.nl_pid = FirstOwnPort() + next++ % kOwnPortCount;
+    if (bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0) return true;
+    if (errno != EADDRINUSE) break;
+  }
+  return false;
+}
+
 }  // namespace
+
+// Process ids have at most 22 bits; the ids that the kernel hands out are a process id or have the top bit set.
+uint32_t FirstOwnPort() { return 0x40000000u | (static_cast<uint32_t>(getpid()) * kOwnPortCount); }
 
 Socket::~Socket() {
   if (fd_ >= 0) close(fd_);
@@ -47,9 +64,7 @@ Error Socket::Fail(const char* step) const {
 Error Socket::Open(int protocol) {
   fd_ = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
   if (fd_ < 0) return Fail("open netlink socket");
-  sockaddr_nl address{};
-  address.nl_family = AF_NETLINK;
-  if (bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) < 0) return Fail("bind netlink socket");
+  if (!BindOwnPort(fd_)) return Fail("bind netlink socket");
   const int on = 1;
   // Both are refinements: old kernels without them still answer, with fewer words.
   (void)setsockopt(fd_, SOL_NETLINK, NETLINK_EXT_ACK, &on, sizeof on);

@@ -19,6 +19,11 @@ struct Error {
   bool ok() const { return code == 0; }
 };
 
+// The sockets of this process bind port ids of one range. Notifications carry the port id of the request that caused them,
+// so a monitor can tell our changes from those of other programs.
+constexpr uint32_t kOwnPortCount = 256;
+uint32_t FirstOwnPort();
+
 class Socket {
  public:
   Socket() = default;

@@ -79,5 +79,7 @@ void RegisterRtnetlink(Napi::Env env, Napi::Object exports);
 void RegisterConntrack(Napi::Env env, Napi::Object exports);
 void RegisterIpvs(Napi::Env env, Napi::Object exports);
 void RegisterAnnounce(Napi::Env env, Napi::Object exports);
+void RegisterMonitor(Napi::Env env, Napi::Object exports);
+void RegisterXtables(Napi::Env env, Napi::Object exports);
 
 }  // namespace balsa::netlink
