@@ -13,7 +13,9 @@ import type { Containerd } from './kubelet/containerd.ts';
 import { startKubelet } from './kubelet/kubelet.ts';
 import { startAnnouncer } from './loadbalancer/announcer.ts';
 import type { Logger } from './log/logger.ts';
+import { ipamDirOf } from './network/cni-config.ts';
 import { startNetwork } from './network/network.ts';
+import { writeNetworkRecord } from './network/network-record.ts';
 import { startNetworkPolicy } from './network/policy/network-policy.ts';
 import { startProxy } from './proxy/proxy.ts';
 
@@ -114,6 +116,14 @@ export async function startAgent(
   started('network-policy', policy);
   started('proxy', proxy);
   started('dns', dns);
+  await writeNetworkRecord(config.runDir, {
+    pid: process.pid,
+    podCidrs: config.podCidr.split(','),
+    serviceCidrs: config.serviceCidr.split(','),
+    clusterDns: config.clusterDns,
+    proxyMode: proxy.mode,
+    ipamDir: ipamDirOf(config.dataDir),
+  });
   if (config.loadBalancerPool.length > 0)
     started(
       'announcer',

@@ -5,7 +5,7 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../log/logger.ts';
 import { metrics as processMetrics } from '../metrics/metrics.ts';
 import { serveMetrics } from '../metrics/metrics-server.ts';
-import { addServiceAddress } from '../network/service-address.ts';
+import { addServiceAddress, keepServiceAddress } from '../network/service-address.ts';
 import { AnswerCache } from './answer-cache.ts';
 import { InformedClusterView } from './cluster-view.ts';
 import { ClusterZone } from './cluster-zone.ts';
@@ -102,8 +102,10 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const service = provideService
     ? retry('the DNS Service cannot be made', () => ensureDnsService(client, listen.host))
     : undefined;
+  const address = provideService ? keepServiceAddress(listen.host, logger) : undefined;
   const stop = async (): Promise<void> => {
     stopping.abort();
+    await address?.stop();
     view.stop();
     if (options.informers === undefined) await informers.stop();
     await Promise.all([started, service]);

@@ -10,6 +10,7 @@ import { AddressPool, fullPrefix } from './address-pool.ts';
 import { announcingNode, candidatesFor, eligibleNodes, endpointNodes, succession } from './announcing-node.ts';
 import { addressesOf, wantsAddress } from './load-balancer-class.ts';
 import { PeerHealth } from './peer-health.ts';
+import { virtualAddress } from './virtual-address.ts';
 
 export interface AnnouncerOptions {
   /** Acts as `system:kube-proxy`. */
@@ -118,12 +119,7 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
       if (!repeats && !missing.has(address)) continue;
       if (missing.has(address)) logger.info({ address }, 'announcing a load-balancer address');
       const validSeconds = hasHeir ? { validSeconds: holdSeconds } : {};
-      await netlink.addressReplace({
-        index: uplink.index,
-        address,
-        prefixLength: fullPrefix(address),
-        ...validSeconds,
-      });
+      await netlink.addressReplace({ ...virtualAddress(uplink.index, address), ...validSeconds });
       await netlink.addressAnnounce({ index: uplink.index, address }).catch((error: unknown) => {
         if (missing.has(address)) logger.warn({ err: error, address }, 'the address is held but not announced');
       });

@@ -4,6 +4,7 @@ import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
 import { SyncLoop } from '../proxy/sync-loop.ts';
 import type { Store } from '../store/store.ts';
 import { fullPrefix } from './address-pool.ts';
+import { virtualAddress } from './virtual-address.ts';
 
 /** How often the address is announced again: a neighbour may have missed it, or heard another server meanwhile. */
 const repeatMs = 1000;
@@ -62,7 +63,7 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
       if (!leads) return release();
       const { index } = await uplinkOf(netlink, nodeIps);
       if (index === 0) throw new Error('no link leads to other hosts: the address of the API cannot be announced');
-      await netlink.addressReplace({ index, address, prefixLength, validSeconds: holdSeconds });
+      await netlink.addressReplace({ ...virtualAddress(index, address), validSeconds: holdSeconds });
       await netlink.addressAnnounce({ index, address });
       if (led) return;
       logger.info({ address }, 'holding the address of the API');

@@ -11,6 +11,12 @@ export interface CniConfigOptions {
   readonly mtu: number;
 }
 
+export const cniVersion = '1.0.0';
+export const networkName = 'balsa';
+export const portmapPlugin = { type: 'portmap', capabilities: { portMappings: true }, snat: true } as const;
+
+export const ipamDirOf = (dataDir: string): string => path.join(dataDir, 'cni/networks');
+
 /** First in the alphabet wins: our file comes before those that packages leave behind. */
 const fileName = '05-balsa.conflist';
 
@@ -21,8 +27,8 @@ const fileName = '05-balsa.conflist';
  */
 export function cniConfig({ ipamDir, podCidrs, mtu }: CniConfigOptions): object {
   return {
-    cniVersion: '1.0.0',
-    name: 'balsa',
+    cniVersion,
+    name: networkName,
     plugins: [
       {
         type: 'ptp',
@@ -35,7 +41,7 @@ export function cniConfig({ ipamDir, podCidrs, mtu }: CniConfigOptions): object 
           routes: podCidrs.map((subnet) => ({ dst: subnet.includes(':') ? '::/0' : '0.0.0.0/0' })),
         },
       },
-      { type: 'portmap', capabilities: { portMappings: true }, snat: true },
+      portmapPlugin,
     ],
   };
 }

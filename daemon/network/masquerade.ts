@@ -1,6 +1,7 @@
 import { ipFamilies } from '../proxy/ip-families.ts';
-import type { Netlink, NftablesExpression, NftablesFamily, NftablesOperation } from '../proxy/netlink.ts';
-import { type Prefix, parsePrefix } from '../proxy/nftables/addresses.ts';
+import { touchesTable } from '../proxy/kernel-watch.ts';
+import type { KernelEvent, Netlink, NftablesExpression, NftablesFamily, NftablesOperation } from '../proxy/netlink.ts';
+import { type Prefix, parsePrefix, prefixContains } from '../proxy/nftables/addresses.ts';
 import {
   accept,
   concatenatedType,
@@ -17,24 +18,61 @@ import { PacketFields } from '../proxy/nftables/packet-fields.ts';
 import { intervalElements } from './intervals.ts';
 
 export const tableName = 'balsa-network';
+const udp = 17;
 
-/**
- * Lets pods reach the world beyond the cluster under the node's address. Packets between pods and to the nodes keep their
- * source. One transaction replaces what was there.
- */
-export async function applyMasquerade(
-  netlink: Netlink,
-  clusterPodCidrs: readonly string[],
-  /** Addresses that know the way to the pods: the nodes on our link. */
-  keepSourceTo: readonly string[],
-): Promise<void> {
-  const operations: NftablesOperation[] = [];
-  for (const family of ipFamilies()) {
-    operations.push(...remove(family));
-    const pods = prefixesOf(clusterPodCidrs, family);
-    if (pods.length > 0) operations.push(...create(family, pods, prefixesOf(keepSourceTo, family)));
+/** Lets pods reach the world beyond the cluster under the node's address. Packets between pods keep their source. */
+export class MasqueradeTable {
+  readonly #netlink: Netlink;
+  readonly #clusterPodCidrs: readonly string[];
+  /** The last `keepSourceTo` that was written, as text to compare. */
+  #written: string | undefined;
+  #changedByOthers = false;
+
+  constructor(netlink: Netlink, clusterPodCidrs: readonly string[]) {
+    this.#netlink = netlink;
+    this.#clusterPodCidrs = clusterPodCidrs;
   }
-  await netlink.nftablesCommit(operations);
+
+  /** Takes note of a change by another program. True: the next `sync` replaces the table. */
+  notice(event: KernelEvent): boolean {
+    const touched = touchesTable(event, tableName);
+    this.#changedByOthers ||= touched;
+    return touched;
+  }
+
+  /** `keepSourceTo`: addresses that have a route to the pods, which are the nodes on our link. One transaction. */
+  async sync(keepSourceTo: readonly string[]): Promise<void> {
+    let current = this.#written === keepSourceTo.join() && !this.#changedByOthers;
+    this.#changedByOthers = false;
+    this.#written = undefined;
+    const operations: NftablesOperation[] = [];
+    for (const family of ipFamilies()) {
+      operations.push(...remove(family));
+      const pods = prefixesOf(this.#clusterPodCidrs, family);
+      if (pods.length === 0) continue;
+      operations.push(...create(family, pods, prefixesOf(keepSourceTo, family)));
+      current &&= (await this.#netlink.nftablesTable(family, tableName)) !== null;
+    }
+    if (!current) await this.#netlink.nftablesCommit(operations);
+    this.#written = keepSourceTo.join();
+    if (!current) await this.#forgetUntranslatedFlows(keepSourceTo);
+  }
+
+  /** A UDP flow that a pod began while the table was missing would stay without masquerading as long as the pod sends. */
+  async #forgetUntranslatedFlows(keepSourceTo: readonly string[]): Promise<void> {
+    const local = (await this.#netlink.addresses()).map(({ address }) => address);
+    const kept = new Set([...keepSourceTo, ...local]);
+    for (const family of ipFamilies()) {
+      const pods = prefixesOf(this.#clusterPodCidrs, family);
+      if (pods.length === 0) continue;
+      const isPod = (ip: string): boolean => pods.some((prefix) => prefixContains(prefix, ip));
+      const stale = (await this.#netlink.conntrackList(family, udp)).filter(
+        ({ reply }) =>
+          !kept.has(reply.source) && !kept.has(reply.destination) && isPod(reply.destination) && !isPod(reply.source),
+      );
+      if (stale.length > 0) await this.#netlink.conntrackDelete(stale.map(({ original }) => original));
+    }
+  }
 }
 
 export async function removeMasquerade(netlink: Netlink): Promise<void> {

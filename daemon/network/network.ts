@@ -1,18 +1,24 @@
-import path from 'node:path';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../log/logger.ts';
-import { loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { watchKernel } from '../proxy/kernel-watch.ts';
+import { type KernelEvent, loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { parsePrefix, prefixContains } from '../proxy/nftables/addresses.ts';
 import { SyncLoop } from '../proxy/sync-loop.ts';
-import { writeCniConfig } from './cni-config.ts';
-import { applyMasquerade, removeMasquerade } from './masquerade.ts';
+import { ipamDirOf, writeCniConfig } from './cni-config.ts';
+import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
+import { keepHostPorts } from './host-ports.ts';
+import { MasqueradeTable, removeMasquerade } from './masquerade.ts';
+import { describeOverlaps, findOverlaps } from './overlap.ts';
+import { readPodAttachments } from './pod-attachments.ts';
+import { restorePodLinks } from './pod-links.ts';
 import { removeNetworkPolicy } from './policy/network-policy.ts';
-import { internalIpsOf, podCidrsOf, removeRoutes, syncRoutes } from './routes.ts';
+import { internalIpsOf, peersOf, podCidrsOf, removeRoutes, syncRoutes, vxlanOverhead } from './routes.ts';
 import { removeServiceLink } from './service-address.ts';
-import { applySysctls } from './sysctls.ts';
+import { applySysctls, differingSysctls, forwardingSysctls, type Sysctls } from './sysctls.ts';
 import { isOnLink, uplinkOf } from './uplink.ts';
 
 export interface NetworkOptions {
@@ -26,7 +32,7 @@ export interface NetworkOptions {
   readonly cniBinDir: string;
   /** One CIDR, or two separated by a comma in a dual-stack cluster. */
   readonly clusterPodCidr: string;
-  /** As the above; absent: the node has a way to Services only by its default route. */
+  /** As the above; it is checked against the host's routes. */
   readonly serviceCidr?: string;
   readonly netlink?: Netlink;
   readonly logger: Logger;
@@ -40,7 +46,8 @@ export interface Network {
 
 /**
  * The pod network of this node, in the network namespace of this process: once the node has its pod CIDR, the CNI
- * configuration, forwarding, masquerading and the ways to the other nodes' pods. All of it stays when it stops.
+ * configuration, forwarding, masquerading, firewall rules and the routes to pods. What another program removes is restored.
+ * All of it stays when it stops.
  */
 export async function startNetwork(options: NetworkOptions): Promise<Network> {
   const { client, nodeName, logger } = options;
@@ -53,7 +60,21 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
   const ready = new Promise<void>((resolve) => {
     markReady = resolve;
   });
-  let masqueraded: string | undefined;
+  const overlaps = findOverlaps(
+    { podCidrs: clusterPodCidrs, serviceCidrs },
+    await netlink.routes(),
+    await netlink.links(),
+  );
+  if (overlaps.length > 0) {
+    const { found, advice } = describeOverlaps(overlaps);
+    logger.warn(`${found}: ${advice}`);
+  }
+  const ipamDir = ipamDirOf(options.dataDir);
+  const masquerade = new MasqueradeTable(netlink, clusterPodCidrs);
+  const firewall = startFirewall({ netlink, clusterPodCidrs, logger });
+  const hostPorts = keepHostPorts({ netlink, ipamDir, cniBinDir: options.cniBinDir, logger });
+  let sysctls: Sysctls = {};
+  let tunnelIndex: number | undefined;
   let synced = false;
 
   const sync = async (): Promise<void> => {
@@ -62,29 +83,49 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     const own = all.find((node) => node.metadata?.name === nodeName);
     const podCidrs = own === undefined ? [] : podCidrsOf(own);
     if (own === undefined || podCidrs.length === 0) return;
-    const changed = await applySysctls(families(podCidrs));
-    if (changed.length > 0) logger.info({ changed }, 'kernel settings changed');
-    const uplink = await uplinkOf(netlink, internalIpsOf(own));
-    // Routers on the way to other nodes may drop what comes from addresses they do not know.
-    const keepSourceTo = all
-      .flatMap(internalIpsOf)
-      .filter((ip) => isOnLink(uplink, ip))
-      .sort();
-    if (masqueraded !== keepSourceTo.join()) {
-      await applyMasquerade(netlink, clusterPodCidrs, keepSourceTo);
-      masqueraded = keepSourceTo.join();
+    sysctls = forwardingSysctls(podCidrs);
+    const changed = applySysctls(sysctls);
+    if (changed.length > 0) {
+      logger.info({ changed }, 'kernel settings changed');
+      watch.wrote();
     }
-    const { overhead } = await syncRoutes({ netlink, own, all, uplink, serviceCidrs });
-    const written = await writeCniConfig({
-      confDir: options.cniConfDir,
-      ipamDir: path.join(options.dataDir, 'cni/networks'),
-      podCidrs,
-      mtu: uplink.mtu - overhead,
-    });
-    if (written) logger.info({ podCidrs, mtu: uplink.mtu - overhead }, 'pod network configured');
-    markReady();
+    const uplink = await uplinkOf(netlink, internalIpsOf(own));
+    const peers = peersOf(own, all, uplink);
+    firewall.setTunnelPeers([...new Set(peers.tunnelled.map(({ ip }) => ip))].sort());
+    // Routers on the way to other nodes may drop what comes from addresses they do not know.
+    await masquerade.sync(
+      all
+        .flatMap(internalIpsOf)
+        .filter((ip) => isOnLink(uplink, ip))
+        .sort(),
+    );
+    const restored = await restorePodLinks(netlink, await readPodAttachments(ipamDir));
+    if (restored.length > 0) logger.warn({ links: restored }, 'restored routes to pods that another program removed');
+    try {
+      tunnelIndex = await syncRoutes({ netlink, own, peers, uplink });
+    } finally {
+      // A failed route to another node does not keep pods from starting here.
+      const mtu = uplink.mtu - (peers.tunnelled.length > 0 ? vxlanOverhead : 0);
+      const written = await writeCniConfig({ confDir: options.cniConfDir, ipamDir, podCidrs, mtu });
+      if (written) logger.info({ podCidrs, mtu }, 'pod network configured');
+      markReady();
+    }
   };
   const loop = new SyncLoop({ sync, minInterval: 50, maxInterval: 60_000, logger });
+  const podRanges = clusterPodCidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
+  const concerns = ({ kind, name }: KernelEvent): boolean =>
+    // IPv4 routes vanish without an event of their own when a link goes down or loses its address.
+    kind === 'link' ||
+    kind === 'address' ||
+    (kind === 'route' && podRanges.some((range) => prefixContains(range, name))) ||
+    (kind === 'neighbour' && Number(name) === tunnelIndex);
+  const watch = watchKernel({
+    netlink,
+    concerns: (event) => masquerade.notice(event) || concerns(event),
+    poll: async () => differingSysctls(sysctls).join(),
+    onChange: () => loop.request(),
+    logger,
+  });
   const unsubscribe = nodeInformer.addHandler({
     onAdd: () => loop.request(),
     onUpdate: (node, old) => {
@@ -103,9 +144,11 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     ready,
     async stop() {
       unsubscribe();
+      watch.stop();
       if (options.informers === undefined) await informers.stop();
       await started;
       await loop.stop();
+      await Promise.all([firewall.stop(), hostPorts.stop()]);
     },
   };
 }
@@ -115,6 +158,7 @@ export async function removeNetwork(_logger: Logger): Promise<void> {
   const netlink = loadNetlink();
   await removeNetworkPolicy(netlink);
   await removeMasquerade(netlink);
+  await removeFirewallRules(netlink);
   await removeRoutes(netlink);
   await removeServiceLink(netlink);
 }
@@ -122,8 +166,4 @@ export async function removeNetwork(_logger: Logger): Promise<void> {
 /** What of a node the network depends on: nodes are updated every few seconds, and mostly it is not this. */
 function identity(node: Node): string {
   return `${podCidrsOf(node).join()} ${internalIpsOf(node).join()}`;
-}
-
-function families(cidrs: readonly string[]): ('ip' | 'ip6')[] {
-  return [...new Set(cidrs.map((cidr) => (cidr.includes(':') ? 'ip6' : 'ip')))];
 }

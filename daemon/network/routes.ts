@@ -2,17 +2,16 @@ import { createHash } from 'node:crypto';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { isNetlinkError, type Link, type Netlink, type RouteChange } from '../proxy/netlink.ts';
 import { parsePrefix } from '../proxy/nftables/addresses.ts';
-import { ensureServiceLink } from './service-address.ts';
+import { applyRouteChanges, routeProtocol } from './route-changes.ts';
+import { serviceLinkName } from './service-address.ts';
 import { isOnLink, type Uplink } from './uplink.ts';
 
-/** `RTPROT_*` value that marks routes as ours: those of others are never touched. */
-const routeProtocol = 98;
 const vxlanName = 'balsa-vxlan';
 const vxlanId = 1;
 /** The kernel's own default, which the field uses for pod networks; IANA's 4789 is often taken by the fabric below. */
-const vxlanPort = 8472;
+export const vxlanPort = 8472;
 /** Outer Ethernet, IPv4, UDP and VXLAN headers. */
-const vxlanOverhead = 50;
+export const vxlanOverhead = 50;
 
 export function podCidrsOf(node: Node): string[] {
   const cidrs = node.spec?.podCIDRs ?? [];
@@ -29,18 +28,23 @@ export function internalIpsOf(node: Node): string[] {
 export interface RoutesOptions {
   readonly netlink: Netlink;
   readonly own: Node;
-  readonly all: readonly Node[];
+  readonly peers: Peers;
   readonly uplink: Uplink;
-  readonly serviceCidrs: readonly string[];
 }
 
-/**
- * Ways to the pods of all other nodes: directly by the node's address where it is on our link, else through a VXLAN tunnel.
- * Ways to nodes that are gone are removed. `overhead`: bytes by which the tunnel shortens what fits a packet.
- */
-export async function syncRoutes(options: RoutesOptions): Promise<{ overhead: number }> {
-  const { netlink, own, all, uplink } = options;
-  const ownIp = internalIpsOf(own).find((ip) => !ip.includes(':'));
+/** Another node's pod CIDR, and that node's address of the same family. */
+export interface Peer {
+  readonly cidr: string;
+  readonly ip: string;
+}
+
+export interface Peers {
+  /** On our link. */
+  readonly direct: readonly Peer[];
+  readonly tunnelled: readonly Peer[];
+}
+
+export function peersOf(own: Node, all: readonly Node[], uplink: Uplink): Peers {
   const peers = all
     .filter((node) => node.metadata?.name !== own.metadata?.name)
     .flatMap((node) => {
@@ -50,61 +54,45 @@ export async function syncRoutes(options: RoutesOptions): Promise<{ overhead: nu
         return ip === undefined ? [] : [{ cidr, ip }];
       });
     });
-  const tunnelled = peers.filter((peer) => !isOnLink(uplink, peer.ip) && !peer.ip.includes(':'));
-  const wanted = new Map<string, RouteChange>();
-  for (const { cidr, ip } of peers) {
-    if (isOnLink(uplink, ip)) wanted.set(cidr, routeTo(cidr, ip, uplink.index));
-  }
-  if (tunnelled.length > 0 && ownIp !== undefined) {
-    const link = await ensureTunnel(netlink, ownIp, podCidrsOf(own), uplink);
-    for (const { cidr, ip } of tunnelled) {
-      // The far end's address inside the tunnel is the first of its pod CIDR; its link address follows from its node address.
-      const gateway = networkAddress(cidr);
-      await netlink.neighbourReplace({
-        family: 'ip',
-        index: link.index,
-        address: gateway,
-        linkAddress: tunnelLinkAddress(ip),
-      });
-      await netlink.neighbourReplace({
-        family: 'bridge',
-        index: link.index,
-        address: ip,
-        linkAddress: tunnelLinkAddress(ip),
-      });
-      wanted.set(cidr, { ...routeTo(cidr, gateway, link.index), onLink: true });
-    }
-    await removeStaleNeighbours(netlink, link, new Set(tunnelled.map((peer) => tunnelLinkAddress(peer.ip))));
-  }
-  for (const [cidr, route] of await serviceRoutes(netlink, options.serviceCidrs, internalIpsOf(own))) {
-    wanted.set(cidr, route);
-  }
-  await applyRoutes(netlink, wanted);
-  return { overhead: tunnelled.length > 0 ? vxlanOverhead : 0 };
+  return {
+    direct: peers.filter((peer) => isOnLink(uplink, peer.ip)),
+    tunnelled: peers.filter((peer) => !isOnLink(uplink, peer.ip) && !peer.ip.includes(':')),
+  };
 }
 
 /**
- * Processes of this node reach Services before their packets are translated, so there must be a way: without one, a host that
- * has no default route could not even begin to connect. It also keeps what is not translated from leaving the host.
+ * Routes to the pods of all other nodes: directly by the node's address where it is on our link, else through a VXLAN tunnel.
+ * Routes to nodes that are gone are removed. Returns the index of the tunnel's link, if there is one.
  */
-async function serviceRoutes(
-  netlink: Netlink,
-  cidrs: readonly string[],
-  nodeIps: readonly string[],
-): Promise<[string, RouteChange][]> {
-  if (cidrs.length === 0) return [];
-  const index = await ensureServiceLink(netlink);
-  const held = new Set((await netlink.addresses()).map((address) => address.address));
-  return cidrs.map((cidr) => {
-    const { destination, prefixLength } = splitCidr(cidr);
-    const source = nodeIps.find((ip) => held.has(ip) && ip.includes(':') === cidr.includes(':'));
-    const route = { destination, prefixLength, index, protocol: routeProtocol };
-    return [cidr, source === undefined ? route : { ...route, source }];
-  });
+export async function syncRoutes({ netlink, own, peers, uplink }: RoutesOptions): Promise<number | undefined> {
+  const ownIp = internalIpsOf(own).find((ip) => !ip.includes(':'));
+  const wanted = peers.direct.map(({ cidr, ip }) => routeTo(cidr, ip, uplink.index));
+  if (peers.tunnelled.length === 0 || ownIp === undefined) {
+    await applyRoutes(netlink, wanted);
+    await removeTunnel(netlink);
+    return undefined;
+  }
+  const link = await ensureTunnel(netlink, ownIp, podCidrsOf(own), uplink);
+  const { index } = link;
+  for (const { cidr, ip } of peers.tunnelled) {
+    // The far end's address inside the tunnel is the first of its pod CIDR; its link address follows from its node address.
+    const gateway = networkAddress(cidr);
+    const linkAddress = tunnelLinkAddress(ip);
+    await netlink.neighbourReplace({ family: 'ip', index, address: gateway, linkAddress });
+    await netlink.neighbourReplace({ family: 'bridge', index, address: ip, linkAddress });
+    wanted.push({ ...routeTo(cidr, gateway, index), onLink: true });
+  }
+  await removeStaleNeighbours(netlink, link, new Set(peers.tunnelled.map((peer) => tunnelLinkAddress(peer.ip))));
+  await applyRoutes(netlink, wanted);
+  return index;
 }
 
 export async function removeRoutes(netlink: Netlink): Promise<void> {
-  await applyRoutes(netlink, new Map());
+  await applyRoutes(netlink, []);
+  await removeTunnel(netlink);
+}
+
+async function removeTunnel(netlink: Netlink): Promise<void> {
   const tunnel = (await netlink.links()).find((link) => link.name === vxlanName);
   if (tunnel !== undefined) await netlink.linkDelete(tunnel.index);
 }
@@ -114,21 +102,12 @@ function routeTo(cidr: string, gateway: string, index: number): RouteChange {
   return { destination, prefixLength, gateway, index, protocol: routeProtocol };
 }
 
-async function applyRoutes(netlink: Netlink, wanted: ReadonlyMap<string, RouteChange>): Promise<void> {
-  const present = (await netlink.routes()).filter((route) => route.protocol === routeProtocol);
-  const nameOf = (route: RouteChange) => `${route.destination}/${route.prefixLength}`;
-  const wantedNames = new Map([...wanted.values()].map((route) => [nameOf(route), route]));
-  for (const route of present) {
-    const want = wantedNames.get(nameOf(route));
-    if (want !== undefined && want.gateway === route.gateway && want.index === route.index) {
-      wantedNames.delete(nameOf(route));
-    } else if (want === undefined) {
-      await netlink.routeDelete(route).catch((error: unknown) => {
-        if (!isNetlinkError(error, 'ESRCH')) throw error;
-      });
-    }
-  }
-  for (const route of wantedNames.values()) await netlink.routeReplace(route);
+/** Routes on the Service link are the proxy's. */
+async function applyRoutes(netlink: Netlink, wanted: readonly RouteChange[]): Promise<void> {
+  const routes = await netlink.routes();
+  const serviceLink = (await netlink.links()).find((link) => link.name === serviceLinkName);
+  const present = routes.filter((route) => route.protocol === routeProtocol && route.index !== serviceLink?.index);
+  await applyRouteChanges(netlink, present, wanted);
 }
 
 /** The tunnel as it should be: a VXLAN link's identity cannot be changed, so one that differs is made anew. */
@@ -140,7 +119,13 @@ async function ensureTunnel(
 ): Promise<Link> {
   const find = async () => (await netlink.links()).find((link) => link.name === vxlanName);
   let link = await find();
-  if (link !== undefined && (link.vxlanLocal !== ownIp || link.vxlanId !== vxlanId || link.vxlanPort !== vxlanPort)) {
+  if (
+    link !== undefined &&
+    (link.vxlanLocal !== ownIp ||
+      link.vxlanId !== vxlanId ||
+      link.vxlanPort !== vxlanPort ||
+      link.vxlanLink !== uplink.index)
+  ) {
     await netlink.linkDelete(link.index);
     link = undefined;
   }

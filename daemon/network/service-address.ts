@@ -1,4 +1,7 @@
+import type { Logger } from '../log/logger.ts';
+import { watchKernel } from '../proxy/kernel-watch.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { SyncLoop } from '../proxy/sync-loop.ts';
 
 /** Holds addresses of Services that this node answers itself, such as the cluster DNS. */
 export const serviceLinkName = 'balsa-services';
@@ -6,7 +9,37 @@ export const serviceLinkName = 'balsa-services';
 /** Makes a Service's address one of this host, on a link of its own, so that a process here can listen on it. */
 export async function addServiceAddress(address: string, netlink: Netlink = loadNetlink()): Promise<void> {
   const index = await ensureServiceLink(netlink);
-  await netlink.addressReplace({ index, address, prefixLength: address.includes(':') ? 128 : 32 });
+  await netlink.addressReplace({
+    index,
+    address,
+    prefixLength: address.includes(':') ? 128 : 32,
+    deprecated: address.includes(':'),
+  });
+}
+
+/** Adds the address again whenever it or its link is removed. Sockets that are bound to it go on working. */
+export function keepServiceAddress(address: string, logger: Logger): { stop(): Promise<void> } {
+  const netlink = loadNetlink();
+  const loop = new SyncLoop({
+    sync: () => addServiceAddress(address, netlink),
+    minInterval: 50,
+    maxInterval: 60_000,
+    logger,
+  });
+  const watch = watchKernel({
+    netlink,
+    concerns: ({ kind, name }) =>
+      (kind === 'link' && name === serviceLinkName) || (kind === 'address' && name === address),
+    onChange: () => loop.request(),
+    logger,
+  });
+  loop.request();
+  return {
+    stop() {
+      watch.stop();
+      return loop.stop();
+    },
+  };
 }
 
 export async function removeServiceLink(netlink: Netlink = loadNetlink()): Promise<void> {

@@ -1,22 +1,25 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFileSync, writeFileSync } from 'node:fs';
 
-/** Kernel settings of this network namespace that pods need. */
-const settings = {
-  ip: { 'net/ipv4/ip_forward': '1' },
-  // Only where pods have IPv6: a forwarding host no longer takes its own address from router advertisements.
-  ip6: { 'net/ipv6/conf/all/forwarding': '1' },
-} as const;
+/** Values by their path below `/proc/sys`. */
+export type Sysctls = Readonly<Record<string, string>>;
 
-/** Yields the names of those changed. */
-export async function applySysctls(families: readonly ('ip' | 'ip6')[]): Promise<string[]> {
-  const changed: string[] = [];
-  for (const family of families) {
-    for (const [name, value] of Object.entries(settings[family])) {
-      const file = `/proc/sys/${name}`;
-      if ((await readFile(file, 'utf8')).trim() === value) continue;
-      await writeFile(file, value);
-      changed.push(name.replaceAll('/', '.'));
-    }
-  }
-  return changed;
+/** Kernel settings of this network namespace that pods with addresses of these CIDRs need. */
+export function forwardingSysctls(podCidrs: readonly string[]): Sysctls {
+  // IPv6 only where pods have it: a forwarding host no longer takes its own address from router advertisements.
+  return Object.fromEntries(
+    podCidrs.map((cidr) => [cidr.includes(':') ? 'net/ipv6/conf/all/forwarding' : 'net/ipv4/ip_forward', '1']),
+  );
+}
+
+/** Returns the paths of those that have another value. */
+export function differingSysctls(sysctls: Sysctls): string[] {
+  return Object.keys(sysctls).filter((name) => readFileSync(`/proc/sys/${name}`, 'utf8').trim() !== sysctls[name]);
+}
+
+/** Returns the names of those changed. */
+export function applySysctls(sysctls: Sysctls): string[] {
+  return differingSysctls(sysctls).map((name) => {
+    writeFileSync(`/proc/sys/${name}`, sysctls[name]!);
+    return name.replaceAll('/', '.');
+  });
 }

@@ -1,5 +1,6 @@
 import type { Netlink } from '../proxy/netlink.ts';
 import { type Prefix, parsePrefix, prefixContains } from '../proxy/nftables/addresses.ts';
+import { mainTable } from './route-changes.ts';
 
 /** The link that leads to the other nodes. */
 export interface Uplink {
@@ -9,14 +10,15 @@ export interface Uplink {
   readonly onLink: readonly Prefix[];
 }
 
-const mainTable = 254;
 const loopbackIndex = 1;
 const defaultMtu = 1500;
 
 /** The link that has one of the node's addresses, else that of the default route. */
 export async function uplinkOf(netlink: Netlink, nodeIps: readonly string[]): Promise<Uplink> {
-  const [links, addresses, routes] = await Promise.all([netlink.links(), netlink.addresses(), netlink.routes()]);
+  const [links, addresses] = await Promise.all([netlink.links(), netlink.addresses()]);
   const own = addresses.find((address) => address.index !== loopbackIndex && nodeIps.includes(address.address));
+  // There is a route for each Service: they are read only when needed.
+  const routes = own === undefined ? await netlink.routes() : [];
   const standard = routes.find((route) => route.table === mainTable && route.prefixLength === 0 && route.index > 0);
   const index = own?.index ?? standard?.index;
   const link = links.find((candidate) => candidate.index === index);

@@ -1,4 +1,3 @@
-import { writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
@@ -9,11 +8,14 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../log/logger.ts';
 import { metrics as processMetrics } from '../metrics/metrics.ts';
 import { serveMetrics } from '../metrics/metrics-server.ts';
+import { applySysctls, differingSysctls, type Sysctls } from '../network/sysctls.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
 import { HealthCheckServers, healthzListener, ProxyHealth } from './health-server.ts';
+import { watchKernel } from './kernel-watch.ts';
 import { createProxyMetrics, type ProxyMetrics } from './metrics.ts';
 import { loadNetlink, type Netlink } from './netlink.ts';
-import { internalEndpoints, type ServiceRules } from './service-rules.ts';
+import { ServiceRoutes } from './service-routes.ts';
+import { internalEndpoints, type RuleBackend, type ServiceRules } from './service-rules.ts';
 import { ServiceTable } from './service-table.ts';
 import { forgetStaleConnections } from './stale-connections.ts';
 import { SyncLoop } from './sync-loop.ts';
@@ -39,6 +41,8 @@ export interface ProxyOptions {
 }
 
 export interface Proxy {
+  /** The backend in use. */
+  readonly mode: RuleBackend['name'];
   /** Resolves once the kernel has been programmed for the first time. */
   readonly synced: Promise<void>;
   /** Nodes that answer nothing: their pods get no new connections from here while a Service has others. */
@@ -63,7 +67,8 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     clusterPodCidrs: options.clusterPodCidr.split(','),
     nodeIps,
   });
-  await allowLoopbackNodePorts(logger);
+  const sysctls = allowLoopbackNodePorts(logger);
+  const routes = new ServiceRoutes(netlink, nodeIps);
 
   const health = new ProxyHealth();
   const healthChecks = new HealthCheckServers(logger, health);
@@ -72,6 +77,9 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   let triggers: number[] = [];
   let nodeEligible = true;
   let informersReady = false;
+  let kernelChanged = false;
+  let verifiedAt = Number.NEGATIVE_INFINITY;
+  const maxInterval = options.maxSyncInterval ?? 30_000;
   let firstSync: () => void = () => {};
   const synced = new Promise<void>((resolve) => {
     firstSync = resolve;
@@ -82,19 +90,25 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     const start = performance.now();
     const seen = triggers;
     triggers = [];
+    const verify = kernelChanged || start - verifiedAt >= maxInterval;
+    kernelChanged = false;
+    if (verify) verifiedAt = start;
     try {
       const desired = table.rules();
-      // A round without a change is there to see whether another program interfered.
-      if (desired.ports === programmed.ports && !(await backend.intact())) {
-        logger.warn('the rules were changed by another program: writing them anew');
-      }
+      if (verify && applySysctls(sysctls).length > 0) watch.wrote();
+      const lost = verify && !(await backend.intact());
+      if (lost && programmed.ports.size > 0) logger.warn('restoring Service rules that another program changed');
       const applied = await backend.sync(desired);
-      const forgotten = await forgetStaleConnections(netlink, programmed, desired, nodeIps);
+      if (backend.poll !== undefined && applied.added + applied.removed > 0) watch.wrote();
+      // UDP flows that began while the rules were lost would stay untranslated.
+      const before = lost ? { ports: new Map() } : programmed;
+      const forgotten = await forgetStaleConnections(netlink, before, desired, nodeIps);
       for (const [family, count] of forgotten) {
         metrics.cleanedConntrackEntries.inc({ ip_family: family === 'ip' ? 'IPv4' : 'IPv6' }, count);
       }
       programmed = desired;
       healthChecks.sync(table.healthChecks());
+      await routes.sync(desired, verify);
       const seconds = (performance.now() - start) / 1000;
       metrics.syncDuration.observe(seconds);
       (applied.full ? metrics.fullSyncDuration : metrics.partialSyncDuration).observe(seconds);
@@ -112,6 +126,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
       firstSync();
     } catch (error) {
       triggers = [...seen, ...triggers];
+      kernelChanged ||= verify;
       metrics.syncFailures.inc();
       throw error;
     }
@@ -119,7 +134,17 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   const loop = new SyncLoop({
     sync,
     minInterval: options.minSyncInterval ?? 20,
-    maxInterval: options.maxSyncInterval ?? 30_000,
+    maxInterval,
+    logger,
+  });
+  const watch = watchKernel({
+    netlink,
+    concerns: (event) => backend.notice(event) || routes.concerns(event),
+    poll: async () => `${differingSysctls(sysctls)} ${await backend.poll?.()}`,
+    onChange: () => {
+      kernelChanged = true;
+      loop.request();
+    },
     logger,
   });
   const request = () => {
@@ -196,11 +221,13 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     (error: unknown) => logger.error({ err: error }, 'the proxy cannot read Services'),
   );
   return {
+    mode: backend.name,
     synced,
     avoid(silentNodes) {
       if (table.setSilentNodes(silentNodes)) request();
     },
     async stop() {
+      watch.stop();
       for (const stop of unsubscribe) stop();
       if (options.informers === undefined) await informers.stop();
       await started;
@@ -220,12 +247,16 @@ export async function removeProxyRules(logger: Logger): Promise<void> {
 
 /**
  * Lets connections to a node port on 127.0.0.1 be sent to a pod. The backends drop packets that would abuse it (CVE-2020-8558).
+ * Returns the settings to keep.
  */
-async function allowLoopbackNodePorts(logger: Logger): Promise<void> {
+function allowLoopbackNodePorts(logger: Logger): Sysctls {
+  const sysctls = { 'net/ipv4/conf/all/route_localnet': '1' };
   try {
-    await writeFile('/proc/sys/net/ipv4/conf/all/route_localnet', '1');
+    applySysctls(sysctls);
+    return sysctls;
   } catch (error) {
     logger.warn({ err: error }, 'node ports will not answer on 127.0.0.1');
+    return {};
   }
 }
 

@@ -1,3 +1,5 @@
+import type { KernelEvent } from './netlink.ts';
+
 /**
  * What the kernel of one node should do for Services: the desired state that every `RuleBackend` programs. Plain data in
  * which nothing names a backend. An unchanged Service keeps its `ServicePortRule` objects from one state to the next, so a
@@ -81,7 +83,11 @@ export interface Applied {
 export interface RuleBackend {
   readonly name: 'nftables' | 'iptables' | 'ipvs';
   sync(desired: ServiceRules): Promise<Applied>;
-  /** True when the kernel still holds what was written last, as far as can be told cheaply. */
+  /** Takes note of a change by another program. True: it may have touched the rules, so `intact` should be asked. */
+  notice(event: KernelEvent): boolean;
+  /** For rules whose changes send no events: a text that changes with them. */
+  poll?(): Promise<string>;
+  /** True when the kernel still holds what was written last; otherwise the next `sync` writes everything. */
   intact(): Promise<boolean>;
   /** Removes everything the backend ever wrote. */
   cleanup(): Promise<void>;

@@ -16,7 +16,7 @@ export class SyncLoop {
   #dueAt = Number.POSITIVE_INFINITY;
   #running: Promise<void> | undefined;
   #requested = false;
-  #lastEnd = 0;
+  #lastEnd = Number.NEGATIVE_INFINITY;
   #failures = 0;
   #stopped = false;
 

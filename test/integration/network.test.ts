@@ -1,13 +1,15 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
 import path from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/fake-client.ts';
+import { virtualAddress } from '../../daemon/loadbalancer/virtual-address.ts';
 import { type Network, removeNetwork, startNetwork } from '../../daemon/network/network.ts';
-import { loadNetlink } from '../../daemon/proxy/netlink.ts';
+import { type KernelEvent, loadNetlink } from '../../daemon/proxy/netlink.ts';
+import { eventually } from './cluster/test-node.ts';
 import { cni, cniBinDir } from './network-lab/cni.ts';
 import { Agent, run } from './network-lab/lab.ts';
 import { inPrivateNetwork } from './network-lab/private-network.ts';
@@ -74,7 +76,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await world.listen(80);
 
   const client = new FakeClient();
-  const start = async (cluster = client) => {
+  const start = async (cluster = client, log = logger) => {
     const network = await startNetwork({
       client: cluster,
       nodeName: 'node0',
@@ -84,7 +86,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       clusterPodCidr: '10.244.0.0/16',
       serviceCidr: '10.96.0.0/12',
       netlink,
-      logger,
+      logger: log,
     });
     running.push(network);
     return network;
@@ -105,7 +107,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal(plugins[0]!.mtu, 1400);
     t.match(plugins[0]!.ipam, { type: 'host-local', ranges: [[{ subnet: '10.244.3.0/24' }]] });
     t.equal(readFileSync('/proc/sys/net/ipv4/ip_forward', 'utf8').trim(), '1');
-    t.match(run('ip', 'route', 'show', '10.96.0.0/12'), /dev balsa-services proto 98 .*src 192\.0\.2\.1/);
+    t.equal(run('ip', 'route', 'show', '10.96.0.0/12'), '', 'the Service CIDR is not taken as a whole');
   });
 
   await t.test(
@@ -165,10 +167,92 @@ if (inPrivateNetwork(t, import.meta.url)) {
     },
   );
 
+  const setAddress = async (name: string, address: string) => {
+    const status = { addresses: [{ type: 'InternalIP', address }] };
+    await client.update(nodes, { ...(await client.get(nodes, { name })), status }, { subresource: 'status' });
+  };
+  /** The timeout is shorter than the periodic check's interval. */
+  const shows = (command: string, pattern: RegExp) =>
+    eventually(`${command}: ${pattern}`, async () => pattern.test(run('sh', '-c', command)), 40_000);
+
+  await t.test('routes, the tunnel and firewall rules follow the addresses of nodes', async (t) => {
+    run('iptables-nft', '-P', 'INPUT', 'DROP');
+    await client.create(nodes, node('node1', '192.0.2.7', '10.244.7.0/24'));
+    await client.create(nodes, node('node2', '203.0.113.9', '10.244.9.0/24'));
+    await shows('iptables-nft -S BALSA-INPUT', /-s 203\.0\.113\.9\/32 -p udp/);
+    await setAddress('node1', '192.0.2.8');
+    await setAddress('node2', '203.0.113.10');
+    await shows('ip route', /10\.244\.7\.0\/24 via 192\.0\.2\.8 /);
+    await shows('bridge fdb show dev balsa-vxlan', /^\S+ dst 203\.0\.113\.10 self permanent\s*$/);
+    await shows('iptables-nft -S BALSA-INPUT | grep VXLAN', /^.*203\.0\.113\.10.*\n$/);
+
+    run('sh', '-c', 'ip address flush dev uplink; ip address add 192.0.2.2/24 dev uplink');
+    await setAddress('node0', '192.0.2.2');
+    await shows('ip -d link show balsa-vxlan', /local 192\.0\.2\.2 /);
+    await shows('ip route', /10\.244\.7\.0\/24 via 192\.0\.2\.8 /);
+    t.pass();
+  });
+
+  await t.test('routes to nodes and the tunnel are restored', async (t) => {
+    for (const damage of [
+      'ip route flush proto 98',
+      'ip link delete balsa-vxlan',
+      'ip link set uplink down; ip link set uplink up',
+      'ip neighbour delete 10.244.9.0 dev balsa-vxlan',
+      "bridge fdb delete $(bridge fdb show dev balsa-vxlan | cut -d' ' -f1) dev balsa-vxlan",
+    ]) {
+      run('sh', '-ec', damage);
+      await shows('ip route', /10\.244\.7\.0\/24 via 192.*\n10\.244\.9\.0\/24 via/);
+      await shows('ip neighbour show dev balsa-vxlan', /10\.244\.9\.0 .*PERMANENT/);
+      await shows('bridge fdb show dev balsa-vxlan', /dst 203\.0\.113\.10/);
+      t.pass(damage);
+    }
+  });
+
+  await t.test("the monitor reports others' changes and not ours", async (t) => {
+    const events: KernelEvent[] = [];
+    const stop = netlink.monitor('nftables', (some) => events.push(...some));
+    const table = { family: 'ip', table: 'ours' } as const;
+    await netlink.nftablesCommit([{ operation: 'addTable', ...table }]);
+    await netlink.nftablesCommit([{ operation: 'deleteTable', ...table }]);
+    run('nft', 'add table ip theirs');
+    await eventually('the event arrives', async () => events.some(({ name }) => name === 'theirs'));
+    stop();
+    t.notOk(events.some(({ name }) => name === 'ours'));
+  });
+
+  await t.test('a virtual address is not listed as an address of its link', async (t) => {
+    const { index } = (await netlink.links()).find(({ name }) => name === 'uplink')!;
+    for (const address of ['192.0.2.200', '2001:db8::200'])
+      await netlink.addressReplace(virtualAddress(index, address));
+    const listed = () => networkInterfaces()['uplink']?.filter(({ family }) => family === 'IPv4');
+    t.same(
+      (await eventually('the link is running', async () => listed())).map(({ address }) => address),
+      ['192.0.2.2'],
+    );
+    t.match(run('ip', 'address', 'show', 'uplink'), /192\.0\.2\.200\/32.*2001:db8::200\/128 .*deprecated/s);
+  });
+
+  await t.test('a host without iptables and nft gets its network, and no error', async (t) => {
+    await running.pop()!.stop();
+    const problems: string[] = [];
+    const { PATH } = process.env;
+    process.env['PATH'] = directory;
+    try {
+      const network = await start(client, pino({ level: 'warn' }, { write: (line) => problems.push(line) }));
+      await network.ready;
+      await network.stop();
+    } finally {
+      process.env['PATH'] = PATH;
+    }
+    t.same(problems, []);
+  });
+
   await t.test('removal leaves nothing', async (t) => {
     await running.pop()!.stop();
     await removeNetwork(logger);
     t.notMatch(run('nft', 'list', 'tables'), /balsa/);
+    t.notMatch(run('iptables-nft-save'), /BALSA/);
     t.notMatch(run('ip', 'link'), /balsa/);
     t.equal(run('ip', 'route', 'show', 'proto', '98'), '');
   });

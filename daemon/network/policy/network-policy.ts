@@ -5,10 +5,11 @@ import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import type { Logger } from '../../log/logger.ts';
 import { ipFamilies } from '../../proxy/ip-families.ts';
+import { touchesTable, watchKernel } from '../../proxy/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../../proxy/netlink.ts';
 import { SyncLoop } from '../../proxy/sync-loop.ts';
 import { policyRules } from './policy-rules.ts';
-import { PolicyTable } from './policy-table.ts';
+import { PolicyTable, tableName } from './policy-table.ts';
 
 export interface NetworkPolicyOptions {
   /** May list and watch the pods and namespaces of the whole cluster: policies select peers among all of them. */
@@ -39,6 +40,7 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
   const policyInformer = informers.informer(networkpolicies);
   const tables = ipFamilies().map((family) => new PolicyTable(netlink, family));
   let ready = false;
+  let changedByOthers = false;
   let markSynced: () => void = () => {};
   const synced = new Promise<void>((resolve) => {
     markSynced = resolve;
@@ -52,6 +54,8 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
       pods: podInformer.lister.list(),
       namespaces: namespaceInformer.lister.list(),
     });
+    if (changedByOthers) for (const table of tables) table.invalidate();
+    changedByOthers = false;
     for (const table of tables) {
       await table.intact();
       await table.sync(rules);
@@ -60,6 +64,15 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
   };
   const loop = new SyncLoop({ sync, minInterval: 20, maxInterval: 30_000, logger });
   const request = () => loop.request();
+  const watch = watchKernel({
+    netlink,
+    concerns: (event) => touchesTable(event, tableName),
+    onChange: () => {
+      changedByOthers = true;
+      request();
+    },
+    logger,
+  });
   const always = { onAdd: request, onUpdate: request, onDelete: request };
   const unsubscribe = [
     policyInformer.addHandler(always),
@@ -81,6 +94,7 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
   return {
     synced,
     async stop() {
+      watch.stop();
       for (const stop of unsubscribe) stop();
       if (options.informers === undefined) await informers.stop();
       await started;

@@ -100,6 +100,11 @@ export class PolicyTable {
     this.#written = after;
   }
 
+  /** Makes the next `sync` replace the table. */
+  invalidate(): void {
+    this.#written = undefined;
+  }
+
   /** True when the kernel still has the table, if there should be one. */
   async intact(): Promise<boolean> {
     if (this.#written === undefined) return false;

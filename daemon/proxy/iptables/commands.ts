@@ -4,6 +4,10 @@ import type { IpFamily } from '../service-rules.ts';
 /** Which implementation: the host's default, or one by name. */
 export type IptablesVariant = '' | 'nft' | 'legacy';
 
+export function isMissingProgram(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+}
+
 /** The `iptables` programs of one family. Each call waits for the lock that legacy iptables needs. */
 export class IptablesCommands {
   readonly #prefix: string;
@@ -11,6 +15,19 @@ export class IptablesCommands {
   constructor(family: IpFamily, variant: IptablesVariant) {
     const name = family === 'ip' ? 'iptables' : 'ip6tables';
     this.#prefix = variant === '' ? name : `${name}-${variant}`;
+  }
+
+  /** The variant's programs under their own names, else under the plain ones; undefined when the host has neither. */
+  static async find(family: IpFamily, variant: 'nft' | 'legacy'): Promise<IptablesCommands | undefined> {
+    for (const commands of [new IptablesCommands(family, variant), new IptablesCommands(family, '')]) {
+      try {
+        const version = await commands.#run(commands.#prefix, ['--version']);
+        if (version.includes('nf_tables') === (variant === 'nft')) return commands;
+      } catch (error) {
+        if (!isMissingProgram(error)) throw error;
+      }
+    }
+    return undefined;
   }
 
   /** Applies the input's tables, each in one step, leaving chains alone that it does not name. */

@@ -1,10 +1,15 @@
 import type { Logger } from '../../log/logger.ts';
 import { ipFamilies } from '../ip-families.ts';
+import { touchesTable } from '../kernel-watch.ts';
+import { type KernelEvent, loadNetlink, type Netlink } from '../netlink.ts';
 import type { Applied, IpFamily, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { type IptablesRules, iptablesRules, jumps, type TableRules } from './chains.ts';
 import { IptablesCommands, type IptablesVariant } from './commands.ts';
+import { pollLegacyTables } from './legacy-tables.ts';
+import { hasJump, parseSavedTable } from './saved-table.ts';
 
 export interface IptablesOptions {
+  readonly netlink?: Netlink;
   readonly logger: Logger;
   readonly clusterPodCidrs: readonly string[];
   readonly nodeIps: readonly string[];
@@ -56,16 +61,26 @@ export class IptablesBackend implements RuleBackend {
     return { added, removed, full, conflicts: [] };
   }
 
+  notice(event: KernelEvent): boolean {
+    return tables.some((table) => touchesTable(event, table));
+  }
+
+  poll(): Promise<string> {
+    return pollLegacyTables(this.#options.netlink ?? loadNetlink(), tables);
+  }
+
   async intact(): Promise<boolean> {
     for (const family of this.#families) {
-      if (family.written === undefined) return false;
       for (const table of tables) {
-        if (await family.commands.try('-t', table, '-S', canary)) continue;
-        family.written = undefined;
-        return false;
+        if (family.written === undefined) break;
+        const saved = parseSavedTable(await family.commands.save(table));
+        const complete =
+          [...family.written[table]].every(([chain, rules]) => saved.chains.get(chain)?.length === rules.length) &&
+          jumps.every((jump) => jump.table !== table || hasJump(saved, jump.from, jump.to));
+        if (!complete) family.written = undefined;
       }
     }
-    return true;
+    return this.#families.every(({ written }) => written !== undefined);
   }
 
   async cleanup(): Promise<void> {

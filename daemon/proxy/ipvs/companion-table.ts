@@ -78,6 +78,11 @@ export class CompanionTable {
     this.#written = text;
   }
 
+  /** Makes the next `sync` write the table. */
+  invalidate(): void {
+    this.#written = undefined;
+  }
+
   async intact(): Promise<boolean> {
     if (this.#written === undefined) return false;
     if ((await this.#netlink.nftablesTable(this.#family, tableName)) !== null) return true;

@@ -1,10 +1,19 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { Logger } from '../../log/logger.ts';
+import { applySysctls, differingSysctls, type Sysctls } from '../../network/sysctls.ts';
 import { ipFamilies } from '../ip-families.ts';
-import { type IpvsChange, type IpvsService, type IpvsServiceKey, isNetlinkError, type Netlink } from '../netlink.ts';
+import { touchesTable } from '../kernel-watch.ts';
+import {
+  type IpvsChange,
+  type IpvsService,
+  type IpvsServiceKey,
+  isNetlinkError,
+  type KernelEvent,
+  type Netlink,
+} from '../netlink.ts';
 import { parsePrefix } from '../nftables/addresses.ts';
 import type { Applied, IpFamily, RuleBackend, ServiceRules } from '../service-rules.ts';
-import { CompanionTable } from './companion-table.ts';
+import { CompanionTable, tableName } from './companion-table.ts';
 import { type IpvsRules, ipvsRules, type VirtualService } from './virtual-services.ts';
 
 export interface IpvsOptions {
@@ -21,14 +30,14 @@ const linkName = 'balsa-ipvs';
 /** Milliseconds that connections of a removed endpoint have to end by themselves. */
 const drainTime = 60_000;
 
-const settings: readonly (readonly [string, string])[] = [
+const settings: Sysctls = {
   // Masquerading needs connections that conntrack knows.
-  ['net/ipv4/vs/conntrack', '1'],
-  ['net/ipv4/vs/conn_reuse_mode', '0'],
+  'net/ipv4/vs/conntrack': '1',
+  'net/ipv4/vs/conn_reuse_mode': '0',
   // A client does not stay with an endpoint that is gone.
-  ['net/ipv4/vs/expire_nodest_conn', '1'],
-  ['net/ipv4/vs/expire_quiescent_template', '1'],
-];
+  'net/ipv4/vs/expire_nodest_conn': '1',
+  'net/ipv4/vs/expire_quiescent_template': '1',
+};
 
 /**
  * Services as virtual services of IPVS, for those who want its schedulers. The addresses of Services become addresses of this
@@ -43,6 +52,7 @@ export class IpvsBackend implements RuleBackend {
   readonly #now: () => number;
   readonly #drainingSince = new Map<string, number>();
   #known = false;
+  #tableChanged = false;
 
   constructor(options: IpvsOptions) {
     this.#netlink = options.netlink;
@@ -60,7 +70,7 @@ export class IpvsBackend implements RuleBackend {
     this.#known = false;
     const present = await this.#netlink.ipvsServices();
     if (present === null) throw new Error('this kernel has no IPVS');
-    if (full) for (const [name, value] of settings) await writeFile(`/proc/sys/${name}`, value);
+    applySysctls(settings);
     const index = await this.#ensureLink();
     const rules = ipvsRules(desired.ports.values(), await this.#nodeAddresses(index));
     // The table first: a connection that gets through before it would not be masqueraded.
@@ -74,7 +84,22 @@ export class IpvsBackend implements RuleBackend {
     return { added: changes.length - removed, removed, full, conflicts: [] };
   }
 
+  /** Each `sync` reads the link, the addresses and the virtual services from the kernel. */
+  notice(event: KernelEvent): boolean {
+    const touched = touchesTable(event, tableName);
+    this.#tableChanged ||= touched;
+    return touched || event.kind === 'address' || (event.kind === 'link' && event.name === linkName);
+  }
+
+  async poll(): Promise<string> {
+    const listing = await readFile('/proc/net/ip_vs', 'utf8');
+    // The last two columns of a destination count its connections.
+    return `${differingSysctls(settings)} ${listing.replace(/ \d+ +\d+ *$/gm, '')}`;
+  }
+
   async intact(): Promise<boolean> {
+    if (this.#tableChanged) for (const table of this.#tables) table.invalidate();
+    this.#tableChanged = false;
     if (!this.#known) return false;
     for (const table of this.#tables) {
       if (await table.intact()) continue;
@@ -153,8 +178,8 @@ export class IpvsBackend implements RuleBackend {
       await this.#netlink.linkAdd({ name: linkName, kind: 'dummy' });
       link = await find();
       if (link === undefined) throw new Error(`the link ${linkName} vanished`);
-      await this.#netlink.linkSet({ index: link.index, up: true });
     }
+    if ((link.flags & 1) === 0) await this.#netlink.linkSet({ index: link.index, up: true });
     return link.index;
   }
 

@@ -1,6 +1,13 @@
 import type { Logger } from '../../log/logger.ts';
 import { ipFamilies } from '../ip-families.ts';
-import { isNetlinkError, type Netlink, type NftablesElements, type NftablesOperation } from '../netlink.ts';
+import { touchesTable } from '../kernel-watch.ts';
+import {
+  isNetlinkError,
+  type KernelEvent,
+  type Netlink,
+  type NftablesElements,
+  type NftablesOperation,
+} from '../netlink.ts';
 import type { Applied, IpFamily, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { parsePrefix } from './addresses.ts';
 import { affinityTargets } from './elements.ts';
@@ -32,6 +39,7 @@ export class NftablesBackend implements RuleBackend {
   readonly #states = new Map<IpFamily, TableState>();
   readonly #handles = new Map<IpFamily, number | null>();
   #written: ReadonlyMap<string, ServicePortRule> = new Map();
+  #changedByOthers = false;
 
   constructor(options: NftablesOptions) {
     this.#netlink = options.netlink;
@@ -60,7 +68,15 @@ export class NftablesBackend implements RuleBackend {
     }
   }
 
+  notice(event: KernelEvent): boolean {
+    const touched = touchesTable(event, tableName);
+    this.#changedByOthers ||= touched;
+    return touched;
+  }
+
   async intact(): Promise<boolean> {
+    if (this.#changedByOthers) this.#forget();
+    this.#changedByOthers = false;
     if (this.#states.size === 0) return false;
     for (const { family } of this.#layouts) {
       const handle = await this.#netlink.nftablesTable(family, tableName);

@@ -1,0 +1,11 @@
+import type { AddressChange } from '../proxy/netlink.ts';
+import { fullPrefix } from './address-pool.ts';
+
+/**
+ * An address that moves between nodes, marked so that nobody takes it for this node's own: `os.networkInterfaces()` lists an
+ * IPv4 one apart from its link, and the kernel does not choose an IPv6 one as a source.
+ */
+export function virtualAddress(index: number, address: string): AddressChange {
+  const marks = address.includes(':') ? { deprecated: true } : { label: 'balsa-vip' };
+  return { index, address, prefixLength: fullPrefix(address), ...marks };
+}

@@ -1,0 +1,32 @@
+import { ipFamilies } from '../../proxy/ip-families.ts';
+import { IptablesCommands } from '../../proxy/iptables/commands.ts';
+import { hasLegacyTable } from '../../proxy/iptables/legacy-tables.ts';
+import type { Netlink } from '../../proxy/netlink.ts';
+import type { IpFamily } from '../../proxy/service-rules.ts';
+
+/** A filter table of iptables. A host may have one of each variant, and a packet has to pass both. */
+export interface FilterTable {
+  readonly family: IpFamily;
+  readonly variant: 'legacy' | 'nft';
+  /** Such as `ip6tables-legacy`. */
+  readonly name: string;
+  /** Undefined: the host has no program for this variant. */
+  readonly commands: IptablesCommands | undefined;
+}
+
+/** The filter tables that exist. On a host without one, this starts no process and creates nothing. */
+export async function findFilterTables(netlink: Netlink): Promise<FilterTable[]> {
+  const tables: FilterTable[] = [];
+  for (const family of ipFamilies()) {
+    const exists = {
+      legacy: await hasLegacyTable(family, 'filter'),
+      nft: (await netlink.nftablesTable(family, 'filter')) !== null,
+    };
+    for (const variant of ['legacy', 'nft'] as const) {
+      if (!exists[variant]) continue;
+      const commands = await IptablesCommands.find(family, variant);
+      tables.push({ family, variant, name: `${family}tables-${variant}`, commands });
+    }
+  }
+  return tables;
+}

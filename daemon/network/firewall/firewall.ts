@@ -1,0 +1,117 @@
+import type { Logger } from '../../log/logger.ts';
+import type { IptablesCommands } from '../../proxy/iptables/commands.ts';
+import { pollLegacyTables } from '../../proxy/iptables/legacy-tables.ts';
+import { parseSavedTable, type SavedTable } from '../../proxy/iptables/saved-table.ts';
+import { touchesTable, watchKernel } from '../../proxy/kernel-watch.ts';
+import type { Netlink } from '../../proxy/netlink.ts';
+import { SyncLoop } from '../../proxy/sync-loop.ts';
+import { acceptRules, installLines, removeLines } from './accept-rules.ts';
+import { findFilterTables } from './filter-tables.ts';
+import { findBlockingFirewalls } from './nftables-firewalls.ts';
+
+export interface FirewallOptions {
+  readonly netlink: Netlink;
+  readonly clusterPodCidrs: readonly string[];
+  readonly logger: Logger;
+}
+
+export interface Firewall {
+  /** The addresses of the nodes behind the VXLAN tunnel. Nothing is written before the first call. */
+  setTunnelPeers(addresses: readonly string[]): void;
+  stop(): Promise<void>;
+}
+
+/**
+ * Lets pod traffic pass the host's firewall: keeps accept rules in every iptables filter table that the host has, and logs
+ * the commands for firewalls of other kinds. The rules stay when it stops.
+ */
+export function startFirewall({ netlink, clusterPodCidrs, logger }: FirewallOptions): Firewall {
+  let tunnelPeers: readonly string[] | undefined;
+  const withoutProgram = new Set<string>();
+  const sync = async (): Promise<void> => {
+    if (tunnelPeers === undefined) return;
+    const failures: unknown[] = [];
+    for (const { family, variant, name, commands } of await findFilterTables(netlink)) {
+      const inFamily = (address: string): boolean => address.includes(':') === (family === 'ip6');
+      const podCidr = clusterPodCidrs.find(inFamily);
+      if (podCidr === undefined) continue;
+      if (commands === undefined) {
+        // An nftables table of that name need not come from iptables.
+        const level = variant === 'legacy' ? 'warn' : 'info';
+        if (!withoutProgram.has(name))
+          logger[level](`no accept rules for pods in table filter: ${name} is not installed`);
+        withoutProgram.add(name);
+        continue;
+      }
+      const rules = acceptRules(podCidr, tunnelPeers.filter(inFamily));
+      try {
+        if (!(await change(commands, (table) => installLines(table, rules)))) continue;
+        logger.info({ firewall: name }, 'added accept rules for pods to the host firewall');
+        watch.wrote();
+      } catch (error) {
+        failures.push(error);
+      }
+    }
+    if (failures.length > 0) throw failures[0];
+  };
+  const loop = new SyncLoop({ sync, minInterval: 200, maxInterval: 60_000, logger });
+  const watch = watchKernel({
+    netlink,
+    concerns: (event) => touchesTable(event, 'filter'),
+    poll: () => pollLegacyTables(netlink, ['filter']),
+    onChange: () => loop.request(),
+    logger,
+  });
+
+  let reported = new Set<string>();
+  const report = async (): Promise<void> => {
+    const firewalls = await findBlockingFirewalls(clusterPodCidrs);
+    for (const { name, commands } of firewalls) {
+      if (!reported.has(name)) logger.warn(`${name} denies pod traffic; to allow it, run: ${commands.join(' && ')}`);
+    }
+    reported = new Set(firewalls.map(({ name }) => name));
+  };
+  const reports = new SyncLoop({ sync: report, minInterval: 5000, maxInterval: 3_600_000, logger });
+  const reportWatch = watchKernel({
+    netlink,
+    concerns: ({ kind, name }) => kind === 'table' && name !== 'nat',
+    onChange: () => reports.request(),
+    logger,
+  });
+  reports.request();
+  return {
+    setTunnelPeers(addresses) {
+      if (tunnelPeers?.join() === addresses.join()) return;
+      tunnelPeers = addresses;
+      loop.request();
+    },
+    async stop() {
+      watch.stop();
+      reportWatch.stop();
+      await Promise.all([loop.stop(), reports.stop()]);
+    },
+  };
+}
+
+export async function removeFirewallRules(netlink: Netlink): Promise<void> {
+  for (const { commands } of await findFilterTables(netlink)) {
+    if (commands !== undefined) await change(commands, removeLines);
+  }
+}
+
+/** Returns whether there was something to write. */
+async function change(commands: IptablesCommands, linesFor: (table: SavedTable) => string[]): Promise<boolean> {
+  const table = await readFilterTable(commands);
+  const lines = table === undefined ? [] : linesFor(table);
+  if (lines.length > 0) await commands.restore(`*filter\n${lines.join('\n')}\nCOMMIT\n`);
+  return lines.length > 0;
+}
+
+/** Undefined: it is a native nftables table of that name, which iptables cannot read. */
+export async function readFilterTable(commands: IptablesCommands): Promise<SavedTable | undefined> {
+  const saved = await commands.save('filter').catch((error: unknown) => {
+    if (String(error).includes('incompatible')) return '';
+    throw error;
+  });
+  return /^\*filter$/m.test(saved) ? parseSavedTable(saved) : undefined;
+}

@@ -1,0 +1,119 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { isMissingProgram } from '../../proxy/iptables/commands.ts';
+import { parsePrefix, prefixContains } from '../../proxy/nftables/addresses.ts';
+import { vxlanPort } from '../routes.ts';
+
+/** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */
+export interface BlockingFirewall {
+  /** Such as `firewalld` or `nftables chain inet filter forward`. */
+  readonly name: string;
+  /** Shell commands that let the traffic pass. */
+  readonly commands: readonly string[];
+}
+
+interface Chain {
+  readonly family: string;
+  readonly table: string;
+  readonly name: string;
+  readonly hook?: string;
+  readonly policy?: string;
+}
+
+type Statement = Readonly<Record<string, unknown>>;
+interface Rule {
+  readonly chain: string;
+  readonly expr: readonly Statement[];
+}
+
+/** What to accept in a chain of each hook; `ip` is the CIDR's family. */
+const acceptedByHook: Readonly<Record<string, (ip: string, cidr: string) => string[]>> = {
+  input: (ip, cidr) => [`${ip} saddr ${cidr}`, ...(ip === 'ip' ? [`udp dport ${vxlanPort}`] : [])],
+  forward: (ip, cidr) => [`${ip} saddr ${cidr}`, `${ip} daddr ${cidr}`, 'ct status dnat'],
+};
+
+/** Chains of native nftables tables, firewalld's included, that deny by default and have no rule about the pod CIDRs. */
+export async function findBlockingFirewalls(podCidrs: readonly string[]): Promise<BlockingFirewall[]> {
+  const found = new Map<string, Set<string>>();
+  const chains = (await list('chains')).flatMap(({ chain }) => chain ?? []);
+  const rulesOfTable = new Map<string, Rule[]>();
+  for (const chain of chains) {
+    const { family, table, name, hook = '' } = chain;
+    const accepted = acceptedByHook[hook];
+    const cidrs = podCidrs.filter((cidr) => family === 'inet' || family === familyOf(cidr));
+    const ofIptables = family !== 'inet' && table === 'filter' && name === hook.toUpperCase();
+    if (accepted === undefined || cidrs.length === 0 || ofIptables || table.startsWith('balsa-')) continue;
+    const rules =
+      rulesOfTable.get(`${family} ${table}`) ?? (await list('table', family, table)).flatMap(({ rule }) => rule ?? []);
+    rulesOfTable.set(`${family} ${table}`, rules);
+    if (chain.policy !== 'drop' && !rules.some((rule) => rule.chain === name && deniesAll(rule))) continue;
+    const prefixes = reachablePrefixes(rules, name);
+    for (const cidr of cidrs.filter((each) => !prefixes.some((prefix) => covers(prefix, each)))) {
+      const where = [family, table, name].map(shellWord).join(' ');
+      const [firewall, commands] =
+        table === 'firewalld'
+          ? ['firewalld', firewalldCommands(cidr)]
+          : [
+              `nftables chain ${where}`,
+              accepted(familyOf(cidr), cidr).map((match) => `nft insert rule ${where} ${match} accept`),
+            ];
+      found.set(firewall, new Set([...(found.get(firewall) ?? []), ...commands]));
+    }
+  }
+  return [...found].map(([name, commands]) => ({
+    name,
+    commands: [...commands, ...(name === 'firewalld' ? ['firewall-cmd --reload'] : [])],
+  }));
+}
+
+function firewalldCommands(cidr: string): string[] {
+  return [
+    `firewall-cmd --permanent --zone=trusted --add-source=${cidr}`,
+    `firewall-cmd --permanent --add-port=${vxlanPort}/udp`,
+  ];
+}
+
+function deniesAll({ expr }: Rule): boolean {
+  return (
+    expr.some((each) => 'drop' in each || 'reject' in each) && !expr.some((each) => 'match' in each || 'limit' in each)
+  );
+}
+
+/** The prefixes that the chain, and those it jumps to, match addresses against. */
+function reachablePrefixes(rules: readonly Rule[], first: string): string[] {
+  const prefixes: string[] = [];
+  const chains = new Set([first]);
+  const visit = (value: unknown): void => {
+    if (typeof value !== 'object' || value === null) return;
+    if ('target' in value) chains.add(String(value.target));
+    if ('addr' in value && 'len' in value) prefixes.push(`${value.addr}/${value.len}`);
+    for (const inner of Object.values(value)) visit(inner);
+  };
+  for (const chain of chains) {
+    for (const rule of rules) {
+      if (rule.chain === chain && !rule.expr.some((each) => 'drop' in each || 'reject' in each)) visit(rule.expr);
+    }
+  }
+  return prefixes;
+}
+
+function covers(outer: string, cidr: string): boolean {
+  const prefix = parsePrefix(outer);
+  const [address = '', length] = cidr.split('/');
+  return prefix !== undefined && prefix.length <= Number(length) && prefixContains(prefix, address);
+}
+
+const familyOf = (cidr: string): string => (cidr.includes(':') ? 'ip6' : 'ip');
+const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** Empty on a host without `nft`. */
+async function list(...what: string[]): Promise<{ chain?: Chain; rule?: Rule }[]> {
+  try {
+    const options = { timeout: 30_000, maxBuffer: 256 << 20 };
+    const { stdout } = await promisify(execFile)('nft', ['--json', '--terse', 'list', ...what], options);
+    return (JSON.parse(stdout) as { nftables: { chain?: Chain; rule?: Rule }[] }).nftables;
+  } catch (error) {
+    if (isMissingProgram(error)) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,141 @@
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import type { Logger } from '../log/logger.ts';
+import { IptablesCommands, isMissingProgram } from '../proxy/iptables/commands.ts';
+import { pollLegacyTables } from '../proxy/iptables/legacy-tables.ts';
+import { hasJump, parseRule, parseSavedTable, type SavedTable } from '../proxy/iptables/saved-table.ts';
+import { touchesTable, watchKernel } from '../proxy/kernel-watch.ts';
+import type { Netlink } from '../proxy/netlink.ts';
+import type { IpFamily } from '../proxy/service-rules.ts';
+import { SyncLoop } from '../proxy/sync-loop.ts';
+import { cniVersion, networkName, portmapPlugin } from './cni-config.ts';
+import { type PodAttachment, readPodAttachments } from './pod-attachments.ts';
+
+export interface HostPortsOptions {
+  readonly netlink: Netlink;
+  readonly ipamDir: string;
+  readonly cniBinDir: string;
+  readonly logger: Logger;
+}
+
+/** A pod that is being removed loses its rules before its address: rules must be missing this long to count as lost. */
+const confirmMs = 1000;
+
+/** Runs the CNI portmap plugin again for pods whose host-port rules have been removed from iptables. */
+export function keepHostPorts(options: HostPortsOptions): { stop(): Promise<void> } {
+  const { netlink, ipamDir, cniBinDir, logger } = options;
+  let missingSince = new Map<string, number>();
+  let confirming: NodeJS.Timeout | undefined;
+  /** Pods whose rules we wrote: the runtime may have removed the pod at that very moment. */
+  const restored = new Map<string, PodAttachment>();
+
+  const sync = async (): Promise<void> => {
+    const pods = (await readPodAttachments(ipamDir)).filter(({ portMappings }) => portMappings.length > 0);
+    for (const [id, pod] of restored) {
+      if (pods.some(({ containerId }) => containerId === id)) continue;
+      await runPortmap(cniBinDir, 'DEL', pod);
+      restored.delete(id);
+    }
+    const now = performance.now();
+    const missing = await podsWithoutHostPorts(pods);
+    missingSince = new Map(missing.map(({ containerId }) => [containerId, missingSince.get(containerId) ?? now]));
+    for (const pod of missing) {
+      const { containerId } = pod;
+      if (now - missingSince.get(containerId)! < confirmMs) continue;
+      missingSince.delete(containerId);
+      restored.set(containerId, pod);
+      const hostPorts = pod.portMappings.map(({ hostPort }) => hostPort);
+      await runPortmap(cniBinDir, 'ADD', pod).then(
+        () => logger.warn({ hostPorts }, 'restored host ports that another program removed'),
+        (error: unknown) => logger.error({ err: error, hostPorts }, 'cannot restore host ports'),
+      );
+      watch.wrote();
+    }
+    clearTimeout(confirming);
+    if (missingSince.size > 0) confirming = setTimeout(() => loop.request(), confirmMs).unref();
+  };
+  const loop = new SyncLoop({ sync, minInterval: 50, maxInterval: 60_000, logger });
+  const watch = watchKernel({
+    netlink,
+    concerns: (event) => touchesTable(event, 'nat') || (event.kind === 'link' && restored.size > 0),
+    poll: () => pollLegacyTables(netlink, ['nat']),
+    onChange: () => loop.request(),
+    logger,
+  });
+  loop.request();
+  return {
+    async stop() {
+      watch.stop();
+      await loop.stop();
+      clearTimeout(confirming);
+    },
+  };
+}
+
+/** Those of the pods that lack some of portmap's rules. None on a host without iptables. */
+export async function podsWithoutHostPorts(pods: readonly PodAttachment[]): Promise<PodAttachment[]> {
+  const missing = new Set<PodAttachment>();
+  for (const family of ['ip', 'ip6'] as const) {
+    const served = pods.filter((pod) => mappingCount(pod, family) > 0);
+    if (served.length === 0) continue;
+    try {
+      const nat = parseSavedTable(await new IptablesCommands(family, '').save('nat'));
+      for (const pod of served) if (!hasSharedRules(nat) || !hasPodRules(nat, pod, family)) missing.add(pod);
+    } catch (error) {
+      if (!isMissingProgram(error)) throw error;
+    }
+  }
+  return [...missing];
+}
+
+function mappingCount({ portMappings, result }: PodAttachment, family: IpFamily): number {
+  const inFamily = (address: string): boolean => address.includes(':') === (family === 'ip6');
+  if (!result.ips?.some(({ address }) => inFamily(address))) return 0;
+  const served = portMappings.filter(({ hostIP }) => hostIP === '' || inFamily(hostIP));
+  return new Set(served.map((mapping) => JSON.stringify(mapping))).size;
+}
+
+function hasSharedRules(nat: SavedTable): boolean {
+  return (
+    hasJump(nat, 'PREROUTING', 'CNI-HOSTPORT-DNAT') &&
+    hasJump(nat, 'OUTPUT', 'CNI-HOSTPORT-DNAT') &&
+    hasJump(nat, 'POSTROUTING', 'CNI-HOSTPORT-MASQ') &&
+    hasJump(nat, 'CNI-HOSTPORT-MASQ', 'MASQUERADE') &&
+    hasJump(nat, 'CNI-HOSTPORT-SETMARK', 'MARK')
+  );
+}
+
+function hasPodRules(nat: SavedTable, pod: PodAttachment, family: IpFamily): boolean {
+  const entry = nat.chains.get('CNI-HOSTPORT-DNAT')?.find((rule) => rule.includes(pod.containerId));
+  const rules = nat.chains.get(parseRule(entry ?? '').target) ?? [];
+  return rules.filter((rule) => parseRule(rule).target === 'DNAT').length >= mappingCount(pod, family);
+}
+
+/** Both commands are idempotent. */
+async function runPortmap(cniBinDir: string, command: 'ADD' | 'DEL', pod: PodAttachment): Promise<void> {
+  const { containerId, ifName, portMappings, result } = pod;
+  const running = promisify(execFile)(path.join(cniBinDir, portmapPlugin.type), {
+    timeout: 30_000,
+    env: {
+      ...process.env,
+      CNI_COMMAND: command,
+      CNI_CONTAINERID: containerId,
+      CNI_IFNAME: ifName,
+      CNI_NETNS: result.interfaces?.find(({ sandbox }) => sandbox)?.sandbox ?? '',
+      CNI_PATH: cniBinDir,
+    },
+  });
+  const input = {
+    cniVersion,
+    name: networkName,
+    ...portmapPlugin,
+    runtimeConfig: { portMappings },
+    prevResult: result,
+  };
+  // The plugin may end before it has read everything: its output says why.
+  running.child.stdin?.on('error', () => {}).end(JSON.stringify(input));
+  await running.catch((error: Error & { stdout?: string }) => {
+    throw new Error(`portmap ${command}: ${error.stdout?.trim() || error.message}`);
+  });
+}

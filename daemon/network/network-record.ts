@@ -1,0 +1,29 @@
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import type { ClusterRanges } from './overlap.ts';
+
+/** The network settings of a running node, which tell `balsactl doctor` what to look for in the kernel. */
+export interface NetworkRecord extends ClusterRanges {
+  readonly pid: number;
+  readonly clusterDns: string;
+  readonly proxyMode: 'nftables' | 'iptables' | 'ipvs';
+  readonly ipamDir: string;
+}
+
+const fileIn = (runDir: string): string => path.join(runDir, 'network.json');
+
+export async function writeNetworkRecord(runDir: string, record: NetworkRecord): Promise<void> {
+  await mkdir(runDir, { recursive: true });
+  await writeFile(`${fileIn(runDir)}.new`, `${JSON.stringify(record)}\n`);
+  await rename(`${fileIn(runDir)}.new`, fileIn(runDir));
+}
+
+/** Undefined: no node has run since the boot, or the file is not this user's to read. */
+export async function readNetworkRecord(runDir: string): Promise<NetworkRecord | undefined> {
+  try {
+    return JSON.parse(await readFile(fileIn(runDir), 'utf8')) as NetworkRecord;
+  } catch (error) {
+    if (['ENOENT', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    throw error;
+  }
+}

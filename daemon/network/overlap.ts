@@ -1,0 +1,57 @@
+import type { Link, Route } from '../proxy/netlink.ts';
+import { parsePrefix, prefixContains } from '../proxy/nftables/addresses.ts';
+import { routeProtocol } from './route-changes.ts';
+
+export interface ClusterRanges {
+  readonly podCidrs: readonly string[];
+  readonly serviceCidrs: readonly string[];
+}
+
+export interface Overlap {
+  /** The flag that sets the range. */
+  readonly option: '--pod-cidr' | '--service-cidr';
+  readonly cidr: string;
+  /** Such as `10.100.0.0/16 dev eth1`. */
+  readonly route: string;
+}
+
+const localTable = 255;
+const unicast = 1;
+
+/** The host's routes that share addresses with the cluster's ranges. */
+export function findOverlaps(ranges: ClusterRanges, routes: readonly Route[], links: readonly Link[]): Overlap[] {
+  const linkOf = new Map(links.map((link) => [link.index, link]));
+  const hosts = routes.filter((route) => {
+    const link = linkOf.get(route.index);
+    // VPNs split the default route into halves or quarters.
+    const isDefault = route.prefixLength < 3;
+    const isOurs = route.protocol === routeProtocol || link?.name.startsWith('balsa-');
+    const toPod =
+      link?.kind === 'veth' && route.gateway === undefined && route.prefixLength === (route.family === 'ip' ? 32 : 128);
+    return route.type === unicast && route.table !== localTable && !isDefault && !isOurs && !toPod;
+  });
+  const overlapsOf = (option: Overlap['option'], cidr: string): Overlap[] => {
+    const range = parsePrefix(cidr);
+    if (range === undefined) return [];
+    return hosts.flatMap(({ destination, prefixLength, index }) => {
+      const network = `${destination}/${prefixLength}`;
+      if (!prefixContains(range, destination) && !prefixContains(parsePrefix(network)!, cidr.split('/')[0]!)) return [];
+      const link = linkOf.get(index);
+      return [{ option, cidr, route: link === undefined ? network : `${network} dev ${link.name}` }];
+    });
+  };
+  return [
+    ...ranges.podCidrs.flatMap((cidr) => overlapsOf('--pod-cidr', cidr)),
+    ...ranges.serviceCidrs.flatMap((cidr) => overlapsOf('--service-cidr', cidr)),
+  ];
+}
+
+/** What an overlap means and what to do, for the log and for `balsactl doctor`. */
+export function describeOverlaps(overlaps: readonly Overlap[]): { found: string; advice: string } {
+  const shown = overlaps.slice(0, 5).map(({ option, cidr, route }) => `${option} ${cidr} overlaps the route ${route}`);
+  const options = [...new Set(overlaps.map(({ option }) => option))].join(' and ');
+  return {
+    found: [...shown, ...(overlaps.length > shown.length ? [`${overlaps.length - shown.length} more`] : [])].join('; '),
+    advice: `machines there are unreachable once a pod or Service gets their address: create the cluster with another ${options}`,
+  };
+}

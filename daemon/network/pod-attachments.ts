@@ -1,0 +1,72 @@
+import { readdir, readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import path from 'node:path';
+import { networkName } from './cni-config.ts';
+
+/** Where the runtime's CNI library keeps the arguments and the result of each sandbox's set-up. */
+const resultsDir = '/var/lib/cni/results';
+
+export interface PortMapping {
+  readonly hostPort: number;
+  readonly containerPort: number;
+  readonly protocol: string;
+  readonly hostIP: string;
+}
+
+/** What the CNI plugins set up for one pod sandbox. */
+export interface PodAttachment {
+  readonly containerId: string;
+  readonly ifName: string;
+  readonly portMappings: readonly PortMapping[];
+  /** The plugins' result, as the CNI specification defines it. */
+  readonly result: {
+    readonly interfaces?: readonly { readonly name: string; readonly sandbox?: string }[];
+    readonly ips?: readonly { readonly address: string; readonly gateway?: string }[];
+  };
+}
+
+/**
+ * The sandboxes of this node that hold an address and whose set-up is complete. Read from the disk, so that it needs neither
+ * the API nor the runtime.
+ */
+export async function readPodAttachments(ipamDir: string): Promise<PodAttachment[]> {
+  const leasesDir = path.join(ipamDir, networkName);
+  const attachments = new Map<string, PodAttachment>();
+  for (const address of (await unlessGone(readdir(leasesDir))) ?? []) {
+    if (isIP(address) === 0) continue;
+    const lease = await unlessGone(readFile(path.join(leasesDir, address), 'utf8'));
+    const [containerId = '', ifName = 'eth0'] = lease?.trim().split(/\s+/) ?? [];
+    if (containerId === '' || attachments.has(containerId)) continue;
+    const cached = await unlessGone(readFile(path.join(resultsDir, `${networkName}-${containerId}-${ifName}`), 'utf8'));
+    const parsed = cached === undefined ? undefined : parseCachedResult(cached);
+    if (parsed !== undefined) attachments.set(containerId, { containerId, ifName, ...parsed });
+  }
+  return [...attachments.values()];
+}
+
+function parseCachedResult(text: string): Pick<PodAttachment, 'portMappings' | 'result'> | undefined {
+  let cached: { capabilityArgs?: { portMappings?: object[] | null }; result?: PodAttachment['result'] };
+  try {
+    cached = JSON.parse(text);
+  } catch {
+    return undefined; // The runtime is still writing it.
+  }
+  const portMappings = (cached.capabilityArgs?.portMappings ?? []).map((mapping): PortMapping => {
+    // containerd writes `HostPort`, the CNI conventions say `hostPort`.
+    const fields = new Map<string, unknown>(Object.entries(mapping).map(([key, value]) => [key.toLowerCase(), value]));
+    return {
+      hostPort: Number(fields.get('hostport')),
+      containerPort: Number(fields.get('containerport')),
+      protocol: String(fields.get('protocol') ?? 'tcp'),
+      hostIP: String(fields.get('hostip') ?? ''),
+    };
+  });
+  return cached.result === undefined ? undefined : { portMappings, result: cached.result };
+}
+
+function unlessGone<T>(reading: Promise<T>): Promise<T | undefined> {
+  return reading.catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return undefined;
+    throw error;
+  });
+}

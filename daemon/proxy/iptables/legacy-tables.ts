@@ -1,0 +1,24 @@
+import { readFile } from 'node:fs/promises';
+import { ipFamilies } from '../ip-families.ts';
+import type { Netlink } from '../netlink.ts';
+import type { IpFamily } from '../service-rules.ts';
+
+/** Whether iptables-legacy has the table. Unlike its programs, asking this way does not create it. */
+export async function hasLegacyTable(family: IpFamily, table: string): Promise<boolean> {
+  const names = await readFile(`/proc/net/${family}_tables_names`, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return '';
+    throw error;
+  });
+  return names.split('\n').includes(table);
+}
+
+/** A text that changes when rules come or go in these tables of iptables-legacy. Starts no process. */
+export async function pollLegacyTables(netlink: Netlink, tables: readonly string[]): Promise<string> {
+  const outlines: string[] = [];
+  for (const family of ipFamilies()) {
+    for (const table of tables) {
+      outlines.push((await hasLegacyTable(family, table)) ? await netlink.xtablesOutline(family, table) : '');
+    }
+  }
+  return outlines.join();
+}
