@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
+import { parsePrefix } from '../../daemon/proxy/nftables/addresses.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
+import { examineNetwork } from '../doctor/network-checks.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { jsonOption } from '../output.ts';
 import { UsageError } from '../usage-error.ts';
@@ -9,6 +11,8 @@ interface DoctorFlags {
   readonly dataDir: string;
   readonly runDir: string;
   readonly cniBinDir: string;
+  readonly podCidr?: string;
+  readonly serviceCidr?: string;
   readonly role: string;
   readonly output?: string;
 }
@@ -29,6 +33,11 @@ export function printFindings(findings: readonly Finding[], coloured: boolean): 
   return lines.join('') + summary;
 }
 
+function cidrs(text: string): string {
+  if (text.split(',').every((cidr) => cidr.includes('/') && parsePrefix(cidr) !== undefined)) return text;
+  throw new UsageError(`'${text}' is not a CIDR such as 10.244.0.0/16, nor two of them separated by a comma`);
+}
+
 /** `balsactl doctor`: exit code 0 when balsad can run here, 1 when something stands in its way. Asks no server. */
 export function addDoctor(program: Command): void {
   program
@@ -38,11 +47,14 @@ export function addDoctor(program: Command): void {
     .option('--data-dir <directory>', "balsad's --data-dir", '/var/lib/balsa')
     .option('--run-dir <directory>', "balsad's --run-dir", '/run/balsa')
     .option('--cni-bin-dir <directory>', "balsad's --cni-bin-dir", '/usr/lib/cni')
+    .option('--pod-cidr <cidrs>', "balsad's --pod-cidr (default: that of the running node, else balsad's)", cidrs)
+    .option('--service-cidr <cidrs>', "balsad's --service-cidr (default: as for --pod-cidr)", cidrs)
     .addOption(jsonOption())
     .action(async (flags: DoctorFlags) => {
       if (flags.role !== 'server' && flags.role !== 'agent')
         throw new UsageError(`--role ${flags.role}: server or agent`);
-      const findings = examine(await gatherHostFacts({ ...flags, server: flags.role === 'server' }));
+      const target = { ...flags, server: flags.role === 'server' };
+      const findings = [...examine(await gatherHostFacts(target)), ...(await examineNetwork(target))];
       process.stdout.write(
         flags.output === 'json'
           ? `${JSON.stringify(findings, undefined, 2)}\n`

@@ -1,0 +1,160 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { optionRows } from '../../daemon/config/options.ts';
+import { acceptChainOf, builtInChains, deniesByDefault } from '../../daemon/network/firewall/accept-rules.ts';
+import { findFilterTables } from '../../daemon/network/firewall/filter-tables.ts';
+import { readFilterTable } from '../../daemon/network/firewall/firewall.ts';
+import { findBlockingFirewalls } from '../../daemon/network/firewall/nftables-firewalls.ts';
+import { podsWithoutHostPorts } from '../../daemon/network/host-ports.ts';
+import { type NetworkRecord, readNetworkRecord } from '../../daemon/network/network-record.ts';
+import { type ClusterRanges, describeOverlaps, findOverlaps } from '../../daemon/network/overlap.ts';
+import { readPodAttachments } from '../../daemon/network/pod-attachments.ts';
+import { differingSysctls, forwardingSysctls } from '../../daemon/network/sysctls.ts';
+import { IptablesCommands, isMissingProgram } from '../../daemon/proxy/iptables/commands.ts';
+import { hasJump, parseSavedTable } from '../../daemon/proxy/iptables/saved-table.ts';
+import { loadNetlink } from '../../daemon/proxy/netlink.ts';
+import type { Finding } from './checks.ts';
+
+export interface NetworkTarget {
+  readonly runDir: string;
+  readonly server: boolean;
+  /** As balsad takes them; absent: those of the node that runs here, else the defaults. */
+  readonly podCidr?: string;
+  readonly serviceCidr?: string;
+}
+
+interface Subject extends ClusterRanges {
+  readonly server: boolean;
+  /** Undefined: no node runs here. */
+  readonly running: NetworkRecord | undefined;
+}
+
+type Judgement = Omit<Finding, 'check'>;
+
+const ok = (found: string): Judgement => ({ verdict: 'ok', found, advice: '' });
+const restoreAdvice = 'balsad restores this within 5 s; if it stays missing, its log says why: journalctl -u balsad';
+
+function defaultOf(option: string): string {
+  const row = optionRows.find(({ name }) => name === option);
+  return row !== undefined && 'fallback' in row ? String(row.fallback) : '';
+}
+
+async function checkOverlap(subject: Subject): Promise<Judgement[]> {
+  const netlink = loadNetlink();
+  const overlaps = findOverlaps(subject, await netlink.routes(), await netlink.links());
+  if (overlaps.length > 0) return [{ verdict: 'warning', ...describeOverlaps(overlaps) }];
+  return [ok(`${[...subject.podCidrs, ...subject.serviceCidrs].join(', ')} overlap no route of this host`)];
+}
+
+async function checkFirewalls({ podCidrs, server, running }: Subject): Promise<Judgement[]> {
+  const judgements: Judgement[] = [];
+  for (const { family, variant, name, commands } of await findFilterTables(loadNetlink())) {
+    if (!podCidrs.some((cidr) => cidr.includes(':') === (family === 'ip6'))) continue;
+    if (commands === undefined && variant === 'legacy') {
+      const found = `${name} has a filter table, but its program is missing`;
+      judgements.push({ verdict: 'warning', found, advice: 'install iptables, so that balsad can add accept rules' });
+    }
+    const table = commands && (await readFilterTable(commands));
+    const denying = builtInChains.filter((chain) => table !== undefined && deniesByDefault(table, chain));
+    if (table === undefined || denying.length === 0) continue;
+    const found = `${name} denies by default in ${denying.join(', ')}`;
+    const hasRules = denying.every(
+      (chain) => hasJump(table, chain, acceptChainOf(chain)) && hasJump(table, acceptChainOf(chain), 'ACCEPT'),
+    );
+    if (hasRules) judgements.push(ok(`${found}; pods are accepted`));
+    else if (running === undefined) judgements.push(ok(`${found}; balsad will add accept rules for pods`));
+    else judgements.push({ verdict: 'failure', found: `${found}; no rule accepts pods`, advice: restoreAdvice });
+
+    const rules = [...table.chains.values()].flat().join('\n');
+    const ports = (server ? ['apiPort', 'joinPort', 'storePeerPort', 'kubeletPort'] : ['kubeletPort'])
+      .map(defaultOf)
+      .filter((port) => !new RegExp(`--dports? \\S*\\b${port}\\b`).test(rules));
+    if (family !== 'ip' || !denying.includes('INPUT') || ports.length === 0) continue;
+    const command = table.chains.has('ufw-user-input')
+      ? `ufw allow ${ports.join(',')}/tcp`
+      : `${name} -I INPUT -p tcp -m multiport --dports ${ports.join(',')} -j ACCEPT`;
+    judgements.push({
+      verdict: 'warning',
+      found: `${name} has no rule for TCP ports ${ports.join(', ')}`,
+      advice: `if other nodes or clients are to connect, run: ${command}`,
+    });
+  }
+  for (const { name, commands } of await findBlockingFirewalls(podCidrs)) {
+    judgements.push({
+      verdict: 'warning',
+      found: `${name} denies pod traffic`,
+      advice: `run: ${commands.join(' && ')}`,
+    });
+  }
+  return judgements.length > 0 ? judgements : [ok('none denies pod traffic')];
+}
+
+/** Whether the chain exists and has rules. Without `nft`, only its table can be seen. */
+async function hasRules(family: 'ip' | 'ip6', table: string, chain: string): Promise<boolean> {
+  if ((await loadNetlink().nftablesTable(family, table)) === null) return false;
+  return promisify(execFile)('nft', ['--json', 'list', 'chain', family, table, chain]).then(
+    ({ stdout }) => stdout.includes('"rule"'),
+    isMissingProgram,
+  );
+}
+
+const hasServiceRules: Record<NetworkRecord['proxyMode'], (family: 'ip' | 'ip6') => Promise<boolean>> = {
+  nftables: (family) => hasRules(family, 'balsa-proxy', 'services'),
+  ipvs: (family) => hasRules(family, 'balsa-ipvs', 'postrouting'),
+  iptables: async (family) =>
+    hasJump(parseSavedTable(await new IptablesCommands(family, '').save('nat')), 'PREROUTING', 'KUBE-SERVICES'),
+};
+
+async function checkKernelState({ running }: Subject): Promise<Judgement[]> {
+  if (running === undefined) return [];
+  const netlink = loadNetlink();
+  const missing = differingSysctls(forwardingSysctls(running.podCidrs)).map((name) => name.replaceAll('/', '.'));
+  for (const cidr of running.podCidrs) {
+    const family = cidr.includes(':') ? 'ip6' : 'ip';
+    if (!(await hasRules(family, 'balsa-network', 'nat-postrouting'))) missing.push(`masquerading of ${cidr}`);
+    if (!(await hasServiceRules[running.proxyMode](family))) missing.push(`Service rules (${family})`);
+  }
+  if (!(await netlink.addresses()).some(({ address }) => address === running.clusterDns))
+    missing.push(`the DNS address ${running.clusterDns}`);
+  const pods = await readPodAttachments(running.ipamDir);
+  const routed = new Set((await netlink.routes()).map(({ destination }) => destination));
+  for (const { address } of pods.flatMap(({ result }) => result.ips ?? [])) {
+    const ip = address.split('/')[0]!;
+    if (!routed.has(ip)) missing.push(`the route to the pod at ${ip}`);
+  }
+  for (const { portMappings } of await podsWithoutHostPorts(pods))
+    missing.push(...portMappings.map(({ hostPort }) => `host port ${hostPort}`));
+  if (missing.length > 0)
+    return [{ verdict: 'failure', found: `missing: ${missing.join(', ')}`, advice: restoreAdvice }];
+  return [ok('the rules, routes and addresses of the running node are in place')];
+}
+
+const networkChecks: Readonly<Record<string, (subject: Subject) => Promise<Judgement[]>>> = {
+  'address ranges': checkOverlap,
+  firewall: checkFirewalls,
+  'kernel state': checkKernelState,
+};
+
+/** Firewalls, overlapping routes, and what a running node should have in the kernel. Changes nothing. */
+export async function examineNetwork(target: NetworkTarget): Promise<Finding[]> {
+  const record = await readNetworkRecord(target.runDir);
+  const subject: Subject = {
+    server: target.server,
+    running: record !== undefined && existsSync(`/proc/${record.pid}`) ? record : undefined,
+    podCidrs: target.podCidr?.split(',') ?? record?.podCidrs ?? [defaultOf('podCidr')],
+    serviceCidrs: target.serviceCidr?.split(',') ?? record?.serviceCidrs ?? [defaultOf('serviceCidr')],
+  };
+  const findings: Finding[] = [];
+  for (const [check, judge] of Object.entries(networkChecks)) {
+    const judgements = await judge(subject).catch((error: Error): Judgement[] => [
+      {
+        verdict: 'warning',
+        found: `cannot be checked: ${error.message.split('\n')[0]}`,
+        advice: process.getuid?.() === 0 ? 'mend that and run doctor again' : 'run this as root to know',
+      },
+    ]);
+    findings.push(...judgements.map((judgement) => ({ check, ...judgement })));
+  }
+  return findings;
+}
