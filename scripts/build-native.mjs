@@ -19,6 +19,7 @@ import {
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import './compiler-cache.mjs';
+import { rocksdbMajor } from './prerequisites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -112,7 +113,8 @@ function build(target, variant, configured) {
   const flags = variant.flags.join(' ');
   const env = {
     ...process.env,
-    CXXFLAGS: `${process.env.CXXFLAGS ?? ''} ${flags}`,
+    // RocksDB's newer headers throw in inline functions, none of which is called here.
+    CXXFLAGS: `${process.env.CXXFLAGS ?? ''} ${flags}${rocksdbMajor() >= 10 ? ' -fexceptions' : ''}`,
     LDFLAGS: `${process.env.LDFLAGS ?? ''} ${flags}`,
   };
   if (!configured.done) {

@@ -1,5 +1,5 @@
 // npm run build: generated code, native addons, the bundles in dist/ and the images. Each step is skipped when nothing it
-// depends on has changed.
+// depends on has changed. With --bundles it ends before the first step that needs a compiler.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -74,6 +74,13 @@ await step(
   ['proto/generated', 'daemon/apimachinery/types'],
   () => node('generate.mjs'),
 );
+await step(
+  'bundle',
+  ['daemon', 'ctl', 'proto', 'scripts/build.mjs', 'scripts/bundle.mjs', 'package-lock.json'],
+  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
+  bundles,
+);
+if (process.argv.includes('--bundles')) process.exit(0);
 node('build-native.mjs');
 mkdirSync(join(root, 'dist/native'), { recursive: true });
 for (const addon of ['store.node', 'netlink.node']) {
@@ -85,12 +92,6 @@ for (const addon of ['store.node', 'netlink.node']) {
     renameSync(`${copy}.new`, copy);
   }
 }
-await step(
-  'bundle',
-  ['daemon', 'ctl', 'proto', 'scripts/build.mjs', 'scripts/bundle.mjs', 'package-lock.json'],
-  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
-  bundles,
-);
 await step(
   'images',
   ['native/pause', 'images', 'scripts/build-images.mjs', 'scripts/image-archive.mjs'],

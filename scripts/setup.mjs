@@ -1,53 +1,13 @@
-// Brings a fresh Debian 12 to where balsad can be built, run and tested: Debian packages, npm packages, generated code, the
+// Brings a fresh host to where balsad can be built, run and tested: Debian packages, npm packages, generated code, the
 // native addons, the bundle and the images. Idempotent: what is there is left alone, and a second run takes about a second.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { accessSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { missingPrerequisites, onPath } from './prerequisites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-
-/** A Debian package and a file or program that shows it is there. `for`: who needs it. */
-const debianPackages = [
-  { name: 'g++', program: 'g++', for: 'build' },
-  { name: 'make', program: 'make', for: 'build' },
-  { name: 'python3', program: 'python3', for: 'build' },
-  { name: 'librocksdb-dev', file: '/usr/include/rocksdb/db.h', for: 'build' },
-  { name: 'libabsl-dev', file: '/usr/include/absl/container/btree_set.h', for: 'build' },
-  // Not /bin/busybox: the package busybox has that too, linked dynamically.
-  { name: 'busybox-static', file: '/usr/share/doc/busybox-static', for: 'build' },
-  { name: 'containerd', program: 'containerd', for: 'run' },
-  { name: 'runc', program: 'runc', for: 'run' },
-  { name: 'containernetworking-plugins', file: '/usr/lib/cni/bridge', for: 'run' },
-  { name: 'nftables', program: 'nft', for: 'run' },
-  { name: 'iptables', program: 'iptables', for: 'run' },
-  { name: 'iproute2', program: 'ip', for: 'run' },
-  { name: 'conntrack', program: 'conntrack', for: 'run' },
-  { name: 'haproxy', program: 'haproxy', for: 'run' },
-  { name: 'ccache', program: 'ccache', for: 'test' },
-  { name: 'curl', program: 'curl', for: 'test' },
-  { name: 'openssl', program: 'openssl', for: 'test' },
-  { name: 'etcd-server', program: 'etcd', for: 'test' },
-  { name: 'etcd-client', program: 'etcdctl', for: 'test' },
-  { name: 'clang', program: 'clang++', for: 'test' },
-  { name: 'libclang-rt-14-dev', file: '/usr/lib/llvm-14/lib/clang', for: 'test' },
-];
-
-const searchPath = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin', '/usr/local/sbin'];
-
-function onPath(program) {
-  return searchPath.some((directory) => {
-    try {
-      accessSync(join(directory, program));
-      return true;
-    } catch {
-      return false;
-    }
-  });
-}
-
-const present = (row) => (row.file === undefined ? onPath(row.program) : existsSync(row.file));
 
 export function say(message) {
   process.stderr.write(`balsa: ${message}\n`);
@@ -67,11 +27,15 @@ function run(command, args, options = {}) {
 }
 
 export function installDebianPackages(purposes) {
-  const missing = debianPackages.filter((row) => purposes.includes(row.for) && !present(row)).map((row) => row.name);
-  if (missing.length === 0) return;
-  const manual = `apt-get install ${missing.join(' ')}`;
+  const rows = missingPrerequisites(purposes);
+  if (rows.length === 0) return;
   if (!onPath('apt-get'))
-    fail(`missing: ${missing.join(', ')}; this is not Debian, install the like with your package manager`);
+    fail(
+      `this host lacks:\n${rows.map((row) => `  - ${row.what}\n`).join('')}` +
+        'Install them with its package manager. Programs are found on PATH; headers and libraries in other places by CXXFLAGS and LDFLAGS.',
+    );
+  const missing = rows.map((row) => row.debian);
+  const manual = `apt-get install ${missing.join(' ')}`;
   if (process.getuid() !== 0) fail(`missing: ${missing.join(', ')}; run as root, or first: sudo ${manual}`);
   say(`installing Debian packages: ${missing.join(', ')}`);
   const quiet = { env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }, stdio: ['ignore', 'ignore', 'inherit'] };
@@ -92,16 +56,21 @@ function whenChanged(stamp, files, step) {
 }
 
 function installNpmPackages() {
+  const isCheckout = existsSync(join(root, 'package-lock.json'));
   const marker = join(root, 'node_modules/.package-lock.json');
   const install = () => {
     say('installing npm packages');
     const npm = process.env.npm_execpath;
     // Not `npm ci`: it refuses a lock without the packages of other platforms, which some mirrors do not carry.
     const args = ['install', '--no-save', '--no-progress', '--no-audit', '--no-fund', '--loglevel=error'];
+    if (!isCheckout) args.push('--omit=dev');
     if (npm === undefined) run('npm', args);
     else run(process.execPath, [npm, ...args]);
   };
-  if (!existsSync(marker)) {
+  if (!isCheckout) {
+    // npm has fetched them with the package, but may have put them above it, where the generators do not look.
+    if (!existsSync(join(root, 'node_modules/ts-proto'))) install();
+  } else if (!existsSync(marker)) {
     install();
     whenChanged('npm', ['package-lock.json'], () => {});
   } else whenChanged('npm', ['package-lock.json'], install);
@@ -120,7 +89,7 @@ function node(script, ...args) {
 }
 
 /**
- * Debian's kubectl (1.20) unpacked beside the project's caches, not installed: the tests speak with it as well as with the
+ * Debian's kubectl (1.20 in Debian 12) unpacked beside the project's caches, not installed: the tests speak with it as well as with the
  * current one that may be on PATH.
  */
 function unpackOldKubectl() {
@@ -129,34 +98,39 @@ function unpackOldKubectl() {
   say("fetching Debian's kubectl");
   mkdirSync(target, { recursive: true });
   const options = { cwd: target, stdio: ['ignore', 'ignore', 'inherit'] };
-  const download = () =>
-    spawnSync('apt-get', ['download', '-qq', '-o', 'APT::Sandbox::User=root', 'kubernetes-client'], options);
-  if (download().status !== 0) {
-    run('apt-get', ['update', '-qq'], options);
-    if (download().status !== 0) fail('apt-get download kubernetes-client failed');
+  const download = (name) => spawnSync('apt-get', ['download', '-qq', '-o', 'APT::Sandbox::User=root', name], options);
+  // From Debian 13 on the first is an empty package that depends on the second.
+  for (const name of ['kubernetes-client', 'kubectl']) {
+    if (download(name).status !== 0) {
+      run('apt-get', ['update', '-qq'], options);
+      if (download(name).status !== 0) continue;
+    }
+    const archive = readdirSync(target).find((file) => file.startsWith(`${name}_`));
+    run('dpkg-deb', ['-x', archive, '.'], options);
+    if (existsSync(join(target, 'usr/bin/kubectl'))) return;
   }
-  const archive = readdirSync(target).find((name) => name.endsWith('.deb'));
-  run('dpkg-deb', ['-x', archive, '.'], options);
+  fail('apt has no kubectl: neither kubernetes-client nor kubectl could be downloaded');
 }
 
-/** `purposes`: 'build', 'run', 'test'. */
+/** `purposes`: 'build', 'run', 'test'; or 'bundles' for the JavaScript alone. */
 export function setup(purposes) {
   const [major] = process.versions.node.split('.').map(Number);
   if (major < 20) fail(`Node ${process.versions.node} is too old: 20 or newer is needed`);
-  installDebianPackages(purposes);
+  installDebianPackages(purposes.includes('test') ? [...purposes, 'package'] : purposes);
   installNpmPackages();
   if (purposes.includes('test')) {
     buildTestRunner();
     unpackOldKubectl();
   }
   try {
-    node('build.mjs');
+    node('build.mjs', ...(purposes.includes('bundles') ? ['--bundles'] : []));
   } catch {
     fail('the build failed: see above');
   }
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  setup(['build', 'run', 'test']);
-  say('ready: npm start, npm test');
+  const purposes = process.argv.slice(2);
+  setup(purposes.length > 0 ? purposes : ['build', 'run', 'test']);
+  if (purposes.length === 0) say('ready: npm start, npm test');
 }
