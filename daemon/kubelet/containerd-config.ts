@@ -91,5 +91,13 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
 
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = ${text(config.registryConfigDirs.join(':'))}
+
+# containerd 2.1 would pull through its transfer service, which reads config_path as one directory.
+[plugins."io.containerd.cri.v1.images"]
+  use_local_image_pull = true
+
+# containerd 2 would take the NRI socket in /run/nri from a containerd of the host.
+[plugins."io.containerd.nri.v1.nri"]
+  disable = true
 `;
 }

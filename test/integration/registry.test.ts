@@ -1,0 +1,102 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { imageArchive } from '../../scripts/image-archive.mjs';
+import { unpackPackages } from '../../scripts/lib/debian.ts';
+import { staticBusybox } from '../../scripts/prerequisites.mjs';
+import { builtPrograms, createTestNodesOf, eventually, requireRoot } from './cluster/test-node.ts';
+
+/** Images from a real registry: plain HTTP, a private CA and mirrors, by `hosts.toml` in both of its directories. */
+requireRoot();
+t.setTimeout(600_000);
+t.jobs = 1;
+
+const registryProgram = join(
+  unpackPackages({ suite: 'bookworm', packages: ['docker-registry'] }),
+  'usr/bin/docker-registry',
+);
+
+// The daemon sees a directory of the test's as /etc/containerd.
+const withOwnEtc = `for flag; do case $flag in --data-dir=*) mount --bind "\${flag#*=}/../etc" /etc/containerd;; esac; done`;
+const balsad = ['unshare', '--mount', 'sh', '-euc', `${withOwnEtc}; exec "$@"`, 'sh', ...builtPrograms.balsad];
+const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
+const { namespace, directory } = node;
+const [plain, secure] = [`${namespace.address}:5000`, `${namespace.address}:5443`];
+const [certificate, key] = [join(directory, 'registry.crt'), join(directory, 'registry.key')];
+const places = { data: join(node.dataDir, 'containerd/certs.d'), etc: join(directory, 'etc/certs.d') };
+
+function write(path: string, content: string | Buffer): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+}
+
+/** It ends with the node's namespace. */
+function startRegistry(name: string, http: object): void {
+  const storage = { filesystem: { rootdirectory: join(directory, 'registry') } };
+  const config = join(directory, `${name}.yaml`);
+  write(config, JSON.stringify({ version: '0.1', storage, http }));
+  spawn(...namespace.enter([registryProgram, 'serve', config]), { stdio: 'ignore' }).unref();
+}
+
+/** Pushes an image that prints its own name. */
+async function push(name: string): Promise<void> {
+  const files = [{ name: 'busybox', mode: 0o755, content: readFileSync(staticBusybox()!) }];
+  const { archive } = await imageArchive([{ name: `${name}:1`, files, config: { Cmd: ['/busybox', 'echo', name] } }]);
+  const layout = join(directory, 'images', name);
+  mkdirSync(layout, { recursive: true });
+  execFileSync('tar', ['-xC', layout], { input: archive });
+  const curl = (...args: string[]) => namespace.exec(['curl', '-fsS', '--noproxy', '*', ...args]);
+  const blob = (hex: string) => `@${join(layout, 'blobs/sha256', hex)}`;
+  for (const hex of readdirSync(join(layout, 'blobs/sha256'))) {
+    const upload = await curl('-XPOST', '-w', '%header{location}', `http://${plain}/v2/${name}/blobs/uploads/`);
+    const type = 'Content-Type: application/octet-stream';
+    await curl('-XPUT', '-H', type, '--data-binary', blob(hex), `${upload}&digest=sha256:${hex}`);
+  }
+  const [{ digest, mediaType }] = JSON.parse(readFileSync(join(layout, 'index.json'), 'utf8')).manifests;
+  const manifest = `http://${plain}/v2/${name}/manifests/1`;
+  await curl('-XPUT', '-H', `Content-Type: ${mediaType}`, '--data-binary', blob(digest.slice(7)), manifest);
+}
+
+/** Returns what a pod of `image` prints, or why the image was not pulled. */
+async function outcome(name: string, image: string): Promise<string> {
+  await node.kubectl(['run', name, `--image=${image}`, '--restart=Never']);
+  return eventually(`pod ${name} ends or cannot pull`, async () => {
+    const { status } = JSON.parse(await node.kubectl(['get', 'pod', name, '-o', 'json']));
+    const waiting = status.containerStatuses?.[0]?.state.waiting;
+    if (/Pull/.test(waiting?.reason ?? '')) return waiting.message;
+    return status.phase === 'Succeeded' && node.kubectl(['logs', name]);
+  });
+}
+
+await t.test('a node and two registries start', async (t) => {
+  mkdirSync(places.etc, { recursive: true });
+  const subject = ['-subj', '/CN=registry', '-addext', `subjectAltName=IP:${namespace.address}`];
+  const files = ['-keyout', key, '-out', certificate];
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, ...files], { stdio: 'ignore' });
+  startRegistry('plain', { addr: plain });
+  startRegistry('secure', { addr: secure, tls: { certificate, key } });
+  await node.start();
+  await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
+  await push('untrusted');
+  t.match(
+    await outcome('untrusted', `${secure}/untrusted:1`),
+    /unknown authority/,
+    'a private CA is not trusted untold',
+  );
+});
+
+const trusting = `[host."https://${secure}"]\n  ca = "${certificate}"\n`;
+const cases = [
+  { name: 'http', place: places.data, registry: plain, hosts: `[host."http://${plain}"]\n` },
+  { name: 'private-ca', place: places.etc, registry: secure, hosts: trusting },
+  { name: 'mirror-in-data', place: places.data, registry: 'one.invalid', hosts: trusting },
+  { name: 'mirror-in-etc', place: places.etc, registry: 'two.invalid', hosts: `[host."http://${plain}"]\n` },
+];
+
+for (const { name, place, registry, hosts } of cases)
+  await t.test(`${name}: pulled without a restart`, async (t) => {
+    await push(name);
+    write(join(place, registry, 'hosts.toml'), hosts);
+    t.equal(await outcome(name, `${registry}/${name}:1`), `${name}\n`);
+  });
