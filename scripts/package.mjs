@@ -1,6 +1,6 @@
 // npm run package [-- --with-node] [-- --no-build] [-- --out <directory>]: builds dist/balsa_<version>_<architecture>.deb. The same tree gives
 // the same bytes: names are sorted, times are those of the last commit, owners are root.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -19,14 +19,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { installDebianPackages, setup } from './setup.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
+/** The programs that balsad runs. The libraries are those that the addons were linked with: see `libraries`. */
 const depends = [
-  'libc6',
-  'libcrypt1',
-  'libstdc++6',
-  'librocksdb7.8',
   'containerd',
   'runc',
   'containernetworking-plugins',
@@ -87,16 +85,35 @@ function put(stage, { from, to, executable = false }) {
   chmodSync(target, executable ? 0o755 : 0o644);
 }
 
+/** Dependencies on this system's packages for the libraries that `files` need, with their versions. */
+function libraries(files) {
+  // dpkg-shlibdeps runs only in what looks like a source package.
+  const source = mkdtempSync(join(tmpdir(), 'balsa-shlibdeps-'));
+  try {
+    mkdirSync(join(source, 'debian'));
+    writeFileSync(join(source, 'debian/control'), '');
+    const { status, stdout, stderr } = spawnSync('dpkg-shlibdeps', ['-O', ...files.map((file) => `-e${file}`)], {
+      cwd: source,
+      encoding: 'utf8',
+    });
+    if (status !== 0) throw new Error(`a library that the package needs is from no Debian package:\n${stderr}`);
+    return stdout.trim().replace('shlibs:Depends=', '');
+  } finally {
+    rmSync(source, { recursive: true });
+  }
+}
+
 function writeControl(stage, version, architecture) {
   const installed = filesBelow(stage).filter((name) => !name.startsWith('DEBIAN/'));
   const kibibytes = installed.reduce((sum, name) => sum + Math.ceil(statSync(join(stage, name)).size / 1024), 0);
+  const binaries = installed.filter((name) => /[./]node$/.test(name)).map((name) => join(stage, name));
   const fields = {
     Package: 'balsa',
     Version: version,
     Architecture: architecture,
     Maintainer: 'Balsa <balsa@localhost>',
     'Installed-Size': kibibytes,
-    Depends: [...(values['with-node'] ? [] : ['nodejs (>= 20) | nodejs']), ...depends].join(', '),
+    Depends: [...(values['with-node'] ? [] : ['nodejs (>= 20)']), libraries(binaries), ...depends].join(', '),
     Section: 'admin',
     Priority: 'optional',
     Description:
@@ -118,8 +135,8 @@ function writeControl(stage, version, architecture) {
   }
 }
 
-if (!values['no-build'])
-  execFileSync(process.execPath, [join(root, 'scripts/build.mjs')], { cwd: root, stdio: 'inherit' });
+if (values['no-build']) installDebianPackages(['package']);
+else setup(['build', 'package']);
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const architecture = text('dpkg', '--print-architecture');

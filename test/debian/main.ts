@@ -30,7 +30,10 @@ const archive = execFileSync(process.execPath, [join(root, 'scripts/package.mjs'
   .trim()
   .split('\n')
   .at(-1) as string;
-const depends = execFileSync('dpkg-deb', ['-f', archive, 'Depends'], { encoding: 'utf8' }).trim().split(/, */);
+const depends = execFileSync('dpkg-deb', ['-f', archive, 'Depends'], { encoding: 'utf8' })
+  .trim()
+  .split(/, */)
+  .map((dependency) => dependency.replace(/ .*/, ''));
 const image = buildImage(join(root, 'node_modules/.cache/balsa-debian'), depends);
 const directory = mkdtempSync(join(tmpdir(), 'balsa-debian-'));
 const cluster = new Cluster(image, directory);
