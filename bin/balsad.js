@@ -1,0 +1,8 @@
+#!/usr/bin/env -S node --v8-pool-size=0 --no-allocation-site-pretenuring
+// @ts-check
+// balsad as npm installs it. Node's options above are those of scripts/node-options.mjs.
+import { requireBundles, requireNode } from './first-start.js';
+
+if (process.argv.some((argument) => ['--help', '-h', '--version', '-V'].includes(argument))) requireBundles();
+else requireNode();
+await import(new URL('../dist/balsad.js', import.meta.url).href);
