@@ -19,6 +19,8 @@ t.test('the jump goes after particular rules and before general denials', async 
   t.same(jumps('-A FORWARD -m conntrack --ctstate INVALID -j DROP'), last);
   t.same(jumps(':deny - [0:0]', particular, '-A FORWARD -j deny', '-A deny -j DROP'), second);
   t.same(jumps(':user - [0:0]', '-A FORWARD -j user', '-A user -j RETURN', '-A user -j DROP'), last);
+  const notLocal = ['-A ufw -m addrtype --dst-type LOCAL -j RETURN', '-A ufw -j DROP'];
+  t.same(jumps(':ufw - [0:0]', '-A FORWARD -j ufw', ...notLocal), last);
   t.same(
     jumps(':log - [0:0]', ':empty - [0:0]', particular, '-A FORWARD -j log', '-A FORWARD -j empty', '-A log -j LOG'),
     second,

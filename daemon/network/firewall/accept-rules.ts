@@ -108,6 +108,9 @@ function jumpPosition(table: SavedTable, rules: readonly string[]): number {
 /** Matches that single out no address, port or interface. */
 const generalMatches = /-p \S+|-m (tcp|udp|state|conntrack)\b|--(ct)?state \S*NEW\S*/g;
 
+/** The second is how ufw lets everything for this host skip a chain that drops the rest. */
+const generalReturns = ['-j RETURN', '-m addrtype --dst-type LOCAL -j RETURN'];
+
 function deniesAll(table: SavedTable, rule: string): boolean {
   const { matches, target } = parseRule(rule);
   if (matches.replace(generalMatches, '').trim() !== '') return false;
@@ -115,5 +118,5 @@ function deniesAll(table: SavedTable, rule: string): boolean {
   // The kernel refuses loops among chains, so this ends.
   const inner = table.chains.get(target) ?? [];
   const denial = inner.findIndex((each) => deniesAll(table, each));
-  return denial !== -1 && !inner.slice(0, denial).includes('-j RETURN');
+  return denial !== -1 && !inner.slice(0, denial).some((each) => generalReturns.includes(each));
 }
