@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
 import path from 'node:path';
 import { pino } from 'pino';
@@ -219,6 +219,22 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await eventually('the event arrives', async () => events.some(({ name }) => name === 'theirs'));
     stop();
     t.notOk(events.some(({ name }) => name === 'ours'));
+  });
+
+  await t.test('the monitor reports an overflow, and goes on', async (t) => {
+    const events: KernelEvent[] = [];
+    const stop = netlink.monitor('nftables', (some) => events.push(...some));
+    const elements = Array.from({ length: 60_000 }, (_, i) => `10.0.${i >> 8}.${i & 255}`);
+    const file = path.join(directory, 'large.nft');
+    writeFileSync(file, `table ip large { set s { type ipv4_addr; elements = { ${elements} }; }; }`);
+    run('nft', '-f', file);
+    t.ok(await eventually('the overflow is reported', async () => events.some(({ kind }) => kind === 'overflow')));
+    await eventually('a later event arrives', async () => {
+      run('nft', 'add table ip later; delete table ip later');
+      return events.some(({ name }) => name === 'later');
+    });
+    stop();
+    run('nft', 'delete table ip large');
   });
 
   await t.test('a virtual address is not listed as an address of its link', async (t) => {

@@ -171,6 +171,26 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.same(names, ['pod1']);
   });
 
+  await t.test('cluster IPs are routed one by one, from the address that the node has at this start', async (t) => {
+    await proxy.stop();
+    t.match(run('ip', 'route', 'show', '10.96.1.2'), `dev balsa-services proto 98 scope link src ${nodeIp}`);
+    run('ip', 'address', 'add', '192.0.2.2/24', 'dev', 'uplink');
+    await client.delete(services, { namespace: 'default', name: 'third' });
+    const moved = await startProxy({
+      client,
+      nodeName: 'node0',
+      nodeIps: ['192.0.2.2'],
+      clusterPodCidr: podCidr,
+      backend: 'auto',
+      health: null,
+      metricsServer: null,
+      logger,
+    });
+    await moved.synced;
+    await moved.stop();
+    t.match(run('ip', 'route', 'show', 'proto', '98'), /^10\.96\.1\.2 dev balsa-services .*src 192\.0\.2\.2\s*$/);
+  });
+
   await t.test('the rules stay when the proxy stops, and go when asked', async (t) => {
     await proxy.stop();
     t.same(await lab.node.whoAnswers('10.96.1.2', 80, 2), ['pod1']);

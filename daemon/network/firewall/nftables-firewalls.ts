@@ -26,6 +26,11 @@ interface Rule {
   readonly expr: readonly Statement[];
 }
 
+interface Entry {
+  readonly chain?: Chain;
+  readonly rule?: Rule;
+}
+
 /** What to accept in a chain of each hook; `ip` is the CIDR's family. */
 const acceptedByHook: Readonly<Record<string, (ip: string, cidr: string) => string[]>> = {
   input: (ip, cidr) => [`${ip} saddr ${cidr}`, ...(ip === 'ip' ? [`udp dport ${vxlanPort}`] : [])],
@@ -36,16 +41,18 @@ const acceptedByHook: Readonly<Record<string, (ip: string, cidr: string) => stri
 export async function findBlockingFirewalls(podCidrs: readonly string[]): Promise<BlockingFirewall[]> {
   const found = new Map<string, Set<string>>();
   const chains = (await list('chains')).flatMap(({ chain }) => chain ?? []);
-  const rulesOfTable = new Map<string, Rule[]>();
+  const listings = new Map<string, Entry[]>();
   for (const chain of chains) {
     const { family, table, name, hook = '' } = chain;
     const accepted = acceptedByHook[hook];
     const cidrs = podCidrs.filter((cidr) => family === 'inet' || family === familyOf(cidr));
     const ofIptables = family !== 'inet' && table === 'filter' && name === hook.toUpperCase();
     if (accepted === undefined || cidrs.length === 0 || ofIptables || table.startsWith('balsa-')) continue;
-    const rules =
-      rulesOfTable.get(`${family} ${table}`) ?? (await list('table', family, table)).flatMap(({ rule }) => rule ?? []);
-    rulesOfTable.set(`${family} ${table}`, rules);
+    const listed = listings.get(`${family} ${table}`) ?? (await list('table', family, table));
+    listings.set(`${family} ${table}`, listed);
+    const rules = listed.flatMap(({ rule }) => rule ?? []);
+    // A firewall that is being reloaded has no table for a moment.
+    if (!listed.some((entry) => entry.chain?.name === name)) continue;
     if (chain.policy !== 'drop' && !rules.some((rule) => rule.chain === name && deniesAll(rule))) continue;
     const prefixes = reachablePrefixes(rules, name);
     for (const cidr of cidrs.filter((each) => !prefixes.some((prefix) => covers(prefix, each)))) {
@@ -106,14 +113,14 @@ function covers(outer: string, cidr: string): boolean {
 const familyOf = (cidr: string): string => (cidr.includes(':') ? 'ip6' : 'ip');
 const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-/** Empty on a host without `nft`. */
-async function list(...what: string[]): Promise<{ chain?: Chain; rule?: Rule }[]> {
+/** Empty on a host without `nft`, and for a table that does not exist. */
+async function list(...what: string[]): Promise<Entry[]> {
   try {
     const options = { timeout: 30_000, maxBuffer: 256 << 20 };
     const { stdout } = await promisify(execFile)('nft', ['--json', '--terse', 'list', ...what], options);
-    return (JSON.parse(stdout) as { nftables: { chain?: Chain; rule?: Rule }[] }).nftables;
+    return (JSON.parse(stdout) as { nftables: Entry[] }).nftables;
   } catch (error) {
-    if (isMissingProgram(error)) return [];
+    if (isMissingProgram(error) || String(error).includes('No such file or directory')) return [];
     throw error;
   }
 }
