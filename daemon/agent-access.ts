@@ -2,6 +2,7 @@ import type { ApiClient, Identity } from './client/api-client.ts';
 import { createHttpsClient } from './client/https-client.ts';
 import { openAgentPki } from './cluster/join/agent-pki.ts';
 import { followBelonging } from './cluster/join/belonging.ts';
+import { parseJoinAddress } from './cluster/join/join-call.ts';
 import { startLocalApi } from './cluster/join/local-api.ts';
 import { changeMembership, type Membership } from './cluster/join/membership-file.ts';
 import { learnSecondFamily } from './cluster/join/second-family.ts';
@@ -9,6 +10,7 @@ import { followServers } from './cluster/join/server-list.ts';
 import { endRemoved } from './cluster/left-cluster.ts';
 import type { KeyPair } from './cluster/pki/certificate.ts';
 import type { AgentLeafName } from './cluster/pki/layout.ts';
+import type { Startup } from './cluster/startup.ts';
 import type { Config } from './config/config.ts';
 import type { ServingOptions } from './kubelet/server/server.ts';
 import type { Logger } from './log/logger.ts';
@@ -76,12 +78,14 @@ export async function remoteAccess(
   membership: Membership,
   logger: Logger,
   started: Started,
+  startup: Startup = {},
 ): Promise<AgentAccess> {
   const servers = [...membership.apiServers];
-  const { dataDir, nodeName } = config;
+  const { dataDir, nodeName, nodeIp } = config;
+  const join = config.join === '' ? undefined : parseJoinAddress(config.join);
   const pki = started(
     'certificates',
-    await openAgentPki({ dataDir, nodeName, servers, joinPort: membership.joinPort, logger }),
+    await openAgentPki({ dataDir, nodeName, nodeIp, servers, joinPort: membership.joinPort, join, ...startup, logger }),
   );
   const { pairs } = pki;
   started(
@@ -91,6 +95,12 @@ export async function remoteAccess(
       ca: () => pki.ca,
       servers: async () => servers,
       joinPort: membership.joinPort,
+      join,
+      onServers(apiServers) {
+        servers.splice(0, servers.length, ...apiServers);
+        changeMembership(dataDir, { apiServers });
+        logger.info({ servers }, 'the API servers have changed');
+      },
       onRemoved: () => endRemoved(dataDir),
       onRanges: (ranges) => learnSecondFamily(dataDir, ranges, logger),
       logger,

@@ -2,9 +2,11 @@ import { Command, CommanderError } from 'commander';
 import { clean } from './cluster/clean.ts';
 import { leave } from './cluster/leave.ts';
 import { doNotRestart, LeftClusterError } from './cluster/left-cluster.ts';
+import { waitForPlausibleClock } from './cluster/pki/plausible-clock.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
 import { addConfigOptions, ConfigError, loadConfig } from './config/config.ts';
+import { startFollowingAddress } from './follow-address.ts';
 import { createLogger } from './log/logger.ts';
 import { startNode } from './node.ts';
 import { connectServiceManager } from './systemd/service-manager.ts';
@@ -63,8 +65,24 @@ async function run(): Promise<void> {
     release();
     return;
   }
-  const node = await startNode(config, logger);
-  manager.ready(`node ${config.nodeName} is Ready`);
+  const waited = await waitForPlausibleClock((status) => {
+    logger.warn(status);
+    manager.status(status);
+  });
+  if (waited) {
+    logger.info('the clock has been set');
+    manager.status('starting');
+  }
+  const node = await startFollowingAddress({
+    config,
+    async start(current, signal) {
+      const started = await startNode(current, logger, { signal, onWaiting: manager.status });
+      manager.ready(`node ${config.nodeName} is Ready`);
+      return started;
+    },
+    onFatal: failWith,
+    logger,
+  });
   let stopping = false;
   const stop = (signal: string): void => {
     if (stopping) {
@@ -97,9 +115,11 @@ async function run(): Promise<void> {
   process.on('unhandledRejection', (error) => logger.error({ err: error }, 'unhandled rejection'));
 }
 
-run().catch((error: unknown) => {
+function failWith(error: unknown): never {
   if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : 2);
   if (error instanceof ConfigError) fail(`${error.message}\nhint: balsad --help lists every option`);
   if (error instanceof LeftClusterError) fail(error.message, doNotRestart);
   fail(error instanceof Error ? error.message : String(error));
-});
+}
+
+run().catch(failWith);

@@ -14,8 +14,10 @@ import { startSnapshotSchedule } from './cluster/backup/snapshot-schedule.ts';
 import { type ControlServerOptions, startControlServer } from './cluster/control/control-server.ts';
 import { labelServers } from './cluster/control-plane-label.ts';
 import { claimDataFormat } from './cluster/data-format.ts';
+import { httpsUrl } from './cluster/https-url.ts';
 import { followBelonging } from './cluster/join/belonging.ts';
-import { joinedCluster } from './cluster/join/join-client.ts';
+import { parseJoinAddress } from './cluster/join/join-call.ts';
+import { joinedCluster, ownClusterError } from './cluster/join/join-client.ts';
 import { startJoinServer } from './cluster/join/join-server.ts';
 import { startLocalApi } from './cluster/join/local-api.ts';
 import { changeMembership, type Membership } from './cluster/join/membership-file.ts';
@@ -25,11 +27,13 @@ import { followServers } from './cluster/join/server-list.ts';
 import { showLeader } from './cluster/leader-lease.ts';
 import { endRemoved, refuseRemoved } from './cluster/left-cluster.ts';
 import type { KeyPair } from './cluster/pki/certificate.ts';
+import { certifiedAddress } from './cluster/pki/certified-address.ts';
 import { type LivePki, openPki } from './cluster/pki/live-pki.ts';
 import { type Pki, writeSecretFile } from './cluster/pki/pki.ts';
 import { RemovedNodes, removedNodesFile } from './cluster/pki/removed-nodes.ts';
 import { RotationFollower } from './cluster/pki/rotation.ts';
 import { waitForQuorum } from './cluster/quorum.ts';
+import type { Startup } from './cluster/startup.ts';
 import type { Config } from './config/config.ts';
 import { startControllers } from './controllers/controllers.ts';
 import { builtInResources } from './controllers/served-resources.ts';
@@ -166,7 +170,7 @@ async function startLeaderRoles(config: Config, pki: Pki, store: Store, api: Api
 }
 
 /** Starts every role of this node, in the order in which they need each other; `stop` takes them down in reverse. */
-export async function startNode(configured: Config, logger: Logger): Promise<Role> {
+export async function startNode(configured: Config, logger: Logger, startup: Startup = {}): Promise<Role> {
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   if (metrics.getSingleMetric('process_cpu_seconds_total') === undefined) collectDefaultMetrics({ register: metrics });
@@ -197,7 +201,7 @@ export async function startNode(configured: Config, logger: Logger): Promise<Rol
     }
   };
   try {
-    await startRoles(config, membership, logger, started);
+    await startRoles(config, membership, logger, started, startup);
   } catch (error) {
     await stop();
     throw error;
@@ -220,6 +224,7 @@ async function startRoles(
   membership: Membership | undefined,
   logger: Logger,
   started: Started,
+  startup: Startup,
 ): Promise<void> {
   const log = (name: string): Logger => logger.child({ component: name });
 
@@ -237,13 +242,24 @@ async function startRoles(
       })
     : undefined;
   containerd?.catch(() => {}); // Awaited below; until then its failure must not count as unhandled.
+  // Until `startAgent` has it, nobody else would stop containerd.
+  const stopContainerd = async (error: unknown): Promise<never> => {
+    await containerd?.then(
+      (runtime) => runtime.stop(),
+      (err: unknown) => logger.warn({ err }, 'containerd did not start either'),
+    );
+    throw error;
+  };
 
   if (!config.role.includes('server')) {
     if (membership === undefined) throw new Error('an agent needs a cluster: balsad join <server> --token <token>');
-    await startAgent(config, await remoteAccess(config, membership, log('client'), started), containerd, log, started);
+    const access = await remoteAccess(config, membership, log('client'), started, startup).catch(stopContainerd);
+    await startAgent(config, access, containerd, log, started);
     return;
   }
-  const { pki, clientFor, servers } = await startServer(config, membership, logger, started);
+  const { pki, clientFor, servers } = await startServer(config, membership, logger, started, startup).catch(
+    stopContainerd,
+  );
   if (runsPods) {
     const serving = servingWith(config, pki.leaves.kubelet, () => pki.authorities.ca.cert, pki.renewals);
     const access = localAccess(config, clientFor, serving);
@@ -253,9 +269,6 @@ async function startRoles(
     await startAgent(config, access, containerd, log, started);
   }
 }
-
-const apiUrl = (host: string, { apiPort }: Config): string =>
-  `https://${host.includes(':') ? `[${host}]` : host}:${apiPort}`;
 
 interface RunningServer {
   readonly pki: LivePki;
@@ -271,10 +284,12 @@ async function startServer(
   membership: Membership | undefined,
   logger: Logger,
   started: Started,
+  startup: Startup,
 ): Promise<RunningServer> {
   const log = (name: string): Logger => logger.child({ component: name });
   const removedNodes = new RemovedNodes(removedNodesFile(config.dataDir), log('certificates'));
   const issuingTime = (now: Date): Date => removedNodes.issuingTime(config.nodeName, now);
+  const lastAddress = certifiedAddress(config.dataDir);
   const pki = started('certificates', await openPki(config, log('certificates'), issuingTime));
   const { renewals } = pki;
   const { ca } = pki.authorities;
@@ -303,8 +318,9 @@ async function startServer(
         tls: storeTls(pki.leaves['etcd/server']),
       },
       peerListen: { host: config.bindAddress, port: config.storePeerPort, tls: storeTls(pki.leaves['etcd/peer']) },
-      clientUrls: [`https://${config.nodeIp}:${config.storeClientPort}`],
-      peerUrls: [`https://${config.nodeIp}:${config.storePeerPort}`],
+      clientUrls: [httpsUrl(config.nodeIp, config.storeClientPort)],
+      peerUrls: [httpsUrl(config.nodeIp, config.storePeerPort)],
+      peerSeeds: config.join === '' ? [] : [httpsUrl(parseJoinAddress(config.join).host, config.storePeerPort)],
       ...(membership?.store === undefined
         ? {}
         : { join: { ...membership.store, clusterId: BigInt(membership.store.clusterId) } }),
@@ -321,6 +337,8 @@ async function startServer(
     }),
   );
   const { store } = running;
+  const isOnlyServer = (await store.members()).length === 1;
+  if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);
   started(
     'belonging',
     followBelonging({
@@ -338,10 +356,10 @@ async function startServer(
   );
   // Once: who does not vote later was demoted.
   if (membership?.store !== undefined && membership.store.hasVoted !== true) {
-    await becomeVoter(running, log('store'));
+    await becomeVoter(running, log('store'), startup.signal);
     changeMembership(config.dataDir, { store: { ...membership.store, hasVoted: true } });
   }
-  await waitForQuorum(store, log('store'));
+  await waitForQuorum(store, log('store'), startup);
   const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
   const api = started(
     'api',
@@ -385,6 +403,8 @@ async function startServer(
     }),
   );
   const { apiAddress: address, nodeIp } = config;
+  // Among several servers the old address may be another's by now: there its lease is left to expire.
+  if (isOnlyServer && lastAddress !== undefined && lastAddress !== nodeIp) await api.forgetServer(lastAddress);
   if (address !== undefined)
     started(
       'address of the API',
@@ -397,8 +417,8 @@ async function startServer(
       }),
     );
   const clientFor = (identity: Identity): ApiClient => api.clientFor(identity);
-  const server = apiUrl(nodeIp, config);
-  const shared = address === undefined ? undefined : apiUrl(address, config);
+  const server = httpsUrl(nodeIp, config.apiPort);
+  const shared = address === undefined ? undefined : httpsUrl(address, config.apiPort);
   const servers = [server];
   const writeAdminKubeconfig = (): void => {
     const each = [...new Set([server, ...servers])];
@@ -411,7 +431,10 @@ async function startServer(
   const following = {
     client: clientFor(administrator),
     servers,
-    onChange: writeAdminKubeconfig,
+    onChange(apiServers: readonly string[]) {
+      writeAdminKubeconfig();
+      changeMembership(config.dataDir, { apiServers });
+    },
     logger: log('client'),
   };
   started('server list', followServers(following));

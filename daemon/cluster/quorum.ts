@@ -1,21 +1,30 @@
 import type { Logger } from '../log/logger.ts';
 import { type Store, StoreError, type StoreErrorCode } from '../store/store.ts';
+import type { Startup } from './startup.ts';
 
 /** How a store answers while too few of its members are there. */
 const notYet: readonly StoreErrorCode[] = ['timeout', 'no_leader', 'leader_changed'];
 
+const waiting =
+  'waiting for a majority of the servers: are they up, and were the CAs not rotated without this one? ' +
+  'If their addresses have changed, start balsad with --join <new address of another server>';
+
 /** Resolves once the store answers: a server that is started before the others waits for them, however long that takes. */
-export async function waitForQuorum(store: Pick<Store, 'range' | 'members'>, logger: Logger): Promise<void> {
+export async function waitForQuorum(
+  store: Pick<Store, 'range' | 'members'>,
+  logger: Logger,
+  startup: Startup = {},
+): Promise<void> {
   for (;;)
     try {
       await store.range({ key: Buffer.from('/') });
       return;
     } catch (error) {
       if (!(error instanceof StoreError) || !notYet.includes(error.code)) throw error;
-      const servers = (await store.members()).map(({ name }) => name).join(', ');
-      logger.warn(
-        { servers },
-        'waiting for a majority of the servers: are they up, and were the authorities not replaced without this one?',
-      );
+      startup.signal?.throwIfAborted();
+      const members = await store.members();
+      const servers = members.map(({ name }) => name).join(', ');
+      logger.warn({ servers, peerUrls: members.flatMap(({ peerUrls }) => peerUrls) }, waiting);
+      startup.onWaiting?.(waiting);
     }
 }

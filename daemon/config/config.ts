@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { parse as parseYaml } from 'yaml';
 import { AddressPool } from '../loadbalancer/address-pool.ts';
@@ -60,12 +61,14 @@ export function loadConfig(flags: Record<string, unknown>, environment: NodeJS.P
       values[row.name] = parseOption(row, `${file}: ${row.name}`, fromFile[row.name]);
     else if (row.fallback !== undefined) values[row.name] = parseOption(row, 'default', row.fallback);
   }
-  // Who joins a cluster lends it a hand; that it takes part in its government has to be said.
+  // A joining node defaults to agent; the server role must be explicit. A node that has a store is a server already.
   const saysRole = [flags['role'], environment[environmentName('role')], fromFile['role']].some(
     (role) => role !== undefined,
   );
-  if (values['join'] !== '' && !saysRole) values['role'] = ['agent'];
+  if (values['join'] !== '' && !saysRole && !existsSync(join(String(values['dataDir']), 'store')))
+    values['role'] = ['agent'];
   values['nodeName'] ??= defaultNodeName();
+  values['nodeIpIsDetected'] = values['nodeIp'] === undefined;
   values['nodeIp'] ??= defaultNodeIp();
   values['cniBinDir'] ??= defaultCniBinDir();
   values['podLogsDir'] ??= defaultPodLogsDir(String(values['dataDir']));

@@ -11,20 +11,38 @@ export function defaultNodeName(): string {
   return name === '' ? 'balsa' : name;
 }
 
+export interface HostAddress {
+  readonly address: string;
+  readonly prefixLength: number;
+  /** The name of its network interface. */
+  readonly link: string;
+}
+
+/** The IPv4 addresses of the links that are up, without loopback. */
+export function hostAddresses(): HostAddress[] {
+  return Object.entries(networkInterfaces()).flatMap(([link, addresses = []]) =>
+    addresses
+      .filter(({ family, internal }) => family === 'IPv4' && !internal)
+      .map(({ address, cidr }) => ({ address, prefixLength: Number(cidr?.split('/')[1] ?? 32), link })),
+  );
+}
+
+/** The interface that holds the IPv4 default route. */
+export function defaultRouteLink(): string | undefined {
+  const routes = readFileSync('/proc/net/route', 'utf8').trim().split('\n').slice(1);
+  return routes.map((line) => line.split('\t')).find(([, destination]) => destination === '00000000')?.[0];
+}
+
 /** The address of the interface that holds the IPv4 default route; else the first that is not loopback; else 127.0.0.1. */
 export function defaultNodeIp(): string {
-  const interfaces = networkInterfaces();
-  const addressOf = (name: string): string | undefined =>
-    interfaces[name]?.find((address) => address.family === 'IPv4' && !address.internal)?.address;
-  const routes = readFileSync('/proc/net/route', 'utf8').trim().split('\n').slice(1);
-  const uplink = routes.map((line) => line.split('\t')).find(([, destination]) => destination === '00000000')?.[0];
-  if (uplink !== undefined) {
-    const address = addressOf(uplink);
-    if (address !== undefined) return address;
-  }
+  const addresses = hostAddresses();
+  const uplink = defaultRouteLink();
+  const onUplink = addresses.filter(({ link }) => link === uplink);
   // Bridges that hold pods or containers are not how others reach this host.
-  const others = Object.keys(interfaces).filter((name) => !/^(lo|balsa|cni|docker|veth)/.test(name));
-  return others.map(addressOf).find((address) => address !== undefined) ?? '127.0.0.1';
+  const candidates =
+    onUplink.length > 0 ? onUplink : addresses.filter(({ link }) => !/^(lo|balsa|cni|docker|veth)/.test(link));
+  // A /32 beside other addresses is a virtual one, such as the API's.
+  return (candidates.find(({ prefixLength }) => prefixLength < 32) ?? candidates[0])?.address ?? '127.0.0.1';
 }
 
 /**

@@ -47,7 +47,7 @@ export const optionRows = [
     name: 'join',
     kind: 'string',
     fallback: '',
-    help: 'a server of the cluster to join, host[:port]; used at the first start only',
+    help: "a server of the cluster to join, host[:port]; on a node that has joined: a server's new address",
   },
   {
     name: 'token',
@@ -56,7 +56,11 @@ export const optionRows = [
     help: 'what `balsactl token create` printed; used at the first start only',
   },
   { name: 'nodeName', kind: 'string', help: 'name of the Node object (default: the host name)' },
-  { name: 'nodeIp', kind: 'ip', help: 'address other nodes reach this one at (default: that of the default route)' },
+  {
+    name: 'nodeIp',
+    kind: 'ip',
+    help: 'address other nodes reach this one at (default: that of the default route, followed when it changes)',
+  },
   { name: 'nodeIpv6', kind: 'ip', help: 'the same for IPv6, where pods have both (default: one of the same link)' },
   {
     name: 'bindAddress',
@@ -317,7 +321,10 @@ type ValueOf<Row extends OptionRow> = Row extends { kind: 'port' | 'integer' | '
           : string;
 
 /** The configuration of one node, complete and valid. Durations are in milliseconds. */
-export type Config = { readonly [Row in Rows as Row['name']]: ValueOf<Row> };
+export type Config = { readonly [Row in Rows as Row['name']]: ValueOf<Row> } & {
+  /** No `--node-ip` was given: the node follows the host's address. */
+  readonly nodeIpIsDetected: boolean;
+};
 
 export const kebab = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 export const environmentName = (name: string): string => `BALSA_${kebab(name).replaceAll('-', '_').toUpperCase()}`;

@@ -5,6 +5,7 @@ import {
   LeaderQuestion,
   MessageBatch,
   MessagesEnd,
+  PeerLocation,
   SnapshotEnd,
   SnapshotPiece,
 } from '../../proto/generated/raft/messages.ts';
@@ -16,12 +17,14 @@ import { version } from '../version.ts';
 import { skewProblem } from '../version-skew.ts';
 import { notLeading } from './leader-question.ts';
 import type { ConfigState, Message } from './message.ts';
+import { callLocate, type DiscoveryOptions, PeerDiscovery } from './peer-discovery.ts';
 import { clusterHeader, PeerLink, type PeerTls, transportPath, versionHeader } from './peer-link.ts';
 import type { PeerHandler, PeerTransport, ReceivedSnapshot } from './transport.ts';
 import { fromWire } from './wire-message.ts';
 
 /** Bytes one message between members may have: a batch of appends, or a piece of a snapshot. */
 const maxMessageBytes = 512 * 1024 * 1024;
+const locatePath = `${transportPath}/Locate`;
 
 /** A consistent view of the state, being read out. */
 export interface StateReader {
@@ -41,6 +44,8 @@ export interface PeerOptions {
   readonly clusterId: string;
   readonly listen: { readonly host: string; readonly port: number };
   readonly tls: PeerTls | undefined;
+  /** Without it members are looked for at their recorded URLs only. */
+  readonly discovery?: DiscoveryOptions;
   readonly logger: Logger;
   /** The member that messages are for; undefined while it starts. */
   handler(): PeerHandler | undefined;
@@ -76,12 +81,13 @@ class GrpcPeerTransport implements PeerServer {
   readonly #options: PeerOptions;
   #server: GrpcServer | undefined;
   readonly #links = new Map<number, PeerLink>();
-  #urls: ReadonlyMap<number, readonly string[]> = new Map();
+  #urls: ReadonlyMap<number, string> = new Map();
   /** Snapshots on their way, by peer: one at a time each. */
   readonly #sending = new Set<number>();
   #receivingSnapshot = false;
   #tls: PeerTls | undefined;
   #renewed: (() => void) | undefined;
+  #discovery: PeerDiscovery | undefined;
 
   constructor(options: PeerOptions) {
     this.#options = options;
@@ -99,6 +105,7 @@ class GrpcPeerTransport implements PeerServer {
       [`${transportPath}/Snapshot`, { stream: (call) => this.#receiveSnapshot(call) }],
       [`${transportPath}/Ask`, { unary: (request, caller) => this.#answer(request, caller) }],
       [`${transportPath}/HashKv`, { unary: (request, caller) => this.#hashKv(request, caller) }],
+      [locatePath, { unary: (request, caller) => this.#locate(request, caller) }],
     ]);
     this.#server = await startGrpcServer({
       ...listen,
@@ -108,6 +115,17 @@ class GrpcPeerTransport implements PeerServer {
       statusOf,
       logger,
     });
+    const { id, clusterId, discovery } = this.#options;
+    const headers = { [clusterHeader]: clusterId, [versionHeader]: version };
+    this.#discovery =
+      discovery &&
+      new PeerDiscovery({
+        ...discovery,
+        id,
+        locate: (url, own) => callLocate(locatePath, { url, headers, tls: () => this.#tls }, own),
+        onChange: () => this.#closeStaleLinks(),
+        logger,
+      });
   }
 
   /** What the listener and every new connection read. */
@@ -141,9 +159,18 @@ class GrpcPeerTransport implements PeerServer {
   }
 
   setPeers(peers: ReadonlyMap<number, readonly string[]>): void {
-    this.#urls = peers;
+    this.#urls = new Map([...peers].flatMap(([id, [url]]) => (url === undefined ? [] : [[id, url] as const])));
+    this.#discovery?.setRecorded(this.#urls);
+    this.#closeStaleLinks();
+  }
+
+  #urlOf(id: number): string | undefined {
+    return this.#discovery?.urlOf(id) ?? this.#urls.get(id);
+  }
+
+  #closeStaleLinks(): void {
     for (const [id, link] of this.#links) {
-      if (peers.get(id)?.[0] === link.url) continue;
+      if (this.#urlOf(id) === link.url) continue;
       link.close();
       this.#links.delete(id);
     }
@@ -171,10 +198,13 @@ class GrpcPeerTransport implements PeerServer {
   #link(id: number): PeerLink | undefined {
     const known = this.#links.get(id);
     if (known !== undefined) return known;
-    const url = this.#urls.get(id)?.[0];
+    const url = this.#urlOf(id);
     if (url === undefined) return undefined;
     const { clusterId, logger } = this.#options;
-    const unreachable = () => this.#options.handler()?.unreachable(id);
+    const unreachable = () => {
+      this.#discovery?.searchSoon();
+      this.#options.handler()?.unreachable(id);
+    };
     const gone = () => this.#options.handler()?.gone(id);
     const link = new PeerLink({ id, url, clusterId, tls: () => this.#tls, logger, unreachable, gone });
     this.#links.set(id, link);
@@ -218,6 +248,7 @@ class GrpcPeerTransport implements PeerServer {
   }
 
   async stop(): Promise<void> {
+    this.#discovery?.stop();
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
     await this.#server?.stop();
@@ -236,6 +267,12 @@ class GrpcPeerTransport implements PeerServer {
     this.#admit(caller);
     const value = this.#options.answer(LeaderQuestion.decode(request));
     return LeaderAnswer.encode({ value: BigInt(value) }).finish();
+  }
+
+  #locate(request: Buffer, caller: Caller): Uint8Array {
+    this.#admit(caller);
+    if (this.#discovery === undefined) throw new GrpcError(grpcStatus.unavailable, 'this member has no URL to tell');
+    return PeerLocation.encode(this.#discovery.exchange(PeerLocation.decode(request))).finish();
   }
 
   async #hashKv(request: Buffer, caller: Caller): Promise<Uint8Array> {

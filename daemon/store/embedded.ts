@@ -1,7 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { startGrpcServer } from '../grpc/server.ts';
 import type { Logger } from '../log/logger.ts';
+import type { PeerOptions } from '../raft/peer-transport.ts';
 import type { Renewals } from '../tls/renewals.ts';
 import type { Revocations } from '../tls/revocations.ts';
 import type { Retention } from './auto-compaction.ts';
@@ -50,6 +52,8 @@ export interface EmbeddedStoreOptions {
   /** Where other members and clients find this one; from the listeners if absent. */
   readonly peerUrls?: readonly string[];
   readonly clientUrls?: readonly string[];
+  /** Peer URLs at which other members are looked for, besides their recorded ones. */
+  readonly peerSeeds?: readonly string[];
   /** The members of a new cluster, this one too; this one alone if absent. Used at the first start only. */
   readonly initialMembers?: readonly { readonly name: string; readonly peerUrls: readonly string[] }[];
   /** Join a cluster that has added this member: what its MemberAdd answered. Used at the first start only. */
@@ -121,7 +125,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       reads: options.reads ?? 'quorum',
       autoCompaction: options.autoCompaction ?? 300,
       corruptionCheck: options.corruptionCheck ?? 3600,
-      peer: peerListen && { listen: { host: peerListen.host, port: peerListen.port }, tls: peerTls(peerListen) },
+      peer: peerListen && peerSetup(peerListen, options),
       bootstrap: identity.bootstrap,
       knownPeers: identity.joined ?? [],
       logLevel: logger.level,
@@ -192,6 +196,16 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   };
 }
 
+/** The store's thread passes all of this on to `connectPeers`. */
+function peerSetup(listen: Listen, options: EmbeddedStoreOptions): PeerSetup & Pick<PeerOptions, 'discovery'> {
+  const [url] = options.peerUrls ?? [];
+  return {
+    listen: { host: listen.host, port: listen.port },
+    tls: peerTls(listen),
+    ...(url === undefined ? {} : { discovery: { url, seeds: options.peerSeeds ?? [] } }),
+  };
+}
+
 /** As it is now, and fit to be sent to the store's thread. */
 function peerTls({ tls }: Listen): PeerSetup['tls'] {
   return tls && { cert: tls.cert, key: tls.key, ca: tls.ca, revocations: tls.revocations };
@@ -240,15 +254,17 @@ function listenUrls(listen: Listen | undefined): string[] {
 /** Milliseconds between two attempts of a member to make itself known. */
 const publishInterval = 500;
 
-/** Tells the cluster this member's name and where its clients find it, which whoever added it could not know. */
+/** Tells the cluster this member's name and URLs: whoever added it could not know them all, and its address may have changed. */
 async function publish(store: EmbeddedStore, options: EmbeddedStoreOptions, signal: AbortSignal): Promise<void> {
   const clientUrls = options.clientUrls ?? listenUrls(options.clientListen);
   while (!signal.aborted) {
     try {
       const own = (await store.members()).find((member) => member.id === store.memberId);
-      const known = own?.name === options.nodeName && own.clientUrls.join() === clientUrls.join();
-      if (known) return;
-      if (own !== undefined) await store.membership.update(store.memberId, { name: options.nodeName, clientUrls });
+      if (own !== undefined) {
+        const { nodeName: name, peerUrls = own.peerUrls } = options;
+        if (isDeepStrictEqual([own.name, own.peerUrls, own.clientUrls], [name, peerUrls, clientUrls])) return;
+        await store.membership.publish({ id: Number(own.id), name, peerUrls, clientUrls });
+      }
     } catch (error) {
       if (!signal.aborted) options.logger.debug({ err: error }, 'could not make this member known yet');
     }

@@ -66,6 +66,14 @@ export class MembershipChanges {
     await this.#change([{ type: 'update', id: record.id }], record);
   }
 
+  /**
+   * Records a member's own word on its name and URLs. Another's record may still have the same peer URL: members can swap
+   * addresses, and one of them has to be first.
+   */
+  async publish(record: MemberRecord): Promise<void> {
+    await this.#change([{ type: 'update', id: record.id }], record);
+  }
+
   async promote(id: bigint): Promise<void> {
     const member = find(await this.#members(), id);
     const ready = await this.#thread.ask(LeaderQuestion_Kind.CAUGHT_UP, id);

@@ -4,6 +4,8 @@ import type { Logger } from '../log/logger.ts';
 
 /** What systemd is told of this process, in the protocol of sd_notify(3). Without systemd every call does nothing. */
 export interface ServiceManager {
+  /** What `systemctl status` shows, such as what the start waits for. */
+  status(status: string): void;
   /** Start-up is complete. */
   ready(status: string): void;
   stopping(): void;
@@ -37,7 +39,7 @@ export function connectServiceManager(
   const watchdogMicroseconds = Number(environment['WATCHDOG_USEC'] ?? 0);
   const watchdogPid = environment['WATCHDOG_PID'];
   for (const name of ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID']) delete environment[name];
-  if (socket === undefined || socket === '') return { ready() {}, stopping() {} };
+  if (socket === undefined || socket === '') return { status() {}, ready() {}, stopping() {} };
 
   // One after the other: STOPPING must not overtake READY.
   let last: Promise<void> = Promise.resolve();
@@ -49,6 +51,7 @@ export function connectServiceManager(
   if (watchdogMicroseconds > 0 && (watchdogPid === undefined || Number(watchdogPid) === process.pid))
     setInterval(() => notify('WATCHDOG=1'), watchdogMicroseconds / 1000 / pingsPerPeriod).unref();
   return {
+    status: (status) => notify(`STATUS=${status.replaceAll('\n', ' ')}`),
     ready: (status) => notify('READY=1', `STATUS=${status}`),
     stopping: () => notify('STOPPING=1', 'STATUS=stopping; pods go on running'),
   };

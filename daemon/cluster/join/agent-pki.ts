@@ -5,23 +5,26 @@ import { Metadata } from '@grpc/grpc-js';
 import type { ConfirmStepResponse, JoinAgentResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { lookRegularly } from '../../client/regular-look.ts';
 import type { Logger } from '../../log/logger.ts';
+import { certificatesOf, isValidAt } from '../../tls/bundle.ts';
 import type { Renewals } from '../../tls/renewals.ts';
 import type { KeyPair } from '../pki/certificate.ts';
 import { type AgentLeafName, agentLeafRows } from '../pki/layout.ts';
 import { livePair, lookEveryMs, RenewalNews } from '../pki/live-pki.ts';
 import { isDue, lifetimeOf, readAuthority, readPair } from '../pki/pki.ts';
+import type { Startup } from '../startup.ts';
 import { proveHolder, requestCertificates, textOf, writeCertificates } from './agent-certificates.ts';
-import { type Caller, callJoinServer, defaultJoinPort, JoinError } from './join-call.ts';
+import { askServers, type KnownServers } from './ask-servers.ts';
+import { JoinError } from './join-call.ts';
+import { canonicalAddress } from './node-addresses.ts';
 
 /** Between attempts of a node that can do nothing before it has good certificates. */
-const retryMs = 1000;
+const retryMs = 2000;
 
-export interface AgentPkiOptions {
+export interface AgentPkiOptions extends KnownServers, Startup {
   readonly dataDir: string;
   readonly nodeName: string;
-  /** Addresses of the Kubernetes API, as they are now; each of these servers takes renewals too. */
-  readonly servers: readonly string[];
-  readonly joinPort: number | undefined;
+  /** The address that the kubelet's certificate has to name; absent: the one that it names. */
+  readonly nodeIp?: string;
   readonly logger: Logger;
 }
 
@@ -53,24 +56,6 @@ function read(directory: string): Held {
   return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readAuthority(directory, 'ca') };
 }
 
-/** Asks one server after the other; throws what the last one said. */
-export async function askServers<Reply>(
-  { servers, joinPort = defaultJoinPort }: Pick<AgentPkiOptions, 'servers' | 'joinPort'>,
-  ca: string,
-  use: (call: Caller) => Promise<Reply>,
-): Promise<Reply> {
-  let refusal: unknown;
-  for (const server of servers) {
-    const host = new URL(server).hostname.replace(/^\[|\]$/g, '');
-    try {
-      return await callJoinServer({ host, port: joinPort }, ca, use);
-    } catch (error) {
-      refusal = error;
-    }
-  }
-  throw refusal;
-}
-
 async function renewAt(
   options: AgentPkiOptions,
   directory: string,
@@ -84,6 +69,7 @@ async function renewAt(
     requests,
     signature: proveHolder(textOf(requests), pairs.kubelet.key),
     authorityStep,
+    nodeIp: options.nodeIp ?? '',
   };
   const reply = await askServers(options, ca, (call) =>
     call<JoinAgentResponse>((client, callOptions, done) =>
@@ -108,7 +94,7 @@ async function confirmAt(options: AgentPkiOptions, { pairs, ca }: Held, authorit
 }
 
 /**
- * Resolves with certificates that are good: where they expired while the node was off, once a server has renewed them. Throws
+ * Resolves with certificates that are good: where they or the CA expired, or the address changed, once a server has renewed them. Throws
  * an Error that says what to do when they are missing or damaged, or no server will renew them.
  */
 export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> {
@@ -118,14 +104,21 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
   const own = (): X509Certificate => new X509Certificate(current.pairs.kubelet.cert);
   const news = new RenewalNews(logger);
   let stepDone = '';
+  const address = canonicalAddress(options.nodeIp ?? '');
+  const namesOwnAddress = (): boolean => address === undefined || own().checkIP(address) !== undefined;
+  const isUsable = (now: Date): boolean =>
+    namesOwnAddress() &&
+    Date.parse(own().validTo) >= now.getTime() &&
+    certificatesOf(current.ca).some((ca) => isValidAt(ca, now));
   /** `asked`: a step to do; none: the certificates are renewed when they are due. */
   const renewOnce = async (now: Date, asked?: string): Promise<void> => {
     const step = asked === stepDone ? undefined : asked;
-    if (step === undefined && !isDue(own(), now)) return;
+    if (step === undefined && !isDue(own(), now) && isUsable(now)) return;
     await renewAt(options, directory, current, step ?? '');
     current = read(directory);
     logger.info({ until: own().validTo }, 'certificates renewed');
     news.tell();
+    if (!namesOwnAddress()) throw new Error(`the server is too old to certify the new address ${address}: upgrade it`);
     if (step === undefined) return;
     await confirmAt(options, current, step);
     stepDone = step;
@@ -137,19 +130,22 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     return next;
   };
   /** Whether they are good; throws when no server will renew them. */
-  const look = async (): Promise<boolean> => {
+  const look = async (onWaiting?: Startup['onWaiting']): Promise<boolean> => {
     try {
       await renew(new Date());
       return true;
     } catch (error) {
       logger.warn({ err: error, until: own().validTo }, 'certificates could not be renewed yet');
       if (error instanceof JoinError && error.isRefusal) throw error;
+      onWaiting?.(`waiting for new certificates: ${(error as Error).message}`);
       return false;
     }
   };
-  while (Date.parse(own().validTo) < Date.now()) {
-    await look();
-    await delay(retryMs);
+  // Certificates from the future are replaced once: new ones may not have begun either, by a clock that is a little behind.
+  let isGood = isUsable(new Date()) && isValidAt(own(), new Date());
+  while (!isGood) {
+    isGood = (await look(options.onWaiting)) && isUsable(new Date());
+    if (!isGood) await delay(retryMs, undefined, { signal: options.signal });
   }
   // A refusal has been logged; the node may be welcome again.
   const looking = lookRegularly(lookEveryMs(lifetimeOf(own())), () => look().catch(() => false));

@@ -3,7 +3,8 @@ import type { BelongResponse } from '../../../proto/generated/balsa/join/v1/join
 import type { Logger } from '../../log/logger.ts';
 import type { KeyPair } from '../pki/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
-import { askServers } from './agent-pki.ts';
+import { askServers } from './ask-servers.ts';
+import type { JoinAddress } from './join-call.ts';
 
 export interface BelongingOptions {
   /** The node's certificate `kubelet`, as it is now. */
@@ -12,6 +13,10 @@ export interface BelongingOptions {
   /** Addresses of the Kubernetes API of other nodes, as they are now. */
   readonly servers: () => Promise<readonly string[]>;
   readonly joinPort: number | undefined;
+  /** What `--join` names. It is asked at the start, and whenever no known server answers. */
+  readonly join?: JoinAddress | undefined;
+  /** Told the addresses of the Kubernetes API when the server that answered is at none of the known ones. */
+  readonly onServers?: (servers: readonly string[]) => void;
   /** Called once. */
   readonly onRemoved: () => void;
   /** Told each time which addresses the server that answered gives to pods and Services. */
@@ -30,22 +35,29 @@ export function followBelonging(options: BelongingOptions): { stop(): Promise<vo
   const { pair, logger } = options;
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
+  let wasAnswered = false;
   const ask = async (): Promise<void> => {
     const servers = await options.servers();
     if (servers.length === 0) return;
     const request = { certificate: pair.cert, signature: proveHolder(pair.cert, pair.key) };
-    const { removed, settings } = await askServers({ servers, joinPort: options.joinPort }, options.ca(), (call) =>
+    const known = { servers, joinPort: options.joinPort, join: wasAnswered ? undefined : options.join };
+    wasAnswered = false;
+    const { removed, settings } = await askServers(known, options.ca(), (call) =>
       call<BelongResponse>((client, callOptions, done) => client.belong(request, new Metadata(), callOptions, done)),
     );
+    wasAnswered = true;
+    if (stopped) return;
     if (settings !== undefined) options.onRanges?.(settings);
-    if (!removed || stopped) return;
+    const [answering] = settings?.apiServers ?? [];
+    if (answering !== undefined && !servers.includes(answering)) options.onServers?.(settings?.apiServers ?? []);
+    if (!removed) return;
     stopped = true;
     options.onRemoved();
   };
   const look = async (): Promise<void> => {
-    await ask().catch((error: unknown) =>
-      logger.debug({ err: error }, 'no server says whether this node still belongs'),
-    );
+    await ask().catch((error: Error) => {
+      if (!stopped) logger.warn(`the membership check failed: ${error.message}`);
+    });
     if (!stopped) timer = setTimeout(() => void look(), options.everyMs ?? defaultEveryMs).unref();
   };
   void look();

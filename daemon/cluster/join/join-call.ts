@@ -1,18 +1,42 @@
 import { type CallOptions, type ClientUnaryCall, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { JoinClient } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { hostOf } from '../https-url.ts';
+import { setClockAdvice } from '../pki/plausible-clock.ts';
 
 export const defaultJoinPort = 6441;
 /** A join waits for a change of the store's members, which needs a quorum. */
 const deadlineMs = 30_000;
+
+export interface JoinAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Reads the value of `--join`. */
+export function parseJoinAddress(text: string): JoinAddress {
+  const url = `balsa://${text}`;
+  if (!URL.canParse(url)) throw new Error(`--join: ${JSON.stringify(text)} is not <host>[:<port>]`);
+  const { port } = new URL(url);
+  return { host: hostOf(url), port: port === '' ? defaultJoinPort : Number(port) };
+}
+
+/** TLS refuses a server's certificate by its dates before the server can say that the clocks differ. */
+const withClockHint = (details: string): string =>
+  /certificate (is not yet valid|has expired)/.test(details)
+    ? `the server's certificate is not valid at ${new Date().toISOString()}, the time of this host's clock: if that is wrong, ${setClockAdvice}; if not, check the server's clock (${details})`
+    : details;
 
 /** What a server answered instead, in its words. */
 export class JoinError extends Error {
   override readonly name = 'JoinError';
   /** The server will not have this node, however often it asks. */
   readonly isRefusal: boolean;
+  /** The server was not reached, or cannot answer now. */
+  readonly isUnavailable: boolean;
 
   constructor({ code, details }: ServiceError) {
-    super(details);
+    super(withClockHint(details));
+    this.isUnavailable = code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED;
     this.isRefusal = code === status.UNAUTHENTICATED;
   }
 }
@@ -28,7 +52,7 @@ export type Caller = <Out>(
 
 /** Connects to a server's join API, whose authority is `ca`, for as long as `use` takes. */
 export async function callJoinServer<Result>(
-  address: { readonly host: string; readonly port: number },
+  address: JoinAddress,
   ca: string,
   use: (call: Caller) => Promise<Result>,
 ): Promise<Result> {

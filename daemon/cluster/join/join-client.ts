@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { Metadata } from '@grpc/grpc-js';
 import type {
   ClusterSettings,
@@ -11,30 +12,15 @@ import { optionRows } from '../../config/options.ts';
 import { parseOption } from '../../config/parse.ts';
 import type { Logger } from '../../log/logger.ts';
 import { version } from '../../version.ts';
+import { httpsUrl } from '../https-url.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { authorityOf } from './authority-check.ts';
-import { type Caller, callJoinServer, defaultJoinPort } from './join-call.ts';
-import {
-  type ClusterConfig,
-  changeMembership,
-  type Membership,
-  readMembership,
-  writeMembership,
-} from './membership-file.ts';
+import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
+import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
 import { withSecondFamily } from './second-family.ts';
 import { parseToken } from './token.ts';
-
-function parseAddress(text: string): { host: string; port: number } {
-  let url: URL;
-  try {
-    url = new URL(`balsa://${text}`);
-  } catch {
-    throw new Error(`--join: ${JSON.stringify(text)} is not <host>[:<port>]`);
-  }
-  return { host: url.hostname.replace(/^\[|\]$/g, ''), port: url.port === '' ? defaultJoinPort : Number(url.port) };
-}
 
 /** What a server says is read by the same rules as what a user writes. */
 function readSettings(settings: ClusterSettings): ClusterConfig {
@@ -76,7 +62,7 @@ async function joinAsAgent(config: Config, call: Caller, token: string): Promise
     nodeIp: config.nodeIp,
     settings: readSettings(reply.settings),
     apiServers: reply.settings.apiServers,
-    joinPort: parseAddress(config.join).port,
+    joinPort: parseJoinAddress(config.join).port,
   };
 }
 
@@ -87,7 +73,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
         token,
         nodeName: config.nodeName,
         nodeIp: config.nodeIp,
-        peerUrl: `https://${config.nodeIp}:${config.storePeerPort}`,
+        peerUrl: httpsUrl(config.nodeIp, config.storePeerPort),
         version,
         unixSeconds: unixSeconds(),
       },
@@ -121,7 +107,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
 
 async function enrol(config: Config, logger: Logger): Promise<Membership> {
   const token = parseToken(config.token);
-  const address = parseAddress(config.join);
+  const address = parseJoinAddress(config.join);
   const ca = await authorityOf(address, token.authorityHash);
   logger.info({ server: config.join, role: config.role }, 'joining');
   return callJoinServer(address, ca, (call) => {
@@ -130,6 +116,20 @@ async function enrol(config: Config, logger: Logger): Promise<Membership> {
   });
 }
 
+/** The membership with the node's address of today. */
+function atCurrentAddress(known: Membership, { nodeIp, storePeerPort }: Config): Membership {
+  const { store } = known;
+  if (store === undefined || known.nodeIp === nodeIp) return { ...known, nodeIp };
+  const peerUrls = [httpsUrl(nodeIp, storePeerPort)];
+  const members = store.members.map((member) => (member.id === store.memberId ? { ...member, peerUrls } : member));
+  return { ...known, nodeIp, store: { ...store, members } };
+}
+
+export const ownClusterError = ({ dataDir }: Config): Error =>
+  new Error(
+    `${dataDir} holds a cluster of its own: start without --join to keep it. To join another, run balsad --clean first, or choose another --data-dir`,
+  );
+
 /**
  * The cluster this node belongs to by having joined it: from its data directory, or, at the first start, by joining now as
  * the configuration says. Undefined when it has a cluster of its own. Throws an Error that says what to do.
@@ -137,23 +137,25 @@ async function enrol(config: Config, logger: Logger): Promise<Membership> {
 export async function joinedCluster(config: Config, logger: Logger): Promise<Membership | undefined> {
   const known = readMembership(config.dataDir);
   if (known !== undefined) {
-    for (const name of ['nodeName', 'nodeIp'] as const)
-      if (known[name] !== config[name])
-        throw new Error(
-          `this node joined its cluster with the ${name} ${known[name]}, and now has ${config[name]}: say --${name === 'nodeName' ? 'node-name' : 'node-ip'} ${known[name]}, or run balsad --clean and join again`,
-        );
-    const settings = withSecondFamily(known.settings, config);
-    if (settings !== known.settings) changeMembership(config.dataDir, { settings });
-    return { ...known, settings };
+    if (known.nodeName !== config.nodeName)
+      throw new Error(
+        `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}, or run balsad --clean and join again`,
+      );
+    const current = { ...atCurrentAddress(known, config), settings: withSecondFamily(known.settings, config) };
+    if (known.nodeIp !== config.nodeIp)
+      logger.info({ from: known.nodeIp, to: config.nodeIp }, 'this node has a new address');
+    if (!isDeepStrictEqual(current, known)) writeMembership(config.dataDir, current);
+    return current;
   }
   if (config.join === '') {
     if (config.role.includes('server')) return undefined;
     throw new Error('an agent needs a cluster: balsad join <server> --token <token>');
   }
-  if (existsSync(join(config.dataDir, 'store')))
-    throw new Error(
-      `${config.dataDir} holds a cluster of its own: run balsad --clean first, or choose another --data-dir`,
-    );
+  if (existsSync(join(config.dataDir, 'store'))) {
+    // The first server of a cluster, which is told another server's new address.
+    if (config.token === '' && config.role.includes('server')) return undefined;
+    throw ownClusterError(config);
+  }
   if (config.token === '')
     throw new Error('--join needs a --token: make one with `balsactl token create` on a server of the cluster');
   let membership: Membership;

@@ -1,5 +1,4 @@
 import { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import { Server, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
 import {
   type BelongRequest,
@@ -30,6 +29,7 @@ import { live } from '../../tls/live.ts';
 import type { Renewals } from '../../tls/renewals.ts';
 import { version } from '../../version.ts';
 import { skewProblem } from '../../version-skew.ts';
+import { hostOf, httpsUrl } from '../https-url.ts';
 import { backdateMs } from '../pki/certificate.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { authorityRows } from '../pki/layout.ts';
@@ -39,6 +39,7 @@ import { confirmStep, type RotationFollower } from '../pki/rotation.ts';
 import { isProof, nodeOf, signCertificates, textOf } from './agent-certificates.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
+import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
 import type { TokenRole } from './token.ts';
 
 export interface JoinServerOptions {
@@ -47,7 +48,7 @@ export interface JoinServerOptions {
   readonly pki: Pki & { readonly renewals?: Renewals };
   readonly removedNodes: RemovedNodes;
   readonly rotation: Pick<RotationFollower, 'step'>;
-  /** May read Secrets in kube-system, Nodes and EndpointSlices. */
+  /** May read Secrets and write ConfigMaps in kube-system, and read Nodes and EndpointSlices. */
   readonly client: ApiClient;
   readonly store: RunningStore;
   readonly logger: Logger;
@@ -84,21 +85,64 @@ const joinAnew = (why: string): Refusal =>
 
 class Joins {
   readonly #options: JoinServerOptions;
+  readonly #addresses: NodeAddresses;
 
   constructor(options: JoinServerOptions) {
     this.#options = options;
+    this.#addresses = new NodeAddresses(options.client);
   }
 
   async agent(request: JoinAgentRequest): Promise<JoinAgentResponse> {
     await this.#admit('agent', request);
-    return this.#certificates({ name: request.nodeName, ip: request.nodeIp }, request.requests);
+    return this.#certificates(
+      { name: request.nodeName, ip: await this.#unlessServers(request.nodeIp) },
+      request.requests,
+    );
   }
 
-  async renewal({ certificate, requests, signature, authorityStep }: RenewAgentRequest): Promise<JoinAgentResponse> {
+  async renewal(request: RenewAgentRequest): Promise<JoinAgentResponse> {
+    const { certificate, requests, signature, authorityStep, nodeIp } = request;
     const node = this.#holder(certificate, textOf(requests), signature);
     this.#requireStep(authorityStep);
-    this.#options.logger.info({ node: node.name }, 'a node renews its certificates');
-    return this.#certificates(node, requests);
+    const { name } = node;
+    const ip = await this.#unlessServers(nodeIp || node.ip);
+    const certified = canonicalAddress(node.ip) ?? node.ip;
+    const moves = ip !== certified;
+    const holder = await this.#addresses.claim(name, ip, certified);
+    if (holder !== undefined)
+      throw new Refusal(
+        status.ALREADY_EXISTS,
+        `the address ${ip} is that of the node ${holder}: if that one has a new address, start it; if it is gone for good, \`balsactl node remove ${holder}\``,
+      );
+    this.#options.logger.info(
+      { node: name, address: ip },
+      moves ? 'a node has a new address' : 'a node renews its certificates',
+    );
+    return this.#certificates({ name, ip }, requests);
+  }
+
+  /** The address in its canonical form. Refuses one by which an agent could pass for a server. */
+  async #unlessServers(nodeIp: string): Promise<string> {
+    const address = this.#unlessOwn(nodeIp);
+    for (const { name, peerUrls } of await this.#options.store.store.members())
+      if (peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
+        throw new Refusal(status.ALREADY_EXISTS, `the address ${address} is that of the server ${name}`);
+    return address;
+  }
+
+  /** The address in its canonical form. Refuses what is no address, or is in this server's certificates. */
+  #unlessOwn(nodeIp: string): string {
+    const address = canonicalAddress(nodeIp);
+    if (address === undefined)
+      throw new Refusal(status.INVALID_ARGUMENT, `node address ${nodeIp} is not an IP address`);
+    if (this.#ownCertificates().some((certificate) => certificate.checkIP(address) !== undefined))
+      throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is a server's: say your own with --node-ip`);
+    return address;
+  }
+
+  #ownCertificates(): X509Certificate[] {
+    const { apiserver, control } = this.#options.pki.leaves;
+    return [apiserver, control].map(({ cert }) => new X509Certificate(cert));
   }
 
   async confirmation({ certificate, authorityStep, signature }: ConfirmStepRequest): Promise<ConfirmStepResponse> {
@@ -147,9 +191,11 @@ class Joins {
       throw joinAnew(`no good certificate of a node (${(error as Error).message})`);
     }
     const node = nodeOf(held);
-    const trusted = certificatesOf(pki.authorities.ca.cert).some((authority) => held.verify(authority.publicKey));
-    if (node === undefined || !trusted) throw joinAnew('this certificate is none of a node of this cluster');
-    if (Date.parse(held.validTo) + lifetimeOf(held) < Date.now())
+    const issuer = certificatesOf(pki.authorities.ca.cert).find((authority) => held.verify(authority.publicKey));
+    if (node === undefined || issuer === undefined)
+      throw joinAnew('this certificate is none of a node of this cluster');
+    // A certificate older than its CA's was issued under an implausible clock: its time to be renewed began with the CA's renewal.
+    if (Math.max(Date.parse(held.validTo), Date.parse(issuer.validFrom)) + lifetimeOf(held) < Date.now())
       throw joinAnew(`the certificate of ${node.name} expired on ${held.validTo}, too long ago to be renewed`);
     return { node, held };
   }
@@ -218,7 +264,7 @@ class Joins {
     role: TokenRole,
     node: { token: string; nodeName: string; nodeIp: string; version: string; unixSeconds: bigint },
   ): Promise<void> {
-    const { client, pki, logger } = this.#options;
+    const { client, logger } = this.#options;
     const token = await admittedRole(client, node.token);
     if (token === undefined) {
       logger.warn({ node: node.nodeName, address: node.nodeIp }, 'a join without a good token was refused');
@@ -239,12 +285,9 @@ class Joins {
     const { nodeName, nodeIp } = node;
     if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > 253)
       throw new Refusal(status.INVALID_ARGUMENT, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
-    if (isIP(nodeIp) === 0) throw new Refusal(status.INVALID_ARGUMENT, `node address ${nodeIp} is not an IP address`);
-    const ours = [pki.leaves.apiserver, pki.leaves.control].map(({ cert }) => new X509Certificate(cert));
-    if (ours.some((certificate) => certificate.checkHost(nodeName) !== undefined))
+    if (this.#ownCertificates().some((certificate) => certificate.checkHost(nodeName) !== undefined))
       throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
-    if (ours.some((certificate) => certificate.checkIP(nodeIp) !== undefined))
-      throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is a server's: say your own with --node-ip`);
+    const address = this.#unlessOwn(nodeIp);
     for (const present of (await client.list(nodes)).items) {
       const ready = present.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True');
       if (present.metadata?.name === nodeName && ready)
@@ -252,17 +295,18 @@ class Joins {
           status.ALREADY_EXISTS,
           `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
         );
-      const addresses = (present.status?.addresses ?? []).map(({ address }) => address);
-      if (present.metadata?.name !== nodeName && addresses.includes(nodeIp))
-        throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${present.metadata?.name}`);
     }
+    const holder = await this.#addresses.otherHolder(nodeName, address);
+    if (holder !== undefined)
+      throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${holder}`);
+    await this.#addresses.forget(nodeName);
     logger.info({ node: nodeName, address: nodeIp, role, token: token.id }, 'a node joins');
   }
 
   async #settings(): Promise<ClusterSettings> {
     const { config, client } = this.#options;
     const slices = await client.list(endpointslices, { namespace: 'default' });
-    const own = `https://${config.nodeIp.includes(':') ? `[${config.nodeIp}]` : config.nodeIp}:${config.apiPort}`;
+    const own = httpsUrl(config.nodeIp, config.apiPort);
     return {
       podCidr: config.podCidr,
       nodeCidrMaskSize: config.nodeCidrMaskSize,

@@ -107,8 +107,9 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     client,
     removedNodes,
     rotation: { step: '' },
-    // An agent's join asks nothing of it.
-    store: {} as RunningStore,
+    store: {
+      store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] },
+    } as unknown as RunningStore,
     logger,
   });
   t.teardown(() => server.stop());
@@ -138,8 +139,10 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     if (file.isFile()) t.equal(statSync(join(file.parentPath, file.name)).mode & 0o777, 0o600, file.name);
   t.notOk(readdirSync(join(dataDir, 'pki')).includes('ca.key'), 'the authority’s key stays with the servers');
   t.same(await joinedCluster(configFromArguments(named), logger), joined, 'a restart needs no token');
+  const renamed = configFromArguments([...named, '--node-name', 'n7']);
+  await t.rejects(joinedCluster(renamed, logger), /joined its cluster with the nodeName n2/);
   const moved = configFromArguments([...named.slice(0, 4), '--node-ip', '10.9.8.77']);
-  await t.rejects(joinedCluster(moved, logger), /joined its cluster with the nodeIp 10\.9\.8\.2/);
+  t.same(await joinedCluster(moved, logger), { ...joined, nodeIp: '10.9.8.77' }, 'an address is no identity');
 
   const agent = await openAgentPki({
     dataDir,
@@ -207,6 +210,8 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     [attempt('balsa-control', '10.9.8.4', token), /is a server's/],
     [attempt('n4', '10.9.8.1', token), /the address 10\.9\.8\.1 is a server's/],
     [attempt('n4', '10.9.8.3', token), /the address 10\.9\.8\.3 is that of the node n3/],
+    [attempt('n4', '::ffff:10.9.8.3', token), /is that of the node n3/],
+    [attempt('n4', '10.9.8.9', token), /the address 10\.9\.8\.9 is that of the server n9/],
     [attempt('n3', '10.9.8.3', token), /a node n3 is in the cluster and Ready/],
     [attempt('n4', '10.9.8.4', token, '--role', 'server'), /this token is for an agent/],
     [attempt('n4', '10.9.8.4', token.replace('abc123', 'abc124')), /not known or has expired/],

@@ -47,7 +47,7 @@ export function readMembership(dataDir: string): Membership | undefined {
 /** Changes what is known of the cluster, and leaves the rest as it is on disk. */
 export function changeMembership(
   dataDir: string,
-  change: Partial<Pick<Membership, 'apiServers' | 'settings' | 'store'>>,
+  change: Partial<Pick<Membership, 'apiServers' | 'nodeIp' | 'settings' | 'store'>>,
 ): void {
   const known = readMembership(dataDir);
   if (known !== undefined) writeMembership(dataDir, { ...known, ...change });

@@ -9,7 +9,7 @@ const sayEveryMs = 10_000;
  * Resolves once this member votes. A learner asks to be made a voter until the leader finds that it has caught up: how long
  * that takes depends on how much there is to copy, so there is no limit.
  */
-export async function becomeVoter(running: RunningStore, logger: Logger): Promise<void> {
+export async function becomeVoter(running: RunningStore, logger: Logger, signal?: AbortSignal): Promise<void> {
   const { store, membership, memberId } = running;
   let said = performance.now();
   const say = (why: string): void => {
@@ -26,6 +26,6 @@ export async function becomeVoter(running: RunningStore, logger: Logger): Promis
     } catch (error) {
       say((error as Error).message);
     }
-    await delay(everyMs);
+    await delay(everyMs, undefined, { signal });
   }
 }

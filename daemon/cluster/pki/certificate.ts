@@ -4,6 +4,7 @@ import { generateKeyPair as makeKeyPair, randomBytes, webcrypto } from 'node:cry
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
 import * as x509 from '@peculiar/x509';
+import { isPlausibleTime, requirePlausibleTime } from './plausible-clock.ts';
 
 // Node's WebCrypto is the standard one; its types differ from the DOM's only in name.
 x509.cryptoProvider.set('default', webcrypto as never);
@@ -12,6 +13,7 @@ const generateKeyPair = promisify(makeKeyPair);
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const day = 24 * 3600 * 1000;
+const authorityDays = 3650;
 /** Clocks of peers may be behind ours: a fresh certificate is already valid for those. */
 export const backdateMs = 5 * 60 * 1000;
 
@@ -61,11 +63,12 @@ const serialNumber = (): string => {
 };
 
 function validity(now: Date, days: number): { notBefore: Date; notAfter: Date } {
+  requirePlausibleTime(now);
   return { notBefore: new Date(now.getTime() - backdateMs), notAfter: new Date(now.getTime() + days * day) };
 }
 
 /** A new self-signed certificate authority. */
-export async function createAuthority(commonName: string, now: Date, days = 3650): Promise<KeyPair> {
+export async function createAuthority(commonName: string, now: Date, days = authorityDays): Promise<KeyPair> {
   const { keys, text } = await newKey();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
@@ -83,6 +86,30 @@ export async function createAuthority(commonName: string, now: Date, days = 3650
     ],
   });
   return { cert: `${certificate.toString('pem')}\n`, key: text };
+}
+
+const signingKeyOf = ({ key }: KeyPair): Promise<webcrypto.CryptoKey> =>
+  webcrypto.subtle.importKey('pkcs8', x509.PemConverter.decodeFirst(key), algorithm, false, ['sign']);
+
+/**
+ * A new certificate, PEM, for the key and subject of a self-signed CA. It is valid from now for ten years, and whenever the old one
+ * was, unless that was dated by an implausible clock: a renewal under a wrong clock takes nothing away.
+ */
+export async function extendAuthority(authority: KeyPair, now: Date): Promise<string> {
+  const old = new x509.X509Certificate(authority.cert);
+  const { notBefore, notAfter } = validity(now, authorityDays);
+  const certificate = await x509.X509CertificateGenerator.create({
+    serialNumber: serialNumber(),
+    subject: old.subjectName,
+    issuer: old.subjectName,
+    notBefore: isPlausibleTime(old.notBefore) && old.notBefore < notBefore ? old.notBefore : notBefore,
+    notAfter: new Date(Math.max(old.notAfter.getTime(), notAfter.getTime())),
+    signingAlgorithm: algorithm,
+    publicKey: old.publicKey,
+    signingKey: await signingKeyOf(authority),
+    extensions: old.extensions,
+  });
+  return `${certificate.toString('pem')}\n`;
 }
 
 /** A new key with a certificate signed by `authority`. */
@@ -122,13 +149,7 @@ async function certify(
   now: Date,
 ): Promise<string> {
   const issuer = new x509.X509Certificate(authority.cert);
-  const signingKey = await webcrypto.subtle.importKey(
-    'pkcs8',
-    x509.PemConverter.decodeFirst(authority.key),
-    algorithm,
-    false,
-    ['sign'],
-  );
+  const signingKey = await signingKeyOf(authority);
   const names = (request.names ?? []).map(
     (name): x509.JsonGeneralName => ({ type: isIP(name) === 0 ? 'dns' : 'ip', value: name }),
   );

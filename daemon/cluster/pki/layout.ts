@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto';
 import { nthAddress } from '../../config/host-facts.ts';
 import type { Config } from '../../config/options.ts';
 
@@ -9,6 +10,12 @@ export const authorityRows = [
 ] as const;
 
 export type AuthorityName = (typeof authorityRows)[number]['name'];
+
+/** Whether Balsa made this CA. How long a CA lasts that the user supplied is the user's decision. */
+export const isOwnCa = (ca: X509Certificate, commonName: string): boolean =>
+  ca.subject === `CN=${commonName}` &&
+  ca.publicKey.asymmetricKeyDetails?.namedCurve === 'prime256v1' &&
+  ca.verify(ca.publicKey);
 
 export interface LeafRow {
   /** Path below the PKI directory, without `.crt` and `.key`. */

@@ -1,10 +1,13 @@
+import { X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
 import { lookRegularly } from '../../client/regular-look.ts';
 import type { Config } from '../../config/options.ts';
 import type { Logger } from '../../log/logger.ts';
 import { live } from '../../tls/live.ts';
 import type { Renewals } from '../../tls/renewals.ts';
 import type { KeyPair } from './certificate.ts';
-import { loadOrCreatePki, type Pki } from './pki.ts';
+import { type AuthorityName, authorityRows } from './layout.ts';
+import { loadOrCreatePki, type Pki, readPair } from './pki.ts';
 
 /** How many times in its life a certificate is looked at. */
 const looks = 20;
@@ -63,7 +66,15 @@ export async function openPki(
   issuingTime: (now: Date) => Date = (now) => now,
 ): Promise<LivePki> {
   const load = (now: Date): Promise<Pki> => loadOrCreatePki(config, now, issuingTime(now));
+  const directory = join(config.dataDir, 'pki');
+  const found = authorityRows.map(({ name }) => ({ name, cert: readPair(directory, name)?.cert }));
   let current = await load(new Date());
+  const reportRenewedCa = (name: AuthorityName, before: string | undefined): void => {
+    if (before === undefined || before === current.authorities[name].cert) return;
+    const { validFrom, validTo } = new X509Certificate(before);
+    logger.warn({ ca: name, validFrom, validTo }, 'a CA was renewed with its own key: copy admin.kubeconfig again');
+  };
+  for (const { name, cert } of found) reportRenewedCa(name, cert);
   const news = new RenewalNews(logger);
   const renewOnce = async (now: Date): Promise<void> => {
     const before = current;

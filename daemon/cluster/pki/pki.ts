@@ -3,8 +3,10 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { renewedCa } from './ca-renewal.ts';
 import { backdateMs, createAuthority, createSigningKey, issue, type KeyPair } from './certificate.ts';
 import { type AuthorityName, authorityRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
+import { requirePlausibleTime } from './plausible-clock.ts';
 
 /** Days that a certificate for people lives, who keep copies of it; the others' lifetime is configured. */
 const adminDays = 365;
@@ -107,10 +109,11 @@ function stillGood(file: string, pair: KeyPair, authority: KeyPair, row: LeafRow
 
 /**
  * The certificates of this node from `<dataDir>/pki`: what is missing, about to expire, or no longer fits the
- * configuration is made, and dated from `issuedAt`; authorities and the token key are made once and never replaced here.
+ * configuration is made, and dated from `issuedAt`; the keys of CAs and tokens are made once and never replaced here.
  */
 export async function loadOrCreatePki(config: Config, now: Date = new Date(), issuedAt: Date = now): Promise<Pki> {
   const directory = join(config.dataDir, 'pki');
+  requirePlausibleTime(now);
   const kept = readSigningKey(directory);
   // A new one takes longer than all certificates together, on another thread.
   const signingKey = kept ?? createSigningKey();
@@ -125,8 +128,10 @@ export async function loadOrCreatePki(config: Config, now: Date = new Date(), is
       pair = await createAuthority(commonName, now);
       writePair(directory, name, pair);
     }
-    parse(join(directory, `${name}.crt`), pair.cert);
-    authorities[name] = pair;
+    const file = filesOf(directory, name).cert;
+    parse(file, pair.cert);
+    authorities[name] = await renewedCa(pair, commonName, file, now);
+    if (authorities[name] !== pair) writeSecretFile(file, authorities[name].cert);
   }
   const leaves = {} as Record<LeafName, KeyPair>;
   for (const row of leafRows as readonly (LeafRow & { name: LeafName })[]) {

@@ -58,7 +58,7 @@ t.test('a server and an agent get new authorities, and believe each other all th
   const rotation = new RotationFollower();
   rotation.follow({ informers, client, nodeName: 'n1', dataDir: directory, pki, logger });
   await informers.start();
-  const store = { store: { members: async () => [{ name: 'n1' }] } } as unknown as RunningStore;
+  const store = { store: { members: async () => [{ name: 'n1', peerUrls: [] }] } } as unknown as RunningStore;
   const joins = await startJoinServer({
     listen: { host: '127.0.0.1', port: 0 },
     config,

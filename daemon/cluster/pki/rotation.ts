@@ -59,11 +59,13 @@ export function writeRotation({ id, phase, next }: Rotation): Record<string, str
 /** An authority as it is to be kept in a phase: its first certificate signs, all are believed. Any phase may follow any state. */
 export function authorityIn(phase: Phase, current: KeyPair, next: KeyPair): KeyPair {
   const [fresh] = certificatesOf(next.cert);
-  const others = certificatesOf(current.cert).filter((known) => known.fingerprint256 !== fresh?.fingerprint256);
-  const old = others.map((certificate) => certificate.toString()).join('');
-  const signsAnew = certificatesOf(current.cert)[0]?.fingerprint256 === fresh?.fingerprint256;
-  if (phase === 'trust' && !signsAnew) return { cert: `${old}${next.cert}`, key: current.key };
-  return { cert: phase === 'forget' ? next.cert : `${next.cert}${old}`, key: next.key };
+  const known = certificatesOf(current.cert);
+  // By its key: this server may have renewed the certificate since.
+  const held = known.find(({ publicKey }) => fresh?.publicKey.equals(publicKey));
+  const cert = held?.toString() ?? next.cert;
+  const old = known.filter((certificate) => certificate !== held).join('');
+  if (phase === 'trust' && held !== known[0]) return { cert: `${old}${cert}`, key: current.key };
+  return { cert: phase === 'forget' ? cert : `${cert}${old}`, key: next.key };
 }
 
 /** Remembers who has done a step, for whoever waits for all of them. */

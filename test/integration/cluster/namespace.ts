@@ -13,6 +13,8 @@ export interface Namespace {
   exec(command: readonly string[], options?: { input?: string; timeout?: number }): Promise<string>;
   /** Pulls the cable out of the switch, or puts it in again. */
   connect(connected: boolean): void;
+  /** Replaces its address with another of the switch's, as a DHCP client does. */
+  readdress(address: string): void;
   destroy(): void;
 }
 
@@ -56,7 +58,7 @@ export class Switch {
 
   plug(name: string): Namespace {
     const port = ++this.#ports;
-    const address = `${this.prefix}.${port}`;
+    let address = `${this.prefix}.${port}`;
     ip('netns', 'add', name);
     ip('-n', this.name, 'link', 'add', `port${port}`, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
     ip('-n', this.name, 'link', 'set', `port${port}`, 'master', 'br0', 'up');
@@ -70,7 +72,15 @@ export class Switch {
     ];
     return {
       name,
-      address,
+      get address() {
+        return address;
+      },
+      readdress: (next) => {
+        ip('-n', name, 'addr', 'del', `${address}/24`, 'dev', 'eth0');
+        address = next;
+        ip('-n', name, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
+        ip('-n', name, 'route', 'replace', 'default', 'via', `${this.prefix}.1`);
+      },
       enter,
       async exec(command, options = {}) {
         const [program, args] = enter(command);

@@ -64,6 +64,7 @@ export class TestNode {
   #flags: readonly string[];
   readonly #programs: Programs;
   #process: ChildProcess | undefined;
+  #detectsAddress = false;
 
   constructor(namespace: Namespace, flags: readonly string[] = [], programs = builtPrograms) {
     this.namespace = namespace;
@@ -91,13 +92,18 @@ export class TestNode {
       `--data-dir=${this.dataDir}`,
       `--run-dir=${this.runDir}`,
       `--node-name=${this.name}`,
-      `--node-ip=${this.namespace.address}`,
+      ...(this.#detectsAddress ? [] : [`--node-ip=${this.namespace.address}`]),
     ];
   }
 
   /** Runs a command of balsad's beside the daemon, such as `leave`; yields what it says. A failure throws that. */
   balsad(...command: string[]): Promise<string> {
     return this.namespace.exec([...this.#programs.balsad, ...command, ...this.#ownFlags()], { timeout: 300_000 });
+  }
+
+  /** From the next start on it is given no `--node-ip`. */
+  detectAddress(): void {
+    this.#detectsAddress = true;
   }
 
   /** Further flags for every start from now on. */

@@ -1,0 +1,47 @@
+import { certificatesOf, isValidAt } from '../../tls/bundle.ts';
+import { hostOf } from '../https-url.ts';
+import { authorityOf } from './authority-check.ts';
+import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';
+import { authorityHash } from './token.ts';
+
+export interface KnownServers {
+  /** URLs of the servers, as they are now; only the hosts count. */
+  readonly servers: readonly string[];
+  readonly joinPort: number | undefined;
+  /** What `--join` names: perhaps a server's new address. */
+  readonly join?: JoinAddress | undefined;
+}
+
+const newAddressAdvice = "if a server's address has changed, start balsad with --join <new address>";
+
+/** The join API of each server. A `--join` that is none of them comes first: it is newer than the list, or else costs a timeout. */
+function joinAddresses({ servers, joinPort = defaultJoinPort, join }: KnownServers): JoinAddress[] {
+  const known = servers.map((server) => ({ host: hostOf(server), port: joinPort }));
+  return join === undefined || known.some(({ host }) => host === join.host) ? known : [join, ...known];
+}
+
+/** The CA to hold a server to. A copy that is not valid now stands for its key: the server shows the renewed certificate. */
+async function validCa(address: JoinAddress, ca: string): Promise<string> {
+  const [signing] = certificatesOf(ca);
+  if (signing === undefined || isValidAt(signing, new Date())) return ca;
+  return authorityOf(address, authorityHash(signing));
+}
+
+/** Asks one server after the other. Throws what a server answered, or else why the last one was not reached. */
+export async function askServers<Reply>(
+  known: KnownServers,
+  ca: string,
+  use: (call: Caller) => Promise<Reply>,
+): Promise<Reply> {
+  let answer: JoinError | undefined;
+  let failure = 'none is known';
+  for (const address of joinAddresses(known)) {
+    try {
+      return await callJoinServer(address, await validCa(address, ca), use);
+    } catch (error) {
+      if (error instanceof JoinError && !error.isUnavailable) answer = error;
+      failure = (error as Error).message;
+    }
+  }
+  throw answer ?? new Error(`no server answers (${failure}); ${newAddressAdvice}`);
+}

@@ -1,0 +1,94 @@
+import { isIP, SocketAddress } from 'node:net';
+import { isApiError } from '../../apimachinery/api-error.ts';
+import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
+import { configmaps, nodes } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+
+const key = { namespace: 'kube-system', name: 'balsa-node-addresses' };
+/** How long a node counts as having left its address after it asked for another. It asks every few seconds. */
+const leavingMs = 60_000;
+
+/** The one spelling of an IP address that is compared and certified; undefined when the text is none. */
+export function canonicalAddress(text: string): string | undefined {
+  const family = isIP(text);
+  if (family === 0 || text.includes('%')) return undefined;
+  const { address } = new SocketAddress({ address: text, family: family === 4 ? 'ipv4' : 'ipv6' });
+  return address.replace(/^::ffff:(?=\d+\.)/, '');
+}
+
+/**
+ * Which node an address belongs to. A Node's status says so, but nodes write their own status. The addresses that agents have
+ * moved to are therefore recorded in the ConfigMap `kube-system/balsa-node-addresses`, which no node may write.
+ */
+export class NodeAddresses {
+  readonly #client: ApiClient;
+  /** When each node was last refused a new address. Without this, two nodes that swap addresses would wait for each other. */
+  readonly #leaving = new Map<string, number>();
+
+  constructor(client: ApiClient) {
+    this.#client = client;
+  }
+
+  /** The node other than `asking` that has this address, if any. */
+  async otherHolder(asking: string, address: string): Promise<string | undefined> {
+    return this.#otherHolder(asking, address, await this.#read());
+  }
+
+  /**
+   * Gives the address to a node whose certificate names `certified`, or returns the node that has it. Throws a conflict when
+   * another node moves at that moment.
+   */
+  async claim(name: string, address: string, certified: string): Promise<string | undefined> {
+    const record = await this.#read();
+    const moves = new Map(Object.entries(record?.data ?? {}));
+    // A node that stays where it is need not mind what others say of themselves, only where they were allowed to move.
+    const stays = address === certified && (moves.get(name) ?? certified) === address;
+    if (stays && ![...moves].some(([other, to]) => other !== name && to === address)) return undefined;
+    const holder = await this.#otherHolder(name, address, record);
+    if (holder !== undefined) {
+      this.#leaving.set(name, performance.now());
+      return holder;
+    }
+    const others = [...moves].filter(([, to]) => to !== address);
+    const data = { ...Object.fromEntries(others), [name]: address };
+    if (record === undefined) await this.#client.create(configmaps, { metadata: { ...key }, data });
+    else await this.#client.update(configmaps, { ...record, data });
+    this.#leaving.delete(name);
+    return undefined;
+  }
+
+  /** A node joins: where an earlier node of that name had moved to counts no more. */
+  async forget(name: string): Promise<void> {
+    if (!Object.hasOwn((await this.#read())?.data ?? {}, name)) return;
+    await this.#client.patch(configmaps, key, { data: { [name]: null } }, { type: 'merge' });
+  }
+
+  #read(): Promise<ConfigMap | undefined> {
+    return unlessNotFound(this.#client.get(configmaps, key));
+  }
+
+  async #otherHolder(asking: string, address: string, record: ConfigMap | undefined): Promise<string | undefined> {
+    const moves = new Map(Object.entries(record?.data ?? {}));
+    for (const { metadata, status } of (await this.#client.list(nodes)).items) {
+      const name = metadata?.name ?? '';
+      const isLeaving = performance.now() - (this.#leaving.get(name) ?? Number.NEGATIVE_INFINITY) < leavingMs;
+      if (name === asking || isLeaving) continue;
+      const reported = status?.addresses ?? [];
+      const movedTo = moves.get(name);
+      // The status of a node that has moved may still show the address that it left.
+      const replaced = movedTo === undefined ? undefined : reported.find(({ type }) => type === 'InternalIP');
+      const held = reported.filter((each) => each !== replaced).map((each) => canonicalAddress(each.address));
+      if (movedTo === address || held.includes(address)) return name;
+    }
+    return undefined;
+  }
+}
+
+async function unlessNotFound<T>(get: Promise<T>): Promise<T | undefined> {
+  try {
+    return await get;
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,12 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { certificatesOf } from '../../tls/bundle.ts';
+
+/** The IPv4 address that the node had at its last start, by its kubelet's certificate; undefined when there is none. */
+export function certifiedAddress(dataDir: string): string | undefined {
+  const file = join(dataDir, 'pki/kubelet.crt');
+  if (!existsSync(file)) return undefined;
+  const [certificate] = certificatesOf(readFileSync(file, 'utf8'));
+  const first = /IP Address:([^,]+)/.exec(certificate?.subjectAltName ?? '')?.[1];
+  return first?.includes(':') ? undefined : first;
+}

@@ -1,0 +1,138 @@
+import { PeerLocation } from '../../proto/generated/raft/messages.ts';
+import { GrpcSession } from '../grpc/client.ts';
+import type { Logger } from '../log/logger.ts';
+
+/** Milliseconds between two searches while a peer is reported unreachable, and while one merely has not been found. */
+const searchIntervalMs = 1000;
+const idleSearchIntervalMs = 15_000;
+const locateTimeoutMs = 3000;
+
+export interface DiscoveryOptions {
+  /** Where this member is reached. */
+  readonly url: string;
+  /** Where other members may be, as the user says. */
+  readonly seeds: readonly string[];
+}
+
+interface PeerDiscoveryOptions extends DiscoveryOptions {
+  readonly id: number;
+  /** Asks whoever is at a URL who it is, and tells it where this member is. */
+  readonly locate: (url: string, own: PeerLocation) => Promise<PeerLocation>;
+  /** `urlOf` has another answer for some peer. */
+  readonly onChange: () => void;
+  readonly logger: Logger;
+}
+
+/**
+ * Finds members whose address has changed. A member's recorded URL changes by consensus, which may need that very member, so
+ * members also tell each other directly where they and the others are. A URL replaces the recorded one only when the member does
+ * not answer at the old one and does at the new one.
+ */
+export class PeerDiscovery {
+  readonly #options: PeerDiscoveryOptions;
+  readonly #timer: NodeJS.Timeout;
+  #recorded: ReadonlyMap<number, string> = new Map();
+  readonly #found = new Map<number, string>();
+  /** URLs that others have named, to be tried in the next search. */
+  readonly #hints = new Set<string>();
+  #dueAt = 0;
+  #searching = false;
+  #stopped = false;
+
+  constructor(options: PeerDiscoveryOptions) {
+    this.#options = options;
+    this.#timer = setInterval(() => {
+      if (!this.#searching && performance.now() >= this.#dueAt) void this.search();
+    }, searchIntervalMs).unref();
+  }
+
+  urlOf(id: number): string | undefined {
+    return this.#found.get(id) ?? this.#recorded.get(id);
+  }
+
+  /** The peers and their URLs as the cluster records them. */
+  setRecorded(recorded: ReadonlyMap<number, string>): void {
+    for (const [id, url] of this.#found) if (!recorded.has(id) || recorded.get(id) === url) this.#found.delete(id);
+    this.#recorded = recorded;
+  }
+
+  /** A peer cannot be reached. */
+  searchSoon(): void {
+    this.#dueAt = 0;
+  }
+
+  /** Takes note of where another member says that it and the others are; returns the same of this one. */
+  exchange(theirs: PeerLocation): PeerLocation {
+    this.#note(theirs);
+    return this.#location();
+  }
+
+  async search(): Promise<void> {
+    const { url: ownUrl, seeds, locate, onChange, logger } = this.#options;
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    if (this.#recorded.size === 0) return;
+    this.#searching = true;
+    const own = this.#location();
+    const urls = new Set([...this.#recorded.values(), ...this.#found.values(), ...this.#hints, ...seeds]);
+    urls.delete(ownUrl);
+    this.#hints.clear();
+    const answered = new Map<string, number>();
+    await Promise.all(
+      [...urls].map(async (url) => {
+        try {
+          const theirs = await locate(url, own);
+          answered.set(url, Number(theirs.id));
+          this.#note(theirs, urls);
+        } catch (error) {
+          logger.debug({ url, err: error }, 'no member answers there');
+        }
+      }),
+    );
+    this.#searching = false;
+    if (this.#stopped) return;
+    for (const [id, recorded] of this.#recorded) {
+      const current = this.urlOf(id);
+      const url = [recorded, current ?? '', ...answered.keys()].find((each) => answered.get(each) === id);
+      if (url === undefined) this.#dueAt = Math.min(this.#dueAt, performance.now() + idleSearchIntervalMs);
+      if (url === undefined || url === current) continue;
+      logger.info({ peer: id, from: current, to: url }, 'a peer has a new address');
+      if (url === recorded) this.#found.delete(id);
+      else this.#found.set(id, url);
+      onChange();
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    clearInterval(this.#timer);
+  }
+
+  #location(): PeerLocation {
+    const peers = [...this.#recorded.keys()].map((id) => ({ id: BigInt(id), url: this.urlOf(id) ?? '', peers: [] }));
+    return { id: BigInt(this.#options.id), url: this.#options.url, peers };
+  }
+
+  #note(theirs: PeerLocation, tried: ReadonlySet<string> = new Set()): void {
+    const scheme = this.#options.url.split('//')[0] ?? '';
+    for (const { id, url } of [theirs, ...theirs.peers]) {
+      const known = this.urlOf(Number(id));
+      if (known === undefined || known === url || tried.has(url) || !url.startsWith(scheme)) continue;
+      this.#hints.add(url);
+      this.searchSoon();
+    }
+  }
+}
+
+/** One Locate call, on a connection of its own. */
+export async function callLocate(
+  path: string,
+  options: ConstructorParameters<typeof GrpcSession>[0],
+  own: PeerLocation,
+): Promise<PeerLocation> {
+  const session = new GrpcSession(options);
+  try {
+    return PeerLocation.decode(await session.call(path, PeerLocation.encode(own).finish(), locateTimeoutMs));
+  } finally {
+    session.close();
+  }
+}
