@@ -3,6 +3,7 @@ import { printFindings } from '../commands/doctor.ts';
 import { checks, examine } from './checks.ts';
 import { type HostFacts, pluginNames, programNames } from './host-facts.ts';
 
+const ca = { file: 'ca.crt', validFrom: new Date('2026-01-01'), validTo: new Date('2036-01-01'), isOwn: true };
 const healthy: HostFacts = {
   root: true,
   nodeVersion: '20.20.2',
@@ -12,7 +13,9 @@ const healthy: HostFacts = {
   probes: { nftables: undefined, veth: undefined, bridge: undefined, vxlan: undefined, overlay: undefined },
   cgroups: { version: 2, controllers: new Set(['cpuset', 'cpu', 'io', 'memory', 'pids']) },
   hasDefaultRoute: true,
+  now: new Date('2027-01-01'),
   clockSynchronized: true,
+  node: { cas: [ca], lastAddress: '10.0.0.5', address: '10.0.0.5' },
   dataDirectory: '/var/lib',
   diskFreeBytes: 40 * 1024 ** 3,
   syncMs: Array.from({ length: 100 }, (_, i) => 0.5 + i / 100),
@@ -22,7 +25,7 @@ const healthy: HostFacts = {
     { option: 'kubeletPort', port: 10250, problem: undefined },
   ],
   programs: new Set(programNames),
-  libraries: new Set(['libc.so.6', 'librocksdb.so.7.8']),
+  storeAddon: undefined,
   cniBinDir: '/usr/lib/cni',
   cniPlugins: new Set(pluginNames),
 };
@@ -76,11 +79,34 @@ const cases: readonly [name: string, change: Partial<HostFacts>, check: string, 
   ['a rather full disk', { diskFreeBytes: 2 * 1024 ** 3 }, 'disk space', 'warning', /5 GiB/],
   ['a slow disk', { syncMs: [...Array(98).fill(1), 40, 45] }, 'disk speed', 'warning', /agents do not mind/],
   ['a read-only disk', { syncMs: undefined }, 'disk speed', 'failure', /--data-dir/],
-  ['no containerd', { programs: without(healthy.programs, 'containerd') }, 'containerd', 'failure', /apt-get/],
-  ['no runc', { programs: without(healthy.programs, 'runc') }, 'runc', 'failure', /apt-get install runc/],
+  [
+    'no containerd',
+    { programs: without(healthy.programs, 'containerd') },
+    'containerd',
+    'failure',
+    /install containerd/,
+  ],
+  ['no runc', { programs: without(healthy.programs, 'runc') }, 'runc', 'failure', /install runc/],
   ['no HAProxy', { programs: without(healthy.programs, 'haproxy') }, 'haproxy', 'warning', /haproxy/],
   ['no ptp plug-in', { cniPlugins: without(healthy.cniPlugins, 'ptp') }, 'CNI plug-ins', 'failure', /--cni-bin-dir/],
-  ['no RocksDB', { libraries: new Set(['libc.so.6']) }, 'RocksDB', 'failure', /librocksdb7\.8/],
+  ['no RocksDB', { storeAddon: 'librocksdb.so.9: cannot open' }, 'RocksDB', 'failure', /RocksDB library/],
+  [
+    'a clock in 1970',
+    { now: new Date(0), node: { ...healthy.node, cas: [] } },
+    'clock',
+    'failure',
+    /waits for the clock/,
+  ],
+  ['an expired CA', { now: new Date('2037-01-01') }, 'CA', 'failure', /restart balsad/],
+  ['a CA from the future', { now: new Date('2025-06-01') }, 'CA', 'failure', /restart balsad/],
+  [
+    "the user's own CA has expired",
+    { now: new Date('2037-01-01'), node: { ...healthy.node, cas: [{ ...ca, isOwn: false }] } },
+    'CA',
+    'failure',
+    /replace it/,
+  ],
+  ['a new address', { node: { ...healthy.node, address: '10.0.0.6' } }, 'address', 'warning', /--join 10\.0\.0\.6/],
 ];
 
 for (const [name, change, check, verdict, says] of cases)
@@ -88,6 +114,7 @@ for (const [name, change, check, verdict, says] of cases)
     const noticed = examine({ ...healthy, ...change }).filter((finding) => finding.verdict !== 'ok');
     t.match(noticed, [{ check, verdict, advice: says }]);
     t.equal(noticed.length, 1);
+    t.notMatch(noticed[0]?.advice, /apt|--clean/);
   });
 
 t.test('a daemon that runs here may hold its ports', async (t) => {

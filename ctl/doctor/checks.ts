@@ -1,3 +1,5 @@
+import { isPlausibleTime, setClockAdvice } from '../../daemon/cluster/pki/plausible-clock.ts';
+import { cniPluginNames } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, kebab } from '../../daemon/config/options.ts';
 import { formatBytes } from '../columns.ts';
 import type { HostFacts } from './host-facts.ts';
@@ -39,13 +41,17 @@ function kernelCheck(probe: string, what: string, without: 'failure' | 'warning'
   };
 }
 
-function programCheck(program: string, debianPackage: string, without: 'failure' | 'warning', use: string): Check {
+function programCheck(program: string, packageName: string, without: 'failure' | 'warning', use: string): Check {
   return {
     name: program,
     judge: (facts) =>
       facts.programs.has(program)
         ? ok('installed')
-        : { verdict: without, found: `not found; it is needed for ${use}`, advice: `apt-get install ${debianPackage}` },
+        : {
+            verdict: without,
+            found: `not found; it is needed for ${use}`,
+            advice: `install ${packageName} with your package manager`,
+          },
   };
 }
 
@@ -87,20 +93,55 @@ function judgeSync(facts: HostFacts): Judgement {
     : warning(found, `a server's writes wait for this: a disk below ${goodSyncMs} ms is better; agents do not mind`);
 }
 
+function judgeNodeVersion({ nodeVersion }: HostFacts): Judgement {
+  const major = Number(nodeVersion.split('.')[0]);
+  if (major < 20) return failure(nodeVersion, 'install Node 24; Node 20 and 22 work too');
+  return ok(major < 24 ? `${nodeVersion}, which works; Node 24 is recommended` : nodeVersion);
+}
+
+function judgeClock({ now, clockSynchronized }: HostFacts): Judgement {
+  if (!isPlausibleTime(now))
+    return failure(`${now.toISOString()} cannot be right`, `balsad waits for the clock: ${setClockAdvice}`);
+  if (clockSynchronized === true) return ok('synchronized');
+  const found = clockSynchronized === false ? 'not synchronized' : 'nobody to ask whether it is synchronized';
+  return warning(found, 'certificates and leases need the right time: run systemd-timesyncd or chrony');
+}
+
+function judgeCas({ node, now, root }: HostFacts): Judgement {
+  if (node.problem !== undefined)
+    return root ? failure(node.problem, 'restore it from a backup') : warning(node.problem, 'run this as root to know');
+  if (node.cas.length === 0) return ok('none yet');
+  if (!isPlausibleTime(now)) return warning('cannot be judged by this clock', 'set the clock first');
+  const day = (time: Date): string => time.toISOString().slice(0, 10);
+  const invalid = node.cas.find(({ validFrom, validTo }) => now < validFrom || now > validTo);
+  if (invalid === undefined) return ok(`valid until ${node.cas.map(({ validTo }) => day(validTo)).sort()[0]}`);
+  const { file, validFrom, validTo, isOwn } = invalid;
+  return failure(
+    now > validTo ? `${file} expired on ${day(validTo)}` : `${file} is not valid before ${day(validFrom)}`,
+    isOwn
+      ? 'if the clock is right, restart balsad, on the servers first: it renews the CA and keeps all data'
+      : 'if the clock is right, replace it on every server with a renewed certificate for the same key',
+  );
+}
+
+function judgeAddress({ node: { lastAddress, address } }: HostFacts): Judgement {
+  if (lastAddress === undefined || lastAddress === address) return ok(address);
+  return warning(
+    `this node had ${lastAddress}, and the host now has ${address}`,
+    `balsad follows by itself, unless --node-ip names the old address. If this is the only server, start its agents with --join ${address}`,
+  );
+}
+
 /** Every check, in the order in which they are shown. */
 export const checks: readonly Check[] = [
   {
     name: 'user',
     judge: (facts) =>
-      facts.root ? ok('root') : warning('not root', 'run as root: some checks need it, and balsad needs it itself'),
+      facts.root
+        ? ok('root')
+        : warning('not root', 'run as root: some checks need it, and so does balsad, unless its only role is server'),
   },
-  {
-    name: 'node.js',
-    judge: (facts) =>
-      Number(facts.nodeVersion.split('.')[0]) >= 20
-        ? ok(facts.nodeVersion)
-        : failure(facts.nodeVersion, 'install Node 20 or newer'),
-  },
+  { name: 'node.js', judge: judgeNodeVersion },
   {
     name: 'kernel',
     judge: (facts) => {
@@ -121,7 +162,7 @@ export const checks: readonly Check[] = [
   { name: 'cgroups', judge: judgeCgroups },
   kernelCheck('overlay', 'overlayfs on the data directory', 'failure', 'load it: modprobe overlay; or move --data-dir'),
   kernelCheck('veth', 'making veth pairs', 'failure', 'load it: modprobe veth'),
-  kernelCheck('nftables', 'making tables', 'failure', 'load it: modprobe nf_tables; apt-get install nftables'),
+  kernelCheck('nftables', 'making tables', 'failure', 'load it: modprobe nf_tables; install nftables'),
   kernelCheck(
     'bridge',
     'making bridges',
@@ -143,14 +184,9 @@ export const checks: readonly Check[] = [
         ? ok('there is a default route')
         : warning('no default route', "name this node's address yourself: --node-ip or BALSA_NODE_IP"),
   },
-  {
-    name: 'clock',
-    judge: ({ clockSynchronized }) => {
-      if (clockSynchronized === true) return ok('synchronized');
-      const found = clockSynchronized === false ? 'not synchronized' : 'nobody to ask whether it is synchronized';
-      return warning(found, 'certificates and leases need the right time: apt-get install systemd-timesyncd');
-    },
-  },
+  { name: 'address', judge: judgeAddress },
+  { name: 'clock', judge: judgeClock },
+  { name: 'CA', judge: judgeCas },
   { name: 'ports', judge: judgePorts },
   {
     name: 'disk space',
@@ -164,25 +200,25 @@ export const checks: readonly Check[] = [
   programCheck('containerd', 'containerd', 'failure', 'running pods'),
   programCheck('containerd-shim-runc-v2', 'containerd', 'failure', 'running pods'),
   programCheck('runc', 'runc', 'failure', 'running pods'),
-  programCheck('mount', 'mount', 'failure', 'volumes'),
+  programCheck('mount', 'mount (util-linux)', 'failure', 'volumes'),
   {
     name: 'CNI plug-ins',
     judge: (facts) => {
-      const missing = ['ptp', 'host-local', 'portmap', 'loopback'].filter((name) => !facts.cniPlugins.has(name));
+      const missing = cniPluginNames.filter((name) => !facts.cniPlugins.has(name));
       if (missing.length === 0) return ok(`in ${facts.cniBinDir}`);
-      const advice = 'apt-get install containernetworking-plugins, or say where they are: --cni-bin-dir';
+      const advice = 'install the CNI plugins with your package manager, or say where they are: --cni-bin-dir';
       return failure(`${missing.join(', ')} not in ${facts.cniBinDir}`, advice);
     },
   },
   {
     name: 'RocksDB',
     judge: (facts) =>
-      [...facts.libraries].some((name) => name.startsWith('librocksdb.so.'))
-        ? ok('installed')
-        : failure('librocksdb.so not found', 'apt-get install librocksdb7.8'),
+      facts.storeAddon === undefined
+        ? ok("the store's addon loads")
+        : failure(facts.storeAddon, "install your distribution's RocksDB library, then build or install Balsa again"),
   },
   programCheck('iptables', 'iptables', 'warning', '--proxy-mode iptables'),
-  programCheck('conntrack', 'conntrack', 'warning', 'looking at connections by hand'),
+  programCheck('conntrack', 'conntrack', 'warning', 'inspecting connections'),
   programCheck('haproxy', 'haproxy', 'warning', 'Ingress'),
 ];
 

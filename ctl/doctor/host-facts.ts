@@ -14,7 +14,10 @@ import { createServer } from 'node:net';
 import { hostname, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { optionRows } from '../../daemon/config/options.ts';
+import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
+import { environmentName, optionRows } from '../../daemon/config/options.ts';
+import { loadAddon } from '../../daemon/native-addon.ts';
+import { gatherNodeFacts, type NodeFacts } from './node-facts.ts';
 
 /** What a probe of the kernel came to: undefined when it worked, else what the kernel or the tool said. */
 export type ProbeResult = string | undefined;
@@ -38,7 +41,9 @@ export interface HostFacts {
   readonly probes: Readonly<Record<string, ProbeResult>>;
   readonly cgroups: { readonly version: 1 | 2 | undefined; readonly controllers: ReadonlySet<string> };
   readonly hasDefaultRoute: boolean;
+  readonly now: Date;
   readonly clockSynchronized: boolean | undefined;
+  readonly node: NodeFacts;
   /** Where balsad keeps, or would keep, its data: the nearest directory that exists. */
   readonly dataDirectory: string;
   readonly diskFreeBytes: number;
@@ -48,7 +53,7 @@ export interface HostFacts {
   readonly balsadRuns: boolean;
   readonly ports: readonly PortFact[];
   readonly programs: ReadonlySet<string>;
-  readonly libraries: ReadonlySet<string>;
+  readonly storeAddon: ProbeResult;
   readonly cniBinDir: string;
   readonly cniPlugins: ReadonlySet<string>;
 }
@@ -56,7 +61,8 @@ export interface HostFacts {
 export interface DoctorTarget {
   readonly dataDir: string;
   readonly runDir: string;
-  readonly cniBinDir: string;
+  /** Absent: as balsad chooses it. */
+  readonly cniBinDir?: string | undefined;
   readonly server: boolean;
 }
 
@@ -71,7 +77,7 @@ export const programNames = [
   'conntrack',
   'haproxy',
 ];
-export const pluginNames = ['ptp', 'host-local', 'portmap', 'loopback'];
+export const pluginNames = cniPluginNames;
 /** Options whose ports an agent leaves alone. */
 const serverPorts = new Set(['apiPort', 'storeClientPort', 'storePeerPort', 'controlPort', 'joinPort']);
 
@@ -166,12 +172,13 @@ async function clockSynchronized(): Promise<boolean | undefined> {
   }
 }
 
-async function loadableLibraries(): Promise<ReadonlySet<string>> {
+/** Loads the store's addon as balsad does, and with it RocksDB, wherever that is. */
+function storeAddonProblem(): ProbeResult {
   try {
-    const { stdout } = await run('/sbin/ldconfig', ['-p'], { timeout: 5000, maxBuffer: 16 << 20 });
-    return new Set(stdout.split('\n').map((line) => line.trim().split(' ')[0] ?? ''));
-  } catch {
-    return new Set();
+    loadAddon('store');
+    return undefined;
+  } catch (error) {
+    return (error as Error).message.split('\n')[0];
   }
 }
 
@@ -195,6 +202,7 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
       return { option: row.name, port, problem: await listenProblem(port) };
     }),
   );
+  const cniBinDir = target.cniBinDir ?? (process.env[environmentName('cniBinDir')] || defaultCniBinDir());
   const disk = statfsSync(dataDirectory);
   return {
     root: process.getuid?.() === 0,
@@ -205,15 +213,17 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
     probes: Object.fromEntries(probes),
     cgroups: cgroupFacts(),
     hasDefaultRoute: /^\S+\t00000000\t/m.test(readText('/proc/net/route')),
+    now: new Date(),
     clockSynchronized: await clockSynchronized(),
+    node: gatherNodeFacts(target.dataDir),
     dataDirectory,
     diskFreeBytes: disk.bavail * disk.bsize,
     syncMs: measureSync(dataDirectory, 100),
     balsadRuns: isBalsadRunning(target.runDir),
     ports,
     programs: new Set(programNames.filter((name) => systemPath.some((directory) => existsSync(join(directory, name))))),
-    libraries: await loadableLibraries(),
-    cniBinDir: target.cniBinDir,
-    cniPlugins: new Set(pluginNames.filter((name) => existsSync(join(target.cniBinDir, name)))),
+    storeAddon: storeAddonProblem(),
+    cniBinDir,
+    cniPlugins: new Set(pluginNames.filter((name) => existsSync(join(cniBinDir, name)))),
   };
 }

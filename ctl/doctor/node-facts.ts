@@ -1,0 +1,50 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { certifiedAddress } from '../../daemon/cluster/pki/certified-address.ts';
+import { authorityRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
+import { defaultNodeIp } from '../../daemon/config/host-facts.ts';
+import { certificatesOf } from '../../daemon/tls/bundle.ts';
+
+export interface CaFact {
+  readonly file: string;
+  readonly validFrom: Date;
+  readonly validTo: Date;
+  /** Balsa made it, so servers renew it. */
+  readonly isOwn: boolean;
+}
+
+/** What the data directory says of the node that has run here. */
+export interface NodeFacts {
+  /** Why the data directory could not be read. */
+  readonly problem?: string;
+  readonly cas: readonly CaFact[];
+  /** The address in its certificates; undefined before its first start. */
+  readonly lastAddress: string | undefined;
+  /** `lastAddress` while the host has that, else the one that balsad would detect. */
+  readonly address: string;
+}
+
+function readCas(dataDir: string): CaFact[] {
+  return authorityRows.flatMap(({ name, commonName }) => {
+    const file = join(dataDir, 'pki', `${name}.crt`);
+    if (!existsSync(file)) return [];
+    const [ca] = certificatesOf(readFileSync(file, 'utf8'));
+    if (ca === undefined) throw new Error(`${file} holds no certificate`);
+    return [{ file, validFrom: new Date(ca.validFrom), validTo: new Date(ca.validTo), isOwn: isOwnCa(ca, commonName) }];
+  });
+}
+
+export function gatherNodeFacts(dataDir: string): NodeFacts {
+  try {
+    // `existsSync` cannot tell a directory that is closed to this user from none.
+    statSync(join(dataDir, 'pki'), { throwIfNoEntry: false });
+    const lastAddress = certifiedAddress(dataDir);
+    const held = Object.values(networkInterfaces())
+      .flat()
+      .find((each) => each?.address === lastAddress);
+    return { cas: readCas(dataDir), lastAddress, address: held?.address ?? defaultNodeIp() };
+  } catch (error) {
+    return { problem: (error as Error).message, cas: [], lastAddress: undefined, address: defaultNodeIp() };
+  }
+}
