@@ -45,7 +45,10 @@ async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void>
   const { leader } = await store.store.status();
   if (leader !== member.id) return;
   const heir = (await store.store.members()).find(({ id, isLearner, name }) => id !== leader && !isLearner && name);
-  if (heir !== undefined) await store.moveLeader(heir.id);
+  if (heir === undefined) return;
+  await store.moveLeader(heir.id);
+  // A new leader refuses changes of membership until it has applied an entry of its own term. A read waits for that.
+  await store.store.range({ key: Buffer.from('/') });
 }
 
 /** Takes a node out of the cluster for good, dead or alive; yields what has been done. */
