@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
-import { defaultKubeconfigPath, type KubeconfigContext, readKubeconfig } from '../daemon/client/kubeconfig.ts';
+import { type KubeconfigContext, readKubeconfig } from '../daemon/client/kubeconfig.ts';
 import { ControlClient } from '../proto/generated/balsa/control/v1/control.ts';
+import { findKubeconfig } from './find-kubeconfig.ts';
 
 export interface ConnectionFlags {
   readonly kubeconfig?: string;
@@ -10,8 +10,6 @@ export interface ConnectionFlags {
 }
 
 const defaultControlPort = 6440;
-/** Where a server keeps its administrator's kubeconfig: on a server, no flag is needed. */
-const serverKubeconfig = '/var/lib/balsa/admin.kubeconfig';
 
 /** The same server's port at another host: every server of a cluster takes the same certificate. */
 export function atHost(flags: ConnectionFlags, host: string): ConnectionFlags {
@@ -45,8 +43,7 @@ type ClientClass<C> = new (target: string, credentials: ChannelCredentials, opti
 export function connect<C>(flags: ConnectionFlags, client: ClientClass<C>): C;
 export function connect(flags: ConnectionFlags): ControlClient;
 export function connect(flags: ConnectionFlags, client: ClientClass<unknown> = ControlClient): unknown {
-  const path = flags.kubeconfig ?? [defaultKubeconfigPath(), serverKubeconfig].find((file) => existsSync(file));
-  if (path === undefined) throw new Error('no kubeconfig: set KUBECONFIG, or name one with --kubeconfig <file>');
+  const path = flags.kubeconfig ?? findKubeconfig();
   const context = readKubeconfig(path);
   if (context.cert === undefined || context.key === undefined)
     throw new Error(`${path}: the user has no client certificate, which the control API asks for`);

@@ -1,13 +1,22 @@
 import { execFileSync, type StdioOptions, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
-import { environmentName, optionRows } from '../../daemon/config/options.ts';
-import { withVariables } from '../installation/environment-file.ts';
+import { environmentName } from '../../daemon/config/options.ts';
+import {
+  archiveCommand,
+  isInArchive,
+  linkArchive,
+  refuseBesideArchive,
+  removeArchive,
+  removeOldReleases,
+} from '../installation/archive.ts';
 import { placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
+import { readOptions, serviceOptionsFile, variablesOf, writeOptions } from '../installation/service-options.ts';
 import { jsonOption, type OutputFlags, tell } from '../output.ts';
+import { UsageError } from '../usage-error.ts';
 
 const unit = 'balsad.service';
 /** There while systemd runs this host. */
@@ -28,12 +37,34 @@ function systemctl(...args: string[]): void {
   if (status !== 0) throw new Error(`systemctl ${args.join(' ')} failed: see journalctl -u balsad`);
 }
 
-function writeOptions(file: string, variables: Readonly<Record<string, string | undefined>>): void {
-  const before = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  mkdirSync(dirname(file), { recursive: true });
-  // A token may be in it.
-  writeFileSync(`${file}.new`, withVariables(before, variables), { mode: 0o600 });
-  renameSync(`${file}.new`, file);
+/** Restarts the service and returns when the node is Ready. Shows balsad's last words when it fails. */
+function restart(): void {
+  process.stderr.write(
+    'starting balsad: this ends when the node is Ready (journalctl -fu balsad shows what it waits for)\n',
+  );
+  const since = `@${Math.floor(Date.now() / 1000)}`;
+  try {
+    systemctl('restart', unit);
+  } catch (error) {
+    spawnSync('journalctl', ['--unit', unit, '--since', since, '--lines', '10', '--output', 'cat', '--no-pager'], {
+      stdio,
+    });
+    throw error;
+  }
+}
+
+const ownPath = fileURLToPath(import.meta.url);
+
+/** Puts in place what this kind of installation still lacks: nothing for a package, all for a source tree. */
+function placeProgram(root: string): void {
+  if (isInArchive(ownPath)) {
+    if (root !== '/') throw new UsageError('--root: the archive runs from where it is installed only');
+    linkArchive();
+    return;
+  }
+  if (root === '/') refuseBesideArchive();
+  const tree = sourceTree(ownPath);
+  if (tree !== undefined) placeFiles(tree, root);
 }
 
 /** `balsactl install [balsad's options]` and `balsactl uninstall`. */
@@ -45,22 +76,20 @@ export function addInstall(program: Command): void {
     .addOption(jsonOption())
     .action((flags: OutputFlags & Record<string, unknown> & { root: string; start: boolean }) => {
       requireRoot();
-      const given = optionRows.filter(({ name }) => flags[name] !== undefined);
-      // Wrong ones are told now, not in the journal.
-      loadConfig(Object.fromEntries(given.map(({ name }) => [name, flags[name]])), {});
-      const tree = sourceTree(fileURLToPath(import.meta.url));
-      if (tree !== undefined) placeFiles(tree, flags.root);
-      const options = join(flags.root, 'etc/default/balsad');
-      const variables = Object.fromEntries(given.map(({ name }) => [environmentName(name), String(flags[name])]));
+      const options = join(flags.root, serviceOptionsFile);
+      const variables = variablesOf(flags);
+      // Wrong options are told now, not in the journal. Those kept below another root may name files that only exist there.
+      loadConfig(flags, flags.root === '/' ? readOptions(options) : {});
+      placeProgram(flags.root);
       writeOptions(options, variables);
       tell(flags, `options are in ${options}`, { options, running: false });
       if (flags.root !== '/' || !flags.start) return;
       systemctl('daemon-reload');
       systemctl('enable', unit);
-      process.stderr.write('starting balsad: this ends when the node is Ready\n');
-      systemctl('restart', unit);
+      restart();
       // It has served.
       if (flags['token'] !== undefined) writeOptions(options, { [environmentName('token')]: undefined });
+      if (isInArchive(ownPath)) removeOldReleases();
       tell(flags, 'balsad runs, and starts with this host: see balsactl status', { options, running: true });
     });
   program
@@ -73,11 +102,14 @@ export function addInstall(program: Command): void {
       // Without systemd there is no service to stop: balsad was only put in place, as with install --no-start.
       const isService = existsSync(systemdDirectory);
       if (isService) systemctl('disable', '--now', unit);
-      if (flags.clean === true) execFileSync('/usr/bin/balsad', ['--clean'], { stdio });
-      const packaged = spawnSync('dpkg', ['-S', '/usr/bin/balsad'], { stdio: 'ignore' }).status === 0;
+      const fromArchive = isInArchive(ownPath);
+      const balsad = fromArchive ? archiveCommand('balsad') : '/usr/bin/balsad';
+      if (flags.clean === true) execFileSync(balsad, ['--clean'], { stdio });
+      const packaged = !fromArchive && spawnSync('dpkg', ['-S', '/usr/bin/balsad'], { stdio: 'ignore' }).status === 0;
       if (packaged)
         return tell(flags, 'balsad is stopped; the program is a package: apt-get remove balsa', { removed: false });
-      removeFiles('/');
+      if (fromArchive) removeArchive();
+      else removeFiles('/');
       if (isService) systemctl('daemon-reload');
       tell(flags, `balsad is ${isService ? 'stopped and ' : ''}removed`, { removed: true });
     });

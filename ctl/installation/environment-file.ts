@@ -12,3 +12,17 @@ export function withVariables(text: string, variables: Readonly<Record<string, s
   );
   return `${[kept.join('\n').trimEnd(), ...set].filter((part) => part !== '').join('\n')}\n`;
 }
+
+function unquoted(value: string): string {
+  if (/^'.*'$/.test(value)) return value.slice(1, -1);
+  if (/^".*"$/.test(value)) return value.slice(1, -1).replace(/\\([\\"$`])/g, '$1');
+  return value.replace(/\\(.)/g, '$1');
+}
+
+/** The variables that the text of an environment file sets, one to a line. */
+export function readVariables(text: string): Record<string, string> {
+  const lines = text.split('\n').filter((line) => variableOf(line) !== '');
+  return Object.fromEntries(
+    lines.map((line) => [variableOf(line), unquoted(line.slice(line.indexOf('=') + 1).trim())]),
+  );
+}

@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import fc from 'fast-check';
 import t from 'tap';
-import { withVariables } from './environment-file.ts';
+import { readVariables, withVariables } from './environment-file.ts';
+import { variablesOf } from './service-options.ts';
 
 const before = '# Options of balsad\n# BALSA_TOKEN=example\nBALSA_ROLE=agent\nBALSA_TOKEN=secret\n';
 
@@ -19,4 +21,21 @@ t.test('a shell reads the value that was set', async (t) => {
     const file = join(t.testdir({ options: withVariables('', { VALUE: value }) }), 'options');
     t.equal(execFileSync('sh', ['-c', '. "$0"; printf %s "$VALUE"', file], { encoding: 'utf8' }), value);
   }
+});
+
+t.test('what was set is read back', async (t) => {
+  fc.assert(
+    fc.property(fc.string(), (value) => readVariables(withVariables(before, { VALUE: value }))['VALUE'] === value),
+  );
+  t.same(readVariables(`# A=1\n B = 'two words' \nC=a\\ b\nD=\n`), { B: 'two words', C: 'a b', D: '' });
+});
+
+t.test('flags become variables that mean the same to the service', async (t) => {
+  t.same(variablesOf({ config: 'balsad.yaml', dataDir: 'data', pluginDir: '', role: 'agent', start: true }), {
+    BALSA_CONFIG: resolve('balsad.yaml'),
+    BALSA_DATA_DIR: resolve('data'),
+    BALSA_PLUGIN_DIR: '',
+    BALSA_ROLE: 'agent',
+  });
+  t.throws(() => variablesOf({ token: 'one\nBALSA_ROLE=server' }), /--token: the value must be one line/);
 });

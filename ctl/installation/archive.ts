@@ -1,0 +1,91 @@
+import {
+  accessSync,
+  constants,
+  copyFileSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { serviceOptionsFile } from './service-options.ts';
+
+/** Where `deploy/install.sh` unpacks archives, each as `release-<id>`, with the link `current` to the one in use. */
+const home = '/opt/balsa';
+const current = join(home, 'current');
+const unitFile = '/etc/systemd/system/balsad.service';
+const commands = ['balsad', 'balsactl'];
+/** The second is for hosts whose /usr is read-only. */
+const commandDirectories = ['/usr/local/bin', '/opt/bin'] as const;
+
+export const archiveCommand = (name: string): string => join(current, 'bin', name);
+
+/** Whether `program`, a real path, is part of an installed archive. */
+export const isInArchive = (program: string): boolean => program.startsWith(join(home, 'release-'));
+
+const entryAt = (path: string) => lstatSync(path, { throwIfNoEntry: false });
+
+const isOurLink = (path: string): boolean =>
+  entryAt(path)?.isSymbolicLink() === true && readlinkSync(path).startsWith(`${current}/`);
+
+const isOurUnit = (): boolean =>
+  entryAt(unitFile)?.isFile() === true && readFileSync(unitFile, 'utf8').includes(archiveCommand('balsad'));
+
+function isWritable(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Throws when an archive is installed: its unit would hide that of another installation. */
+export function refuseBesideArchive(): void {
+  if (isOurUnit())
+    throw new Error(
+      `Balsa is installed in ${home}: upgrade it with install.sh, or run ${archiveCommand('balsactl')} uninstall first`,
+    );
+}
+
+/** Installs the unit, the commands and the options file. Writes nothing when somebody else's file is in the way. */
+export function linkArchive(): void {
+  const directory = isWritable(commandDirectories[0]) ? commandDirectories[0] : commandDirectories[1];
+  const links = commands.map((name) => ({ name, path: join(directory, name) })).filter(({ path }) => !isOurLink(path));
+  const taken = [...links.map(({ path }) => path), ...(isOurUnit() ? [] : [unitFile])].find(entryAt);
+  if (taken !== undefined) throw new Error(`${taken} is in the way, and not from an archive of Balsa: remove it first`);
+
+  copyFileSync(join(current, 'share/balsad.service'), `${unitFile}.new`);
+  renameSync(`${unitFile}.new`, unitFile);
+  mkdirSync(directory, { recursive: true });
+  for (const { name, path } of links) symlinkSync(archiveCommand(name), path);
+  if (existsSync(serviceOptionsFile)) return;
+  mkdirSync('/etc/default', { recursive: true });
+  copyFileSync(join(current, 'share/default'), serviceOptionsFile);
+}
+
+function removeReleases(keep?: string): void {
+  for (const name of readdirSync(home))
+    if (name !== keep && /^release-\w{6}$/.test(name)) rmSync(join(home, name), { recursive: true });
+}
+
+/** Call it once balsad runs from the current release: an older daemon still loads files from its own. */
+export const removeOldReleases = (): void => removeReleases(readlinkSync(current));
+
+/** Removes what `install.sh` and `linkArchive` made, except the options. Other files in /opt/balsa stay. */
+export function removeArchive(): void {
+  if (isOurUnit()) rmSync(unitFile);
+  for (const directory of commandDirectories)
+    for (const path of commands.map((name) => join(directory, name))) if (isOurLink(path)) rmSync(path);
+  for (const link of ['nodejs', 'current']) rmSync(join(home, link), { force: true });
+  removeReleases();
+  // A mount point cannot be removed.
+  if (readdirSync(home).length === 0 && lstatSync(home).dev === lstatSync('/opt/').dev && lstatSync(home).isDirectory())
+    rmdirSync(home);
+}

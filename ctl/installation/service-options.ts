@@ -1,0 +1,33 @@
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { environmentName, kebab, optionRows } from '../../daemon/config/options.ts';
+import { UsageError } from '../usage-error.ts';
+import { readVariables, withVariables } from './environment-file.ts';
+
+/** The options of balsad.service, as variables. */
+export const serviceOptionsFile = '/etc/default/balsad';
+
+const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
+
+export const readOptions = (file: string): Record<string, string> => readVariables(textOf(file));
+
+/** Sets variables in `file`; undefined removes one. */
+export function writeOptions(file: string, variables: Readonly<Record<string, string | undefined>>): void {
+  const text = withVariables(textOf(file), variables);
+  mkdirSync(dirname(file), { recursive: true });
+  // A token may be in it.
+  writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
+  renameSync(`${file}.new`, file);
+}
+
+/** balsad's flags as variables. Paths become absolute, as the service starts in another directory. */
+export function variablesOf(flags: Readonly<Record<string, unknown>>): Record<string, string> {
+  const given = [{ name: 'config', kind: 'path' }, ...optionRows].filter(({ name }) => flags[name] !== undefined);
+  return Object.fromEntries(
+    given.map(({ name, kind }) => {
+      const value = String(flags[name]);
+      if (/[\r\n]/.test(value)) throw new UsageError(`--${kebab(name)}: the value must be one line`);
+      return [environmentName(name), kind === 'path' && value !== '' ? resolve(value) : value];
+    }),
+  );
+}
