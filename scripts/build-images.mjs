@@ -1,13 +1,22 @@
 // Builds the images a node needs where no registry is in reach: pause (compiled here) and the demo (the system's static busybox).
+// For another architecture: CC=<cross compiler> --architecture <name> --busybox <file> --emulator <qemu> --out <directory>.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { imageArchive } from './image-archive.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const busybox = '/usr/bin/busybox';
+const { architecture, busybox, emulator, out } = parseArgs({
+  options: {
+    architecture: { type: 'string' },
+    busybox: { type: 'string', default: '/usr/bin/busybox' },
+    emulator: { type: 'string' },
+    out: { type: 'string', default: join(root, 'dist/images') },
+  },
+}).values;
 
 /** Name under which the pause image is imported; `daemon/kubelet/images/local-images.ts` names it too. */
 export const pauseImage = 'balsa.local/pause:1';
@@ -39,7 +48,8 @@ function compilePause() {
 
 function demoFiles() {
   if (!existsSync(busybox)) throw new Error(`${busybox} is missing: install the package busybox-static`);
-  const applets = execFileSync(busybox, ['--list'], { encoding: 'utf8' }).trim().split('\n');
+  const [program, ...args] = [...(emulator === undefined ? [] : [emulator]), busybox, '--list'];
+  const applets = execFileSync(program, args, { encoding: 'utf8' }).trim().split('\n');
   const directories = ['bin', 'etc', 'root', 'var', 'usr', 'usr/bin', 'usr/sbin', 'sbin'];
   return [
     ...directories.map((name) => ({ name, type: 'directory', mode: 0o755 })),
@@ -60,15 +70,17 @@ function demoFiles() {
 const path = 'PATH=/bin:/sbin:/usr/bin:/usr/sbin';
 
 async function main() {
-  const out = join(root, 'dist/images');
   mkdirSync(out, { recursive: true });
-  const pause = await imageArchive([
-    {
-      name: pauseImage,
-      files: [{ name: 'pause', mode: 0o755, content: compilePause() }],
-      config: { Entrypoint: ['/pause'], User: '65535:65535', Env: [path] },
-    },
-  ]);
+  const pause = await imageArchive(
+    [
+      {
+        name: pauseImage,
+        files: [{ name: 'pause', mode: 0o755, content: compilePause() }],
+        config: { Entrypoint: ['/pause'], User: '65535:65535', Env: [path] },
+      },
+    ],
+    architecture,
+  );
   writeFileSync(join(out, 'pause.tar'), pause.archive);
   const files = demoFiles();
   const demo = await imageArchive(
@@ -86,6 +98,7 @@ async function main() {
         ExposedPorts: { '8080/tcp': {} },
       },
     })),
+    architecture,
   );
   writeFileSync(join(out, 'demo.tar'), demo.archive);
   // What is in the archives, so that a node can tell whether it has them without opening them.

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { pack } from 'tar-stream';
 
 const epoch = new Date(0);
-const architecture = { x64: 'amd64', arm64: 'arm64' }[process.arch] ?? process.arch;
+const ownArchitecture = { x64: 'amd64', arm64: 'arm64' }[process.arch] ?? process.arch;
 
 /** @param {{name: string, type?: 'file'|'directory'|'symlink', mode?: number, linkname?: string, content?: Buffer}[]} entries */
 async function tar(entries) {
@@ -29,9 +29,10 @@ const json = (value) => Buffer.from(JSON.stringify(value));
 /**
  * @param {{name: string, files: Parameters<typeof tar>[0], config: Record<string, unknown>}[]} images `name` is the full
  *   reference (`registry/repository:tag`), `config` the image's `config` (Entrypoint, Env, ...).
+ * @param {string} [architecture] OCI's name for what the images' programs run on; this machine's by default.
  * @returns {Promise<{archive: Buffer, ids: Record<string, string>}>} the archive, and each name's image id (its config's digest)
  */
-export async function imageArchive(images) {
+export async function imageArchive(images, architecture = ownArchitecture) {
   const blobs = new Map();
   const keep = (mediaType, content) => {
     const made = blob(mediaType, content);

@@ -1,0 +1,70 @@
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import type { Architecture } from './contents.ts';
+import { projectRoot, run } from './run.ts';
+
+interface Binding {
+  readonly target_defaults: { readonly defines: readonly string[]; readonly cflags_cc: readonly string[] };
+}
+
+/** The targets of binding.gyp. node-gyp itself builds only for the host that it runs on. */
+const addons = [
+  {
+    name: 'store',
+    folders: ['native/store', 'native/watch'],
+    libraries: ['rocksdb', 'absl_raw_logging_internal', 'crypt'],
+  },
+  { name: 'netlink', folders: ['native/netlink'], libraries: [] },
+];
+
+const sourcesIn = (folder: string): readonly string[] =>
+  readdirSync(join(projectRoot, folder), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.cc') && !/_(test|fuzz)\.cc$/.test(name))
+    .map((name) => join(folder, name))
+    .sort();
+
+function compilerFlags(sysroot: string): readonly string[] {
+  const { target_defaults: binding } = JSON.parse(readFileSync(join(projectRoot, 'binding.gyp'), 'utf8')) as Binding;
+  return [
+    `--sysroot=${sysroot}`,
+    ...binding.cflags_cc,
+    ...binding.defines.map((name) => `-D${name}`),
+    '-fPIC',
+    '-pthread',
+    // As on amd64, where the tests run: char is unsigned on arm64.
+    '-fsigned-char',
+    '-Inative',
+    '-Inode_modules/node-addon-api',
+    `-isystem${sysroot}/usr/include/node`,
+  ];
+}
+
+/** Compiles the addons against the libraries in `sysroot`, into `out`. Returns their paths. */
+export async function buildAddons(
+  { triplet }: Architecture,
+  sysroot: string,
+  scratch: string,
+  out: string,
+): Promise<readonly string[]> {
+  const compiler = `${triplet}-g++`;
+  const flags = compilerFlags(sysroot);
+  const objectOf = (source: string): string => join(scratch, `${source.replaceAll('/', '-')}.o`);
+  const queue = addons.flatMap(({ folders }) => folders.flatMap(sourcesIn));
+  const compileQueued = async (): Promise<void> => {
+    for (let source = queue.pop(); source !== undefined; source = queue.pop())
+      await run('ccache', [compiler, ...flags, '-c', source, '-o', objectOf(source)]);
+  };
+  await Promise.all(Array.from({ length: availableParallelism() }, compileQueued));
+
+  mkdirSync(out, { recursive: true });
+  return Promise.all(
+    addons.map(async ({ name, folders, libraries }) => {
+      const file = join(out, `${name}.node`);
+      const objects = folders.flatMap(sourcesIn).map(objectOf);
+      const linked = libraries.map((library) => join(sysroot, 'usr/lib', triplet, `lib${library}.so`));
+      await run(compiler, ['-shared', '-pthread', '-s', '-o', file, ...objects, ...linked]);
+      return file;
+    }),
+  );
+}

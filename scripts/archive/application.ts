@@ -1,0 +1,65 @@
+import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { nodeOptions } from '../node-options.mjs';
+import { installedAt, iptablesNames } from './contents.ts';
+import { projectRoot } from './run.ts';
+
+/** Where the Debian package has the bundles; the archive has the same files in `app`. */
+const packageDirectory = 'usr/lib/balsa/';
+/** These are built for the archive's architecture instead. */
+const machineCode = ['dist/native', 'dist/images'];
+
+const cniDefault = { '/usr/lib/cni': `${installedAt}/cni` };
+
+/** Files that are copied with texts replaced. Each of those texts must be in the file. */
+const edited: readonly { from: string; to: string; replace: Record<string, string>; executable?: boolean }[] = [
+  // The default itself, so that --help tells it and a config file can override it.
+  { from: 'dist/balsad.js', to: 'app/balsad.js', replace: cniDefault },
+  { from: 'dist/balsactl.js', to: 'app/balsactl.js', replace: cniDefault },
+  { from: 'deploy/containerd.toml', to: 'app/containerd.toml', replace: cniDefault },
+  {
+    from: 'deploy/balsad.service',
+    to: 'share/balsad.service',
+    replace: {
+      '/usr/bin/balsad': `${installedAt}/bin/balsad`,
+      '/usr/share/doc/balsa/installation.md': `${installedAt}/docs/archive.md`,
+    },
+  },
+  { from: 'deploy/debian/default', to: 'share/default', replace: {} },
+  { from: 'deploy/archive/environment', to: 'libexec/environment', replace: {} },
+  {
+    from: 'deploy/archive/balsad',
+    to: 'bin/balsad',
+    replace: { '@NODE_OPTIONS@': nodeOptions.join(' ') },
+    executable: true,
+  },
+  { from: 'deploy/archive/balsactl', to: 'bin/balsactl', replace: {}, executable: true },
+  { from: 'deploy/archive/iptables', to: 'libexec/iptables', replace: {}, executable: true },
+];
+
+/** Copies what is the same for every architecture into `stage`: bundles, launchers, the unit and the docs. */
+export function addApplication(stage: string): void {
+  const rows = JSON.parse(readFileSync(join(projectRoot, 'deploy/files.json'), 'utf8')) as {
+    from: string;
+    to: string;
+  }[];
+  for (const { from, to } of rows)
+    if (to.startsWith(packageDirectory) && !machineCode.includes(from))
+      cpSync(join(projectRoot, from), join(stage, 'app', to.slice(packageDirectory.length)), { recursive: true });
+  writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
+  cpSync(join(projectRoot, 'docs'), join(stage, 'docs'), { recursive: true });
+
+  for (const { from, to, replace, executable } of edited) {
+    let text = readFileSync(join(projectRoot, from), 'utf8');
+    for (const [old, replacement] of Object.entries(replace)) {
+      if (!text.includes(old)) throw new Error(`${from} has no ${old} to replace: see scripts/archive/application.ts`);
+      text = text.replaceAll(old, replacement);
+    }
+    const target = join(stage, to);
+    mkdirSync(dirname(target), { recursive: true });
+    writeFileSync(target, text);
+    chmodSync(target, executable === true ? 0o755 : 0o644);
+  }
+  mkdirSync(join(stage, 'fallback'), { recursive: true });
+  for (const name of iptablesNames) symlinkSync('../libexec/iptables', join(stage, 'fallback', name));
+}

@@ -1,0 +1,70 @@
+/** What the archive takes from Debian, and where it goes. */
+
+/** The first Debian with Node 24 for both architectures. Its glibc ships too, so the host's version does not matter. */
+export const suite = 'forky';
+
+/** The installed archive, through the link that `deploy/install.sh` moves on an upgrade. Programs name their loader below it. */
+export const installedAt = '/opt/balsa/current';
+
+export interface Architecture {
+  /** Debian's and OCI's name. */
+  readonly name: string;
+  /** Node's name. */
+  readonly node: string;
+  readonly triplet: string;
+  readonly loader: string;
+}
+
+export const architectures: readonly Architecture[] = [
+  { name: 'amd64', node: 'x64', triplet: 'x86_64-linux-gnu', loader: 'ld-linux-x86-64.so.2' },
+  { name: 'arm64', node: 'arm64', triplet: 'aarch64-linux-gnu', loader: 'ld-linux-aarch64.so.1' },
+];
+
+export const packages: readonly string[] = [
+  'nodejs',
+  'containerd',
+  'runc',
+  'containernetworking-plugins',
+  'haproxy',
+  'iptables',
+  'nftables',
+  'iproute2',
+  'conntrack',
+  'busybox-static',
+  // The texts of the licences that copyright files refer to.
+  'base-files',
+  // What the addons are compiled against.
+  'libnode-dev',
+  'librocksdb-dev',
+  'libabsl-dev',
+  'libcrypt-dev',
+  'libc6-dev',
+];
+
+/** Programs by their directory in the archive. `deploy/archive/environment` puts `bin` before the host's, `fallback` after. */
+export const programs: Readonly<Record<string, readonly string[]>> = {
+  bin: ['usr/bin/containerd', 'usr/bin/containerd-shim-runc-v2', 'usr/bin/ctr', 'usr/sbin/runc', 'usr/sbin/haproxy'],
+  fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack'],
+  libexec: ['usr/bin/node', 'usr/sbin/xtables-nft-multi'],
+  cni: ['ptp', 'host-local', 'portmap', 'loopback'].map((name) => `usr/lib/cni/${name}`),
+};
+
+/** Links to `deploy/archive/iptables`. */
+export const iptablesNames: readonly string[] = ['iptables', 'ip6tables'].flatMap((name) => [
+  name,
+  `${name}-save`,
+  `${name}-restore`,
+]);
+
+/**
+ * Libraries that no program names. glibc opens libgcc_s to cancel a thread. The others are parts of glibc that the host's
+ * name service modules ask for, and the host's own would not fit the archive's libc.
+ */
+export const implicitLibraries: readonly string[] = [
+  'libgcc_s.so.1',
+  'libdl.so.2',
+  'libpthread.so.0',
+  'libresolv.so.2',
+  'librt.so.1',
+  'libutil.so.1',
+];

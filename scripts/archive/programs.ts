@@ -1,0 +1,70 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { type Architecture, implicitLibraries, installedAt, programs } from './contents.ts';
+import type { DebianFiles } from './debian-files.ts';
+import { run } from './run.ts';
+
+const libraryPath = `${installedAt}/lib`;
+
+async function neededBy(file: string): Promise<readonly string[]> {
+  return (await run('patchelf', ['--print-needed', file])).split('\n').filter((name) => name !== '');
+}
+
+/**
+ * Has a program start with the archive's loader and libraries, with no variable that its children would inherit.
+ * An RPATH, unlike a RUNPATH, also holds for the libraries' own dependencies. It is absolute because runc runs a copy of itself.
+ */
+async function useOwnLibraries(file: string, loader: string): Promise<void> {
+  await run('patchelf', ['--set-interpreter', `${libraryPath}/${loader}`, file]);
+  await run('patchelf', ['--force-rpath', '--set-rpath', libraryPath, file]);
+}
+
+/** Debian's Node reads three of its built-in modules from fixed paths. Copies those and points the paths at the copies. */
+function relocateNodeBuiltins(debian: DebianFiles, libnode: string, stage: string): void {
+  // Of the same length, so that nothing in the library moves. deploy/install.sh makes the link.
+  const [from, to] = ['/usr/share/nodejs/', '/opt/balsa/nodejs/'];
+  const bytes = readFileSync(libnode);
+  for (let at = bytes.indexOf(`\0${from}`); at !== -1; at = bytes.indexOf(`\0${from}`, at + 1)) {
+    const path = bytes.toString('latin1', at + 1, bytes.indexOf(0, at + 1));
+    debian.copy(path, join(stage, 'nodejs', path.slice(from.length)));
+    bytes.write(to, at + 1, 'latin1');
+  }
+  writeFileSync(libnode, bytes);
+}
+
+/** Copies Debian's programs into `stage`, and into its `lib` every library that they or `addons` need. */
+export async function addPrograms(
+  debian: DebianFiles,
+  { triplet, loader }: Architecture,
+  addons: readonly string[],
+  stage: string,
+): Promise<void> {
+  const users = [...addons];
+  for (const [directory, paths] of Object.entries(programs)) {
+    for (const path of paths) {
+      const target = join(stage, directory, basename(path));
+      debian.copy(path, target);
+      await useOwnLibraries(target, loader);
+      users.push(target);
+    }
+  }
+  const extensions = `usr/lib/${triplet}/xtables`;
+  for (const name of readdirSync(join(debian.root, extensions))) {
+    const target = join(stage, 'lib/xtables', name);
+    debian.copy(join(extensions, name), target);
+    users.push(target);
+  }
+
+  const libraries = new Set([loader, ...implicitLibraries]);
+  for (const file of users) for (const name of await neededBy(file)) libraries.add(name);
+  // The loop also visits what it adds.
+  for (const name of libraries) {
+    const target = join(stage, 'lib', name);
+    debian.copy(join('usr/lib', triplet, name), target);
+    for (const needed of await neededBy(target)) libraries.add(needed);
+    if (name.startsWith('libnode.')) relocateNodeBuiltins(debian, target, stage);
+    // A library's own search path overrides the program's.
+    const own = (await run('patchelf', ['--print-rpath', target])).trim();
+    if (own !== '' && !/^\$ORIGIN\/?$/.test(own)) await run('patchelf', ['--remove-rpath', target]);
+  }
+}

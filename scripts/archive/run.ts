@@ -1,0 +1,11 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+export const projectRoot = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Runs a program in the project's root and returns its output. Rejects with what it wrote to standard error. */
+export async function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<string> {
+  const options = { cwd: projectRoot, env: { ...process.env, LC_ALL: 'C', ...env }, maxBuffer: 1 << 28 };
+  return (await promisify(execFile)(program, args, options)).stdout;
+}

@@ -1,0 +1,202 @@
+// The archive, installed by install.sh on two hosts with Debian 11: an older glibc than it was built on, and no Node, compiler or iptables.
+import { execFileSync } from 'node:child_process';
+import { chmodSync, copyFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import t from 'tap';
+import { Switch } from '../integration/cluster/namespace.ts';
+import { eventually, requireRoot } from '../integration/cluster/test-node.ts';
+import { buildArchive } from './build-archive.ts';
+import { bootSystemdHost, type SystemdHost } from './systemd-host.ts';
+
+const timeout = 30 * 60_000;
+t.setTimeout(2 * timeout);
+requireRoot();
+
+const shared = mkdtempSync(join(tmpdir(), 'balsa-archive-test-'));
+chmodSync(shared, 0o755);
+const wires = new Switch(`balsa-sw-ar-${process.pid}`, '10.79.0');
+const hosts: SystemdHost[] = [];
+t.teardown(async () => {
+  for (const host of hosts) await host.destroy();
+  wires.destroy();
+  rmSync(shared, { recursive: true });
+});
+
+const built = await buildArchive(process.arch === 'arm64' ? 'arm64' : 'amd64', shared);
+t.comment(`${basename(built)}: ${statSync(built).size} bytes`);
+const install = `/mnt/install.sh /mnt/${basename(built)}`;
+copyFileSync('/usr/bin/busybox', join(shared, 'busybox'));
+for (const name of ['one', 'two']) hosts.push(await bootSystemdHost('bullseye', name, wires, shared));
+const [one, two] = hosts as [SystemdHost, SystemdHost];
+
+const manifest = (name: string, node: string, hostPort: number) => `
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: ${name} }
+spec:
+  selector: { matchLabels: { app: ${name} } }
+  template:
+    metadata: { labels: { app: ${name} } }
+    spec:
+      nodeName: ${node}
+      containers:
+        - { name: web, image: 'balsa.local/demo:v1', ports: [{ containerPort: 8080, hostPort: ${hostPort} }] }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: ${name} }
+spec: { selector: { app: ${name} }, ports: [{ port: 80, targetPort: 8080 }] }
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: { name: ${name} }
+spec:
+  rules:
+    - host: ${name}.test
+      http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: ${name}, port: { number: 80 } } } }] }
+`;
+writeFileSync(join(shared, 'near.yaml'), manifest('near', 'one', 8081));
+writeFileSync(join(shared, 'far.yaml'), manifest('far', 'two', 8082));
+
+const answer = (host: SystemdHost, args: string) => eventually(args, () => host.sh(`curl -sSf -m 5 ${args}`), 240_000);
+const throughService = async (name: string) =>
+  answer(one, await one.sh(`balsactl get service/${name} -o 'jsonpath={.spec.clusterIP}'`));
+/** All that an installation may make, with checksums and link targets. Every containerd makes /opt/containerd. */
+const footprint = (host: SystemdHost) =>
+  host.sh(`find /opt /usr/local/bin /etc/systemd/system /etc/default -maxdepth 2 ! -path '/opt/containerd*' -printf '%p %l\\n' | sort
+    find /etc/default -type f -exec cksum {} +`);
+const untouched = await footprint(two);
+
+await t.test('the hosts lack all that the archive brings', { timeout }, async (t) => {
+  const programs = 'node cc containerd runc haproxy iptables nft';
+  t.equal(await one.sh(`for name in ${programs}; do command -v $name || true; done`), '');
+  t.equal(await one.sh('getconf GNU_LIBC_VERSION'), 'glibc 2.31');
+});
+
+await t.test('a wrong option is refused, and nothing is left', { timeout }, async (t) => {
+  t.match(await two.try(`${install} --role king`), { code: 1, output: /--role.*nothing was changed/s });
+  t.match(await two.try(`${install} --no-such-option`), { code: 2, output: /unknown option/ });
+  t.equal(await footprint(two), untouched);
+});
+
+await t.test('installed from a file, it runs a Deployment behind a Service', { timeout }, async (t) => {
+  await one.sh(`cd /srv && ${install} --data-dir cluster`);
+  t.match(await one.sh('balsactl get nodes'), /^one +Ready/m, 'Ready when install.sh ends');
+  t.equal(await one.sh('systemctl is-enabled balsad; ls /srv'), 'enabled\ncluster');
+  await one.sh('balsactl apply -f /mnt/near.yaml');
+  t.match(await throughService('near'), /^hello from near-/);
+  t.match(await answer(two, `${one.address}:8081`), /^hello from near-/, 'through a host port');
+  t.match(await answer(two, `-H 'Host: near.test' ${one.address}`), /^hello from near-/, 'through HAProxy');
+  t.match(await one.sh('/opt/balsa/current/libexec/node --version'), /^v24\./);
+});
+
+await t.test('its programs use its own libraries, and pass none on', { timeout }, async (t) => {
+  const ofEach = (command: string) =>
+    one.sh(`for process in $(find /proc/[0-9]*/exe -maxdepth 0 -lname '/opt/balsa/*' 2>/dev/null); do
+      (cd "$(dirname $process)" && ${command}) 2>/dev/null || true; done | sort -u`);
+  t.match(await ofEach('basename $(readlink exe)'), /^containerd\ncontainerd-shim-runc-v2\nhaproxy\nnode$/);
+  const libraries = (await ofEach("grep -o '/.*\\.so.*' maps")).split('\n');
+  t.ok(libraries.some((path) => path.includes('librocksdb')));
+  t.same(
+    libraries.filter((path) => !path.startsWith('/opt/balsa/') && !path.includes('/libnss_')),
+    [],
+  );
+  t.equal(await ofEach("tr '\\0' '\\n' <environ | grep -E '^(LD_|XTABLES).*balsa'"), '');
+});
+
+await t.test("the host's name service modules work with the archive's glibc", { timeout }, async (t) => {
+  // Only nss-myhostname knows this name.
+  const lookUp = `require('dns').lookup('_gateway', 4, (error, address) => console.log(error ?? address))`;
+  t.equal(await one.sh(`/opt/balsa/current/libexec/node -e "${lookUp}"`), `${wires.prefix}.1`);
+});
+
+await t.test(
+  "the host's iptables wins over the archive's, and the archive's runc over the host's",
+  { timeout },
+  async (t) => {
+    const find = '. /opt/balsa/current/libexec/environment; command -v iptables; command -v runc';
+    t.equal(await one.sh(find), '/opt/balsa/current/fallback/iptables\n/opt/balsa/current/bin/runc');
+    const both = '/usr/sbin/iptables /usr/sbin/runc';
+    t.equal(
+      await one.sh(`touch ${both}; chmod +x ${both}; ${find}; rm ${both}`),
+      '/usr/sbin/iptables\n/opt/balsa/current/bin/runc',
+    );
+  },
+);
+
+await t.test("balsactl passes over another cluster's kubeconfig, and sends a user to sudo", { timeout }, async (t) => {
+  await one.sh(`mkdir /root/.kube; echo '{ current-context: cloud, contexts: [{ name: cloud }] }' >/root/.kube/config`);
+  t.match(await one.sh('balsactl get nodes'), /^one +Ready/m);
+  const asUser = await one.try(
+    'HOME=/nonexistent setpriv --reuid 65534 --regid 65534 --clear-groups balsactl get nodes',
+  );
+  t.match(asUser, { code: 1, output: /use sudo/ });
+});
+
+await t.test('installed from a URL with --join, a second host joins', { timeout }, async (t) => {
+  await one.sh('systemd-run --quiet /mnt/busybox httpd -f -p 8000 -h /mnt');
+  await answer(two, `-I ${one.address}:8000/install.sh`);
+  const { token } = JSON.parse(await one.sh('balsactl token create -o json'));
+  const fromUrl = `/mnt/install.sh http://${one.address}:8000/${basename(built)} --join ${one.address}`;
+  const wrong = await two.try(`${fromUrl} --token wrong`);
+  t.match(wrong, { code: 1, output: /^balsad: .*token/m }, 'a start that fails says why');
+  await two.sh(`${fromUrl} --token ${token}`);
+  t.match(await one.sh('balsactl get nodes'), /^two +Ready/m);
+  t.notMatch(await two.sh('cat /etc/default/balsad'), token);
+  await one.sh('balsactl apply -f /mnt/far.yaml');
+  t.match(await throughService('far'), /^hello from far-/);
+});
+
+await t.test('run again it upgrades: pods run on and options are kept', { timeout }, async (t) => {
+  // The next release: the same with another version.
+  execFileSync(
+    'sh',
+    [
+      '-ec',
+      `tar -xzf "$0"
+    sed -i -E 's/^(var version[0-9]* = )"[0-9]+\\.[0-9]+\\.[0-9]+"/\\1"99.0.0"/' balsa/app/balsad.js
+    tar -I 'pigz -1' -cf next.tar.gz balsa && rm -r balsa && sha256sum next.tar.gz >next.tar.gz.sha256`,
+      built,
+    ],
+    { cwd: shared },
+  );
+  const containers = () =>
+    one.sh("balsactl get pods -o 'jsonpath={.items[*].status.containerStatuses[*].containerID}'");
+  const before = await eventually('both containers', async () => {
+    const ids = await containers();
+    return ids.split(' ').length === 2 && ids;
+  });
+  const upgrade = '/mnt/install.sh /mnt/next.tar.gz';
+  const installed = await footprint(one);
+  t.match(await one.try(`${upgrade} --api-port none`), { code: 1, output: /--api-port/ });
+  t.equal(await footprint(one), installed, 'a refused upgrade changes nothing');
+
+  for (const host of hosts) {
+    const kept = () => host.sh('cat /etc/default/balsad; grep -lx httpd /proc/[0-9]*/comm 2>/dev/null || true');
+    const earlier = await kept();
+    t.match(earlier, /\/comm$/);
+    await host.sh(upgrade);
+    t.equal(await host.sh('balsad --version'), '99.0.0');
+    t.equal(await kept(), earlier, 'the same options and the same processes in pods');
+    const release = await host.sh('ls -d /opt/balsa/release-*');
+    t.equal(await host.sh('readlink /proc/$(systemctl show -P MainPID balsad)/exe'), `${release}/libexec/node`);
+  }
+  t.equal(await containers(), before);
+  t.match(await throughService('far'), /^hello from far-/);
+  t.match(await answer(two, `-H 'Host: near.test' ${one.address}`), /^hello from near-/);
+  const pod = await one.sh("balsactl get pods -l app=near -o 'jsonpath={.items[0].metadata.name}'");
+  t.equal(await one.sh(`balsactl exec ${pod} -- echo in`), 'in', 'the old shim finds the new runc');
+});
+
+await t.test('uninstall keeps the data, and with --clean leaves only the options', { timeout }, async (t) => {
+  await two.sh('balsactl uninstall --clean && rm /etc/default/balsad');
+  t.equal(await footprint(two), untouched);
+  t.equal(await two.sh("find /proc/[0-9]*/exe -maxdepth 0 -lname '/opt/balsa/*' 2>/dev/null || true"), '');
+  t.equal(await two.sh('ls -A /var/lib/balsa 2>/dev/null || true'), '');
+
+  await one.sh('echo mine >/opt/balsa/notes && balsactl uninstall');
+  t.equal(await one.sh('ls -A /opt/balsa'), 'notes');
+  await one.sh(install);
+  t.match(await throughService('near'), /^hello from near-/, 'installed again, it is the same cluster');
+});

@@ -1,0 +1,142 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { debianRoot, installOnHost } from '../../scripts/lib/debian.ts';
+import type { Switch } from '../integration/cluster/namespace.ts';
+import { eventually } from '../integration/cluster/test-node.ts';
+
+/** A minimal Debian that systemd has booted, with its own processes, network and cgroups. */
+export interface SystemdHost {
+  readonly address: string;
+  /** Runs a shell script as root; `output` has both of its streams. */
+  try(script: string): Promise<{ code: number; output: string }>;
+  /** The same, but a failure throws. */
+  sh(script: string): Promise<string>;
+  destroy(): Promise<void>;
+}
+
+const packages = ['systemd', 'systemd-sysv', 'dbus', 'libnss-myhostname', 'libnss-systemd', 'curl'];
+
+// systemd-nspawn mounts two things read-only that are this system's own: its cgroup v1 controllers and its network's sysctls.
+const init = `for point in $(awk '$3 == "cgroup" { print $2 }' /proc/mounts); do mount -o remount,bind,rw "$point"; done
+mount --bind /proc/sys/net /proc/sys/net
+mount -o remount,bind,rw /proc/sys/net
+exec /lib/systemd/systemd`;
+
+/** Makes a cgroup in every hierarchy: the system takes them for its roots, and so stays out of this host's. */
+function makeCgroups(name: string): readonly string[] {
+  const mounts = readFileSync('/proc/mounts', 'utf8')
+    .split('\n')
+    .map((line) => line.split(' '));
+  return mounts
+    .filter(([, point, type]) => point?.startsWith('/sys/fs/cgroup') && type?.startsWith('cgroup'))
+    .map(([, point = '']) => {
+      mkdirSync(join(point, name));
+      if (point.endsWith('/cpuset'))
+        for (const file of ['cpuset.cpus', 'cpuset.mems'])
+          writeFileSync(join(point, name, file), readFileSync(join(point, file)));
+      return join(point, name);
+    });
+}
+
+function removeCgroup(path: string): void {
+  for (const entry of readdirSync(path, { withFileTypes: true }))
+    if (entry.isDirectory()) removeCgroup(join(path, entry.name));
+  rmdirSync(path);
+}
+
+/** Boots `suite` as the host `name`, with `shared` at /mnt, read-only. */
+export async function bootSystemdHost(
+  suite: string,
+  name: string,
+  wires: Switch,
+  shared: string,
+): Promise<SystemdHost> {
+  installOnHost(['systemd-container']);
+  const pristine = debianRoot(suite, packages);
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-systemd-'));
+  const root = join(directory, 'root');
+  // A copy: containers' overlays cannot lie on an overlay.
+  execFileSync('cp', ['-a', pristine, root]);
+  writeFileSync(join(root, 'etc/hostname'), `${name}\n`);
+  writeFileSync(join(root, 'etc/machine-id'), '');
+  writeFileSync(join(root, 'etc/hosts'), '127.0.0.1 localhost\n');
+  writeFileSync(join(root, 'etc/resolv.conf'), 'nameserver 127.0.0.1\n');
+  for (const unit of ['systemd-binfmt.service', 'console-getty.service', 'apt-daily.timer', 'apt-daily-upgrade.timer'])
+    symlinkSync('/dev/null', join(root, 'etc/systemd/system', unit));
+  const id = `balsa-${name}-${process.pid}`;
+  const network = wires.plug(id);
+  const cgroups = makeCgroups(id);
+  const nspawn = [
+    'systemd-nspawn',
+    '--quiet',
+    `--directory=${root}`,
+    `--machine=${id}`,
+    `--hostname=${name}`,
+    `--network-namespace-path=/run/netns/${id}`,
+    `--bind-ro=${shared}:/mnt`,
+    '--register=no',
+    '--keep-unit',
+    '--capability=all',
+    '--resolv-conf=off',
+    '--link-journal=no',
+    '--console=pipe',
+  ];
+  const enterCgroups = cgroups.map((path) => `echo $$ > ${path}/cgroup.procs`).join('\n');
+  const child = spawn('sh', ['-ec', `${enterCgroups}\nexec "$@"`, 'sh', ...nspawn, 'sh', '-ec', init], {
+    env: { ...process.env, SYSTEMD_SECCOMP: '0' },
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const ended = once(child, 'exit');
+  let systemd: string | undefined;
+
+  const host: SystemdHost = {
+    address: network.address,
+    async try(script) {
+      const environment = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'HOME=/root'];
+      const namespaces = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgroup'];
+      const command = ['env', '-i', ...environment, 'sh', '-euc', `exec 2>&1\n${script}`];
+      const shell = spawn('nsenter', ['--target', `${systemd}`, ...namespaces, ...command], {
+        stdio: ['ignore', 'pipe', 'pipe'],
+      });
+      let output = '';
+      for (const stream of [shell.stdout, shell.stderr]) stream.on('data', (chunk) => (output += chunk));
+      const [code] = await once(shell, 'close');
+      return { code, output: output.trim() };
+    },
+    async sh(script) {
+      const { code, output } = await host.try(script);
+      if (code !== 0) throw new Error(`${name}: ${script}: exit code ${code}\n${output}`);
+      return output;
+    },
+    async destroy() {
+      // Every process of the system is in this network namespace or ends with its systemd, which is.
+      network.destroy();
+      child.kill('SIGKILL');
+      await ended;
+      for (const path of cgroups) await eventually(`${path} is empty`, async () => removeCgroup(path) ?? true);
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
+  try {
+    const isSystemd = (pid: string): boolean => pid !== '' && readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n';
+    const children = (): string[] => execFileSync('pgrep', ['-P', `${child.pid}`], { encoding: 'utf8' }).split('\n');
+    systemd = await eventually(`${name} starts systemd`, async () => children().find(isSystemd));
+    await eventually(`${name} has booted`, () => host.sh('systemctl is-active multi-user.target'), 180_000);
+  } catch (error) {
+    await host.destroy();
+    throw error;
+  }
+  return host;
+}
