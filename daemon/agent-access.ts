@@ -111,6 +111,7 @@ export async function remoteAccess(
       servers,
       tls: live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key }),
       userAgent: 'balsad',
+      stopConnecting: startup.stopping,
       logger,
     });
   const clients = {

@@ -192,7 +192,9 @@ export async function startNode(configured: Config, logger: Logger, startup: Sta
     roles.push({ name, role });
     return role;
   };
+  const stopping = new AbortController();
   const stop = async (): Promise<void> => {
+    stopping.abort(new Error('the node is stopping'));
     for (const { name, role } of roles.splice(0).reverse()) {
       logger.debug({ role: name }, 'stopping');
       await role
@@ -201,7 +203,7 @@ export async function startNode(configured: Config, logger: Logger, startup: Sta
     }
   };
   try {
-    await startRoles(config, membership, logger, started, startup);
+    await startRoles(config, membership, logger, started, { ...startup, stopping: stopping.signal });
   } catch (error) {
     await stop();
     throw error;
@@ -290,6 +292,8 @@ async function startServer(
   const removedNodes = new RemovedNodes(removedNodesFile(config.dataDir), log('certificates'));
   const issuingTime = (now: Date): Date => removedNodes.issuingTime(config.nodeName, now);
   const lastAddress = certifiedAddress(config.dataDir);
+  // Where to look for other servers: where the user says, and at this one's old address, in case they have swapped.
+  const peerSeedHosts = [config.join === '' ? [] : parseJoinAddress(config.join).host, lastAddress ?? []].flat();
   const pki = started('certificates', await openPki(config, log('certificates'), issuingTime));
   const { renewals } = pki;
   const { ca } = pki.authorities;
@@ -320,7 +324,7 @@ async function startServer(
       peerListen: { host: config.bindAddress, port: config.storePeerPort, tls: storeTls(pki.leaves['etcd/peer']) },
       clientUrls: [httpsUrl(config.nodeIp, config.storeClientPort)],
       peerUrls: [httpsUrl(config.nodeIp, config.storePeerPort)],
-      peerSeeds: config.join === '' ? [] : [httpsUrl(parseJoinAddress(config.join).host, config.storePeerPort)],
+      peerSeeds: peerSeedHosts.map((host) => httpsUrl(host, config.storePeerPort)),
       ...(membership?.store === undefined
         ? {}
         : { join: { ...membership.store, clusterId: BigInt(membership.store.clusterId) } }),
@@ -338,6 +342,10 @@ async function startServer(
   );
   const { store } = running;
   const isOnlyServer = (await store.members()).length === 1;
+  // At a new address the other servers do not reach this one, and each component would wait for a timeout as it stops.
+  startup.stopping?.addEventListener('abort', () => {
+    if (startup.signal?.aborted === true) running.refuseRequests();
+  });
   if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);
   started(
     'belonging',

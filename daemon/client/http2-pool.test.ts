@@ -57,3 +57,19 @@ t.test('a server behind a link that is cut is left for the next, and nothing bre
   await delay(300);
   t.equal(await ask('/'), 'near');
 });
+
+t.test('a client that stops connecting does not wait for a server that is silent', async (t) => {
+  const silent = createTcpServer((socket) => socket.on('error', () => {}).resume());
+  await listening(silent);
+  t.teardown(() => silent.close());
+  const stopping = new AbortController();
+  const servers = [`https://127.0.0.1:${portOf(silent)}`];
+  const pool = new Http2Pool({ servers, tls: {}, stopConnecting: stopping.signal });
+  const get = () => pool.request({ method: 'GET', path: '/', headers: {} });
+  const waiting = get();
+  await new Promise((resolve) => silent.once('connection', resolve));
+  stopping.abort(new Error('the node is stopping'));
+  await t.rejects(waiting, /the node is stopping/);
+  for (const attempt of ['the next request', 'and the one after'])
+    await t.rejects(get(), /the node is stopping/, attempt);
+});

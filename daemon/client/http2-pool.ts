@@ -16,6 +16,8 @@ export interface Http2PoolOptions {
   readonly tls: SecureClientSessionOptions;
   /** Milliseconds between two pings, and how long one may go unanswered; default: 5 s and 10 s. */
   readonly ping?: { readonly every: number; readonly timeout: number };
+  /** Once aborted, a request fails at once unless a connection is open: a node that stops does not wait for servers that are gone. */
+  readonly stopConnecting?: AbortSignal | undefined;
   readonly logger?: Logger;
 }
 
@@ -105,13 +107,13 @@ export class Http2Pool {
   }
 
   async #connectAny(): Promise<ClientHttp2Session> {
-    const { servers, logger } = this.#options;
+    const { servers, stopConnecting, logger } = this.#options;
     let last: unknown;
     for (let tried = 0; tried < servers.length; tried++) {
       const server = servers[this.#current % servers.length]!;
       try {
         const shown = this.#options.tls.cert;
-        const session = await connectTo(server, this.#options.tls);
+        const session = await connectTo(server, this.#options.tls, stopConnecting);
         this.#shown = shown;
         this.#adopt(session, server);
         return session;
@@ -163,17 +165,31 @@ export class Http2Pool {
   }
 }
 
-function connectTo(server: string, tls: SecureClientSessionOptions): Promise<ClientHttp2Session> {
+function connectTo(
+  server: string,
+  tls: SecureClientSessionOptions,
+  signal: AbortSignal | undefined,
+): Promise<ClientHttp2Session> {
   return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
     const session = connect(server, { ...tls, ALPNProtocols: ['h2'] });
     const timer = setTimeout(() => session.destroy(new Error(`no connection to ${server} in time`)), connectTimeoutMs);
-    const failed = (error: Error): void => {
+    const giveUp = (): void => {
+      session.destroy();
+      failed(signal?.reason);
+    };
+    signal?.addEventListener('abort', giveUp, { once: true });
+    const settle = (): void => {
       clearTimeout(timer);
+      signal?.removeEventListener('abort', giveUp);
+    };
+    const failed = (error: Error): void => {
+      settle();
       reject(error);
     };
     session.once('error', failed);
     session.once('connect', () => {
-      clearTimeout(timer);
+      settle();
       session.removeListener('error', failed);
       resolve(session);
     });

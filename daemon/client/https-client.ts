@@ -35,6 +35,8 @@ export interface HttpsClientOptions {
   /** As whom the server knows this client; read from the certificate when absent. */
   readonly identity?: Identity;
   readonly userAgent?: string;
+  /** Once aborted, no new connection is made or waited for. */
+  readonly stopConnecting?: AbortSignal | undefined;
   readonly logger?: Logger;
 }
 
@@ -68,6 +70,7 @@ class Http2Client implements HttpsClient {
     this.#pool = new Http2Pool({
       servers: options.servers,
       tls: options.tls,
+      stopConnecting: options.stopConnecting,
       ...(options.logger === undefined ? {} : { logger: options.logger }),
     });
   }

@@ -2,9 +2,12 @@ import { PeerLocation } from '../../proto/generated/raft/messages.ts';
 import { GrpcSession } from '../grpc/client.ts';
 import type { Logger } from '../log/logger.ts';
 
-/** Milliseconds between two searches while a peer is reported unreachable, and while one merely has not been found. */
-const searchIntervalMs = 1000;
+const tickMs = 250;
+/** Between two searches while a peer is reported unreachable, and while one merely has not been found. */
+const searchIntervalMs = 3000;
 const idleSearchIntervalMs = 15_000;
+/** The same when a member has named a URL that was not tried yet. */
+const hintIntervalMs = 1000;
 const locateTimeoutMs = 3000;
 
 export interface DiscoveryOptions {
@@ -36,6 +39,7 @@ export class PeerDiscovery {
   /** URLs that others have named, to be tried in the next search. */
   readonly #hints = new Set<string>();
   #dueAt = 0;
+  #searchedAt = Number.NEGATIVE_INFINITY;
   #searching = false;
   #stopped = false;
 
@@ -43,7 +47,7 @@ export class PeerDiscovery {
     this.#options = options;
     this.#timer = setInterval(() => {
       if (!this.#searching && performance.now() >= this.#dueAt) void this.search();
-    }, searchIntervalMs).unref();
+    }, tickMs).unref();
   }
 
   urlOf(id: number): string | undefined {
@@ -58,7 +62,7 @@ export class PeerDiscovery {
 
   /** A peer cannot be reached. */
   searchSoon(): void {
-    this.#dueAt = 0;
+    this.#dueAt = Math.min(this.#dueAt, this.#searchedAt + searchIntervalMs);
   }
 
   /** Takes note of where another member says that it and the others are; returns the same of this one. */
@@ -72,6 +76,7 @@ export class PeerDiscovery {
     this.#dueAt = Number.POSITIVE_INFINITY;
     if (this.#recorded.size === 0) return;
     this.#searching = true;
+    this.#searchedAt = performance.now();
     const own = this.#location();
     const urls = new Set([...this.#recorded.values(), ...this.#found.values(), ...this.#hints, ...seeds]);
     urls.delete(ownUrl);
@@ -118,7 +123,7 @@ export class PeerDiscovery {
       const known = this.urlOf(Number(id));
       if (known === undefined || known === url || tried.has(url) || !url.startsWith(scheme)) continue;
       this.#hints.add(url);
-      this.searchSoon();
+      this.#dueAt = Math.min(this.#dueAt, this.#searchedAt + hintIntervalMs);
     }
   }
 }

@@ -94,6 +94,8 @@ export interface RunningStore {
   moveLeader(member: bigint): Promise<void>;
   /** Lets another voter lead, if this member does and another is alive. */
   handOver(): Promise<void>;
+  /** Fails every request from now on with `unavailable`, instead of letting it time out. Only `stop` is left to do. */
+  refuseRequests(): void;
   stop(): Promise<void>;
 }
 
@@ -185,6 +187,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
     labelledSnapshot: (label) => running.snapshotStream(label),
     moveLeader: (member) => running.moveLeader(Number(member)),
     handOver: async () => void (await thread.request((request) => ({ type: 'handOver', request }))),
+    refuseRequests: () => running.close(),
     stop: async () => {
       background.abort();
       unfollow?.();

@@ -1,0 +1,47 @@
+import t from 'tap';
+import { createLogger } from '../log/logger.ts';
+import { PeerDiscovery } from './peer-discovery.ts';
+
+const url = (host: string): string => `https://${host}:2380`;
+
+/** Members 1, 2 and 3 are recorded at a, b and c, and are at `hosts`. Returns where each finds the others after some searches. */
+async function discover(hosts: readonly string[], seeds: Readonly<Record<number, string>> = {}): Promise<string[]> {
+  const members: PeerDiscovery[] = hosts.map((host, index) => {
+    const id = index + 1;
+    const member = new PeerDiscovery({
+      id,
+      url: url(host),
+      seeds: seeds[id] === undefined ? [] : [url(seeds[id])],
+      async locate(at, own) {
+        const there = members[hosts.map(url).indexOf(at)];
+        if (there === undefined) throw new Error('no route to host');
+        return there.exchange(own);
+      },
+      onChange() {},
+      logger: createLogger('test', 'silent'),
+    });
+    const recorded = new Map(['a', 'b', 'c'].map((each, i) => [i + 1, url(each)]));
+    recorded.delete(id);
+    member.setRecorded(recorded);
+    return member;
+  });
+  for (let round = 0; round < 4; round++) for (const member of members) await member.search();
+  for (const member of members) member.stop();
+  return members.map((member) => [1, 2, 3].map((id) => member.urlOf(id)?.[8] ?? '-').join(''));
+}
+
+t.test('members find each other', async (t) => {
+  t.same(await discover(['a', 'b', 'x']), ['-bx', 'a-x', 'ab-'], 'one has moved');
+  t.same(
+    await discover(['a', 'y', 'x']),
+    ['-yx', 'a-x', 'ay-'],
+    'two have moved, and hear of each other from the third',
+  );
+  t.same(await discover(['b', 'c', 'a']), ['-ca', 'b-a', 'bc-'], "each has another's address");
+  t.same(
+    await discover(['x', 'y', 'z'], { 2: 'x', 3: 'x' }),
+    ['-yz', 'x-z', 'xy-'],
+    'all have moved, and are told of one',
+  );
+  t.same(await discover(['x', 'y', 'z']), ['-bc', 'a-c', 'ab-'], 'without a hint the records stand');
+});
