@@ -29,7 +29,9 @@ export interface RequestOptions {
 const agentFile = fileURLToPath(new URL('agent.mjs', import.meta.url));
 
 export function run(command: string, ...args: string[]): string {
-  return execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], maxBuffer: 1 << 28 });
+  // A preloaded sanitizer is meant for our addon; `ip route` does not pass it.
+  const env = { ...process.env, LD_PRELOAD: '' };
+  return execFileSync(command, args, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], maxBuffer: 1 << 28 });
 }
 
 /** A process in a namespace; without one, in the namespace of the test. */
