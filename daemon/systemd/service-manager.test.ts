@@ -64,3 +64,10 @@ t.test('does nothing without a service manager, and survives one that fails', as
   await new Promise((resolve) => setImmediate(resolve));
   t.same(attempts, ['READY=1', 'STOPPING=1']);
 });
+
+t.test('says what the start waits for, in one line, without saying ready', async (t) => {
+  const { sent, send, turn } = recorder();
+  connectServiceManager({ NOTIFY_SOCKET: '/run/notify' }, logger, send).status('waiting\nREADY=1');
+  await turn(1);
+  t.same(sent, ['/run/notify STATUS=waiting READY=1']);
+});
