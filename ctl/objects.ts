@@ -1,3 +1,4 @@
+import { stringifyExact } from '../daemon/apimachinery/exact-json.ts';
 import { type KubernetesObject, type ObjectList, withItemTypes } from '../daemon/apimachinery/resource.ts';
 import {
   type ControlClient,
@@ -47,10 +48,14 @@ export const wholeRequest = (change: Partial<GetRequest> & Pick<GetRequest, 'res
   ...change,
 });
 
-export function get<T>(client: ControlClient, what: Partial<GetRequest> & Pick<GetRequest, 'resource'>): Promise<T> {
+export function get<T>(
+  client: ControlClient,
+  what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
+  parse: (text: string) => unknown = JSON.parse,
+): Promise<T> {
   return new Promise<GetResponse>((resolve, reject) =>
     client.get(wholeRequest(what), (error, value) => (error === null ? resolve(value) : reject(error))),
-  ).then(({ body }) => JSON.parse(body.toString('utf8')) as T);
+  ).then(({ body }) => parse(body.toString('utf8')) as T);
 }
 
 export const list = async <T extends KubernetesObject>(
@@ -90,7 +95,7 @@ export function patch(
     namespace,
     subresource: change.subresource ?? '',
     type: change.type,
-    patch: Buffer.from(JSON.stringify(change.patch)),
+    patch: Buffer.from(stringifyExact(change.patch)),
   };
   return new Promise((resolve, reject) =>
     client.patch(whole, (error, value) => (error === null ? resolve(value) : reject(error))),

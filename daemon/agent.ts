@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { AgentAccess, Started } from './agent-access.ts';
-import { completePod } from './api/resources/complete-pod.ts';
+import { completePod, decodePod } from './api/resources/complete-pod.ts';
 import { nodes } from './apimachinery/types/resources.ts';
 import type { ApiClient } from './client/api-client.ts';
 import type { Config } from './config/config.ts';
@@ -74,7 +74,7 @@ export async function startAgent(
       clusterDomain: config.clusterDomain,
       ...(config.podManifestPath === undefined
         ? {}
-        : { manifests: { directory: config.podManifestPath, complete: completePod } }),
+        : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
       nodeLabels: { [servingLabel]: servesIngress(config) ? 'true' : null },
       logger: log('kubelet'),
     }),

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import type { AccessOptions } from './api/access.ts';
+import { readTextFile } from './apimachinery/text-file.ts';
 import { readKubeconfig } from './client/kubeconfig.ts';
 import { type Config, ConfigError } from './config/config.ts';
 
@@ -35,7 +35,7 @@ export function accessOf(config: Config): AccessOptions {
           openIdConnect: {
             issuerUrl: config.oidcIssuerUrl,
             clientId: config.oidcClientId,
-            ...(config.oidcCaFile === '' ? {} : { ca: readFileSync(config.oidcCaFile, 'utf8') }),
+            ...(config.oidcCaFile === '' ? {} : { ca: readTextFile(config.oidcCaFile) }),
             usernameClaim: config.oidcUsernameClaim,
             usernamePrefix: config.oidcUsernamePrefix,
             groupsClaim: config.oidcGroupsClaim,

@@ -1,6 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import { readManifests } from '../../daemon/apimachinery/manifests.ts';
+import { decodeText } from '../../daemon/apimachinery/text-file.ts';
 import { type ApplyResponse, ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../connection.ts';
 import { exitCodes } from '../exit-codes.ts';
@@ -21,14 +24,23 @@ const outcomes: Record<ApplyResponse_Outcome, string> = {
   [ApplyResponse_Outcome.REFUSED]: 'refused',
 };
 
-function readDocuments(path: string): string {
-  if (path === '-') return readFileSync(0, 'utf8');
-  if (!statSync(path).isDirectory()) return readFileSync(path, 'utf8');
+function filesOf(path: string): string[] {
+  if (path === '-' || !statSync(path).isDirectory()) return [path];
   return readdirSync(path)
     .filter((name) => /\.(ya?ml|json)$/.test(name))
     .sort()
-    .map((name) => readFileSync(join(path, name), 'utf8'))
-    .join('\n---\n');
+    .map((name) => join(path, name));
+}
+
+/** Reads every file before anything is sent: an error in one leaves the cluster as it was. */
+function readDocuments(paths: readonly string[]): string {
+  const objects = paths.flatMap(filesOf).flatMap((path) => {
+    const name = path === '-' ? 'standard input' : path;
+    const text = decodeText(readFileSync(path === '-' ? 0 : path), name);
+    return readManifests(text, name, (warning) => process.stderr.write(`Warning: ${warning}\n`));
+  });
+  if (objects.length === 0) throw new Error(`no objects in ${paths.join(', ')}`);
+  return objects.map((object) => stringifyExact(object)).join('\n---\n');
 }
 
 /** `balsactl apply -f <file|directory|->`: server-side apply; exit code 1 when a document was refused. */
@@ -42,7 +54,7 @@ export function addApply(program: Command): void {
     .option('--force', 'take over fields that others own')
     .addOption(jsonOption())
     .action(async (flags: ApplyFlags) => {
-      const documents = flags.filename.map(readDocuments).join('\n---\n');
+      const documents = readDocuments(flags.filename);
       const client = connect(program.opts<ConnectionFlags>());
       const request = {
         documents,

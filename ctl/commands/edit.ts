@@ -1,32 +1,41 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { parse } from 'yaml';
+import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import { kubernetesYaml, writeYaml } from '../../daemon/apimachinery/yaml.ts';
+import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
+import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
+import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../call.ts';
 import { mergePatchBetween } from '../merge-patch.ts';
 import { get, parseReference, patch, typedName } from '../objects.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
 
-/** Lets the user's editor change a text. Throws an Error when the editor fails. */
-function editText(text: string): string {
+/**
+ * Lets the user's editor change `text`, then calls `submit` with the file. When that throws, the file stays, so that the
+ * user's work is not lost.
+ */
+async function edit(text: string, submit: (file: string) => Promise<void>): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'balsactl-edit-'));
   const file = join(directory, 'object.yaml');
-  try {
-    writeFileSync(file, text, { mode: 0o600 });
-    const editor = process.env['KUBE_EDITOR'] ?? process.env['EDITOR'] ?? 'vi';
-    // An editor may be a command line, as in `code --wait`.
-    const { status, error } = spawnSync('sh', ['-c', `${editor} "$0"`, file], { stdio: 'inherit' });
-    if (error !== undefined || status !== 0)
-      throw new Error(`the editor ${editor} failed: name another in EDITOR; nothing was changed`);
-    return readFileSync(file, 'utf8');
-  } finally {
+  writeFileSync(file, text, { mode: 0o600 });
+  const editor = process.env['KUBE_EDITOR'] ?? process.env['EDITOR'] ?? 'vi';
+  // An editor may be a command line, as in `code --wait`.
+  const { status, error } = spawnSync('sh', ['-c', `${editor} "$0"`, file], { stdio: 'inherit' });
+  if (error !== undefined || status !== 0) {
     rmSync(directory, { recursive: true });
+    throw new Error(`the editor ${editor} failed: name another in EDITOR; nothing was changed`);
   }
+  try {
+    await submit(file);
+  } catch (refusal) {
+    process.stderr.write(`Your edit is kept in ${file}\n`);
+    throw refusal;
+  }
+  rmSync(directory, { recursive: true });
 }
 
 /** `balsactl edit <resource>/<name>`. */
@@ -39,22 +48,24 @@ export function addEdit(program: Command): void {
     .action((resource: string, name: string | undefined, flags: OutputFlags & { namespace?: string }) =>
       withServer(program, async (client) => {
         const reference = parseReference(resource, name, flags.namespace);
-        const before = await get<KubernetesObject>(client, reference);
+        const before = await get<KubernetesObject>(client, reference, parseExact);
         const { managedFields: _, ...metadata } = before.metadata ?? {};
         const shown = { ...before, metadata };
-        const after = parse(editText(writeYaml(shown)), kubernetesYaml) as Record<string, unknown> | null;
-        const change = after === null ? undefined : mergePatchBetween({ ...shown }, after);
-        if (change === undefined) {
-          process.stderr.write('Edit cancelled, no changes made.\n');
-          if (flags.output === 'json')
-            process.stdout.write(toJson({ object: typedName(before), outcome: 'unchanged' }, 0));
-          return;
-        }
-        // Refused if somebody else has changed it meanwhile.
-        const resourceVersion = metadata.resourceVersion;
-        const changed = { ...change, metadata: { ...(change['metadata'] as object | undefined), resourceVersion } };
-        const { object } = await patch(client, reference, { type: PatchRequest_Type.MERGE, patch: changed });
-        tell(flags, `${object} edited`, { object, outcome: 'edited' });
+        await edit(writeYaml(shown), async (file) => {
+          const after = readSingleMap(readTextFile(file), file, 'kubernetes');
+          const change = after === undefined ? undefined : mergePatchBetween({ ...shown }, after);
+          if (change === undefined) {
+            process.stderr.write('Edit cancelled, no changes made.\n');
+            if (flags.output === 'json')
+              process.stdout.write(toJson({ object: typedName(before), outcome: 'unchanged' }, 0));
+            return;
+          }
+          // Refused if somebody else has changed it meanwhile.
+          const resourceVersion = metadata.resourceVersion;
+          const changed = { ...change, metadata: { ...(change['metadata'] as object | undefined), resourceVersion } };
+          const { object } = await patch(client, reference, { type: PatchRequest_Type.MERGE, patch: changed });
+          tell(flags, `${object} edited`, { object, outcome: 'edited' });
+        });
       }),
     );
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../apimachinery/text-file.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { KubeconfigContext } from '../client/kubeconfig.ts';
 import type { Logger } from '../log/logger.ts';
@@ -48,7 +48,7 @@ export function bearerTokens(
   return new BearerTokens(
     [
       ...serviceAccounts,
-      ...(tokenFile === undefined ? [] : [staticTokens(readFileSync(tokenFile, 'utf8'), tokenFile)]),
+      ...(tokenFile === undefined ? [] : [staticTokens(readTextFile(tokenFile), tokenFile)]),
       bootstrapTokens((name) => secrets.get(`kube-system/${name}`)?.object as Secret | undefined),
       ...(issuer === undefined ? [] : [openIdConnect(issuer)]),
       ...(tokenWebhook === undefined

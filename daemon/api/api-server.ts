@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Resource } from '../apimachinery/resource.ts';
+import { readTextFile } from '../apimachinery/text-file.ts';
 import type { ApiClient, Identity } from '../client/api-client.ts';
 import { AuditedClient } from '../client/audited-client.ts';
 import { InProcessClient } from '../client/in-process-client.ts';
@@ -285,7 +285,9 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     options.audit === undefined
       ? undefined
       : openAuditLog(
-          parseAuditPolicy(readFileSync(options.audit.policyFile, 'utf8')),
+          parseAuditPolicy(readTextFile(options.audit.policyFile), options.audit.policyFile, (warning) =>
+            options.logger.warn(warning),
+          ),
           options.audit.logPath,
           logger.child({ part: 'audit' }),
         );

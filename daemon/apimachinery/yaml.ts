@@ -30,6 +30,9 @@ const float: ScalarTag = {
   },
 };
 
+/** `!!float 1`. */
+const taggedFloat: ScalarTag = { identify: () => false, tag: float.tag, resolve: (text) => Number(text) };
+
 const binary: ScalarTag = {
   identify: () => false,
   tag: 'tag:yaml.org,2002:binary',
@@ -38,21 +41,27 @@ const binary: ScalarTag = {
 
 /**
  * YAML as Kubernetes and its clients read it: version 1.1, in which `yes` is true and `0644` is 420. A manifest must mean
- * the same here.
+ * the same here. With these options the package's `parse` ignores errors: read through `yaml-reader.ts`.
  */
 export const kubernetesYaml: ParseOptions & DocumentOptions & SchemaOptions = {
   version: '1.1',
   merge: true,
   uniqueKeys: false,
   logLevel: 'silent',
-  customTags: (tags) => [octal, float, binary, ...tags.filter((tag) => typeof tag === 'string' || !isReplaced(tag))],
+  customTags: (tags) => [
+    octal,
+    float,
+    taggedFloat,
+    binary,
+    ...tags.filter((tag) => typeof tag === 'string' || !isReplaced(tag)),
+  ],
 };
 
-/** What Kubernetes' parser reads as text (`1:30`, `2001-01-01`), and what is replaced above. */
+/** What Kubernetes' parser reads as text (`1:30`, `2001-01-01`) or as plain maps and lists, and what is replaced above. */
 function isReplaced(tag: Exclude<Tags[number], string>): boolean {
   const format = 'format' in tag ? tag.format : undefined;
   const isFloat = tag.tag === float.tag && !String('test' in tag ? tag.test : '').includes('nan');
-  return isFloat || format === 'TIME' || tag.tag === binary.tag || tag.tag === 'tag:yaml.org,2002:timestamp';
+  return isFloat || format === 'TIME' || tag.tag === binary.tag || /:(timestamp|set|omap|pairs)$/.test(tag.tag);
 }
 
 /** Text that some reader of YAML 1.1 would take for a number, a boolean, null or a time. */

@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
-import { parse, stringify } from 'yaml';
+import { dirname, join, resolve } from 'node:path';
+import { stringify } from 'yaml';
+import { readTextFile } from '../apimachinery/text-file.ts';
+import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 
 /** What a kubeconfig's context says: one server and one user. */
 export interface KubeconfigContext {
@@ -66,7 +67,7 @@ export function writeKubeconfig(cluster: string, user: string, context: Kubeconf
 
 /** Reads the current context. Throws an Error that names the file and what is missing. */
 export function readKubeconfig(path: string): KubeconfigContext {
-  const file = (parse(readFileSync(path, 'utf8')) ?? {}) as KubeconfigFile;
+  const file = (readSingleMap(readTextFile(path), path, 'plain') ?? {}) as KubeconfigFile;
   const find = <T extends Named>(kind: string, items: readonly T[] | undefined, name: string | undefined): T => {
     const found = items?.find((item) => item.name === name);
     if (found === undefined) throw new Error(`${path}: no ${kind} named ${JSON.stringify(name ?? '')}`);
@@ -77,12 +78,13 @@ export function readKubeconfig(path: string): KubeconfigContext {
   const user = find('user', file.users, context.user).user ?? {};
   const pem = (section: Record<string, string | undefined>, field: string): string | undefined => {
     const inline = section[`${field}-data`];
-    if (inline !== undefined) return Buffer.from(inline, 'base64').toString('utf8');
+    if (inline) return Buffer.from(inline, 'base64').toString('utf8');
     const at = section[field];
-    return at === undefined ? undefined : readFileSync(at, 'utf8');
+    // As for kubectl, a relative path starts at the kubeconfig.
+    return at ? readTextFile(resolve(dirname(path), at)) : undefined;
   };
   const ca = pem(cluster, 'certificate-authority');
-  if (cluster['server'] === undefined || ca === undefined)
+  if (!cluster['server'] || ca === undefined)
     throw new Error(`${path}: cluster ${JSON.stringify(context.cluster)} needs a server and a certificate-authority`);
   const servers = (file.clusters ?? []).flatMap(({ name, cluster: { server } = {} }) =>
     server !== undefined && name === nameOf(context.cluster ?? '', server) ? [server] : [],
@@ -95,8 +97,8 @@ export function readKubeconfig(path: string): KubeconfigContext {
     ...(servers.length === 0 ? {} : { servers }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
-    ...(user['token'] === undefined ? {} : { token: user['token'] }),
-    ...(context.namespace === undefined ? {} : { namespace: context.namespace }),
+    ...(!user['token'] ? {} : { token: user['token'] }),
+    ...(!context.namespace ? {} : { namespace: context.namespace }),
   };
 }
 

@@ -59,6 +59,26 @@ t.test('a bad value names its source and the rule', async (t) => {
   t.throws(() => configFromArguments(['--config', file]), new ConfigError(`${file}: unknown option "apiport"`));
 });
 
+t.test('a config file means the same however it was saved', async (t) => {
+  const file = join(t.testdir(), 'balsad.yaml');
+  const read = (content: string | Buffer) => {
+    writeFileSync(file, content);
+    return configFromArguments(['--config', file]);
+  };
+  const text = 'nodeName: no\ntlsSan:\nanonymousAuth: no\nrole:\n  - agent\n';
+  for (const saved of [
+    text,
+    `\uFEFF${text}---\n`,
+    text.replaceAll('\n', '\r'),
+    Buffer.from(`\uFEFF${text}`, 'utf16le'),
+  ]) {
+    const { nodeName, tlsSan, anonymousAuth, role } = read(saved);
+    t.strictSame([nodeName, tlsSan, anonymousAuth, role], ['no', [], false, ['agent']]);
+  }
+  t.throws(() => read('role:\n  - agent\n apiPort: 1\n'), { name: 'ConfigError', message: /balsad\.yaml:3: / });
+  t.throws(() => read('tlsSan:\n  a: b\n'), /tlsSan: .* is not a list of strings/);
+});
+
 t.test('nthAddress counts from the network address', async (t) => {
   t.equal(nthAddress('10.96.0.0/12', 1), '10.96.0.1');
   t.equal(nthAddress('10.96.3.7/12', 10), '10.96.0.10');

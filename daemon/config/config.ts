@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { parse as parseYaml } from 'yaml';
+import { InputError, readTextFile } from '../apimachinery/text-file.ts';
+import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 import { AddressPool } from '../loadbalancer/address-pool.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir, nthAddress } from './host-facts.ts';
@@ -25,24 +26,18 @@ export function addConfigOptions(command: Command): Command {
 }
 
 function readFile(path: string): Record<string, unknown> {
-  let text: string;
+  let parsed: Record<string, unknown>;
   try {
-    text = readFileSync(path, 'utf8');
+    parsed = readSingleMap(readTextFile(path), path, 'plain') ?? {};
   } catch (error) {
-    throw new ConfigError(`--config: cannot read ${path}: ${(error as Error).message}`);
+    const { message } = error as Error;
+    throw new ConfigError(error instanceof InputError ? message : `--config: cannot read ${path}: ${message}`);
   }
-  let parsed: unknown;
-  try {
-    parsed = parseYaml(text);
-  } catch (error) {
-    throw new ConfigError(`${path}: not valid YAML: ${(error as Error).message}`);
-  }
-  if (parsed === null || parsed === undefined) return {};
-  if (typeof parsed !== 'object' || Array.isArray(parsed)) throw new ConfigError(`${path}: must be a map of options`);
   const known = new Set(rows.map((row) => row.name));
   for (const key of Object.keys(parsed))
     if (!known.has(key)) throw new ConfigError(`${path}: unknown option ${JSON.stringify(key)}`);
-  return parsed as Record<string, unknown>;
+  // A key without a value sets nothing, as in a manifest.
+  return Object.fromEntries(Object.entries(parsed).filter(([, value]) => value !== null));
 }
 
 /**

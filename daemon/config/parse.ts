@@ -56,6 +56,12 @@ function portRange(source: string, value: unknown): PortRange {
   return { from: Number(first), to: Number(last) };
 }
 
+/** The words that are booleans in a manifest. */
+const booleans: ReadonlyMap<string, boolean> = new Map([
+  ...['true', 'yes', 'on'].map((word) => [word, true] as const),
+  ...['false', 'no', 'off'].map((word) => [word, false] as const),
+]);
+
 const readers: Record<OptionKind, (source: string, value: unknown) => Value> = {
   string: (source, value) => (typeof value === 'string' ? value : fail(source, value, 'is not a string')),
   path: (source, value) =>
@@ -63,19 +69,15 @@ const readers: Record<OptionKind, (source: string, value: unknown) => Value> = {
   port: (source, value) => integer(source, value, 0, 65535),
   integer: (source, value) => integer(source, value, 0, Number.MAX_SAFE_INTEGER),
   number,
-  boolean: (source, value) =>
-    typeof value === 'boolean'
-      ? value
-      : /^(true|false)$/.test(String(value))
-        ? value === 'true'
-        : fail(source, value, 'is not true or false'),
+  boolean: (source, value) => booleans.get(String(value).toLowerCase()) ?? fail(source, value, 'is not true or false'),
   duration: (source, value) => {
     const millis = parseDuration(String(value));
     return millis === undefined || millis < 0 ? fail(source, value, 'is not a duration such as 1m30s') : millis;
   },
   list: (source, value) => {
-    const items = Array.isArray(value) ? value : String(value).split(',');
-    if (!items.every((item) => typeof item === 'string')) return fail(source, value, 'is not a list of strings');
+    const items = typeof value === 'object' ? [value].flat() : String(value).split(',');
+    if (!items.every((item): item is string => typeof item === 'string'))
+      return fail(source, value, 'is not a list of strings');
     return items.map((item: string) => item.trim()).filter((item) => item !== '');
   },
   ip: (source, value) => (isIP(String(value)) !== 0 ? String(value) : fail(source, value, 'is not an IP address')),

@@ -73,7 +73,7 @@ export interface KubeletOptions {
   /** Kernel settings that pods may have besides the safe ones, such as `net.core.*`. */
   readonly allowedUnsafeSysctls?: readonly string[];
   /** Files of pods that run here whatever the API says. */
-  readonly manifests?: Pick<StaticPodsOptions, 'directory' | 'complete'>;
+  readonly manifests?: Pick<StaticPodsOptions, 'directory' | 'decode' | 'complete'>;
   /** Import the images that ship with Balsa when they are missing (default: when the runtime is containerd). */
   readonly importImages?: boolean;
 }

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -121,6 +121,11 @@ await t.test('what is there, and what it means', async (t) => {
   t.equal(edited, 'deployment.apps/web edited\n');
   const again = execFileSync(program, [...args, 'edit', 'deploy/web', '-o', 'json'], { env: editor, encoding: 'utf8' });
   t.equal(again, '{"object":"deployment.apps/web","outcome":"unchanged"}\n');
+  const clumsy = { ...process.env, TMPDIR: node.directory, EDITOR: "sed -i 's/^  replicas:/ replicas:/'" };
+  const broken = spawnSync(program, [...args, 'edit', 'deploy/web'], { env: clumsy, encoding: 'utf8' });
+  t.equal(broken.status, 1);
+  t.match(broken.stderr, /object\.yaml:\d+: All mapping items must start at the same column/);
+  t.match(readFileSync(/kept in (.*)/.exec(broken.stderr)![1]!, 'utf8'), /^ replicas:/m, 'the edit is not lost');
 });
 
 await t.test('a snapshot by schedule', async (t) => {

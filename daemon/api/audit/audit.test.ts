@@ -28,7 +28,7 @@ rules:
 `;
 
 t.test('the first rule that matches decides', async (t) => {
-  const policy = parseAuditPolicy(policyText);
+  const policy = parseAuditPolicy(policyText, 'policy.yaml', t.fail);
   const level = (method: string, url: string, name = 'dev') =>
     decide(policy, { name, groups: [] }, parseRequest(method, url)!).level;
   const maps = '/api/v1/namespaces/default/configmaps';
@@ -41,10 +41,22 @@ t.test('the first rule that matches decides', async (t) => {
   t.equal(level('PUT', `${web}/scale`), 'Request');
   t.equal(level('PUT', web), 'Request', 'as in Kubernetes, a pattern of subresources is the resource too');
   t.equal(level('PUT', '/apis/example.com/v1/boxes/a/status'), 'Metadata', 'of any group');
-  t.throws(() => parseAuditPolicy('apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Some}]'), {
-    message:
-      'rules[0].level: Unsupported value: "Some": supported values: "None", "Metadata", "Request", "RequestResponse"',
-  });
+  t.throws(
+    () => parseAuditPolicy('apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Some}]', 'policy.yaml', t.fail),
+    {
+      message:
+        'policy.yaml: rules[0].level: Unsupported value: "Some": supported values: "None", "Metadata", "Request", "RequestResponse"',
+    },
+  );
+  const warnings: string[] = [];
+  const withRule = (rule: string) =>
+    parseAuditPolicy(`apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [${rule}]`, 'p', (one) => warnings.push(one));
+  t.throws(() => withRule('{level: None, users: anna}'), { message: 'p: rules[0].users: expected list, found string' });
+  t.strictSame(withRule('{level: None, omitManagedFields: no, verbs: }').rules, [
+    { level: 'None', omitManagedFields: false },
+  ]);
+  withRule('{level: None, user: [anna]}');
+  t.same(warnings, ['p: unknown field "rules[0].user" is ignored']);
 });
 
 t.test('events are lines of JSON', async (t) => {

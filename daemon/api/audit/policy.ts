@@ -1,4 +1,5 @@
-import { parse as parseYaml } from 'yaml';
+import { own } from '../../apimachinery/own-keys.ts';
+import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { AuthorizedResource } from '../authorization/authorizer.ts';
 import { type RequestInfo, selectedResource } from '../http/request-info.ts';
@@ -45,10 +46,52 @@ export class AuditPolicyError extends Error {
   override readonly name = 'AuditPolicyError';
 }
 
-/** Reads an audit policy, YAML or JSON. */
-export function parseAuditPolicy(text: string): AuditPolicy {
-  const policy = parseYaml(text) as (AuditPolicy & { apiVersion?: string; kind?: string }) | null;
-  if (policy?.apiVersion !== 'audit.k8s.io/v1' || policy.kind !== 'Policy') {
+type Shape = 'string' | 'boolean' | 'any' | readonly [Shape] | { readonly [field: string]: Shape };
+
+const names: Shape = ['string'];
+const omissions = { omitStages: names, omitManagedFields: 'boolean' } as const;
+const ruleShape: Shape = {
+  ...omissions,
+  level: 'string',
+  users: names,
+  userGroups: names,
+  verbs: names,
+  namespaces: names,
+  nonResourceURLs: names,
+  resources: [{ group: 'string', resources: names, resourceNames: names }],
+};
+const policyShape: Shape = { ...omissions, apiVersion: 'string', kind: 'string', metadata: 'any', rules: [ruleShape] };
+
+/** Checks types and removes nulls, in place. A misspelt field widens its rule to every request, so `warn` is told of it. */
+function checkShape(value: unknown, shape: Shape, field: string, warn: (warning: string) => void): void {
+  if (shape === 'any') return;
+  const expected = typeof shape === 'string' ? shape : Array.isArray(shape) ? 'list' : 'object';
+  const found = value === null ? 'null' : Array.isArray(value) ? 'list' : typeof value;
+  if (found !== expected) throw new AuditPolicyError(`${field}: expected ${expected}, found ${found}`);
+  if (typeof shape === 'string') return;
+  const parts = value as Record<string, unknown>;
+  for (const [key, part] of Object.entries(parts)) {
+    const path = expected === 'list' ? `${field}[${key}]` : `${field}${field === '' ? '' : '.'}${key}`;
+    const inner = own(shape as Record<string, Shape>, expected === 'list' ? '0' : key);
+    if (inner === undefined) warn(`unknown field "${path}" is ignored`);
+    else if (part === null && expected === 'object') delete parts[key];
+    else checkShape(part, inner, path, warn);
+  }
+}
+
+/** Reads an audit policy, YAML or JSON. Every error names `file`. */
+export function parseAuditPolicy(text: string, file: string, warn: (warning: string) => void): AuditPolicy {
+  const policy = readSingleMap(text, file, 'kubernetes') ?? {};
+  try {
+    checkShape(policy, policyShape, '', (warning) => warn(`${file}: ${warning}`));
+    return validated(policy as unknown as AuditPolicy);
+  } catch (error) {
+    throw error instanceof AuditPolicyError ? new AuditPolicyError(`${file}: ${error.message}`) : error;
+  }
+}
+
+function validated(policy: AuditPolicy & { apiVersion?: string; kind?: string }): AuditPolicy {
+  if (policy.apiVersion !== 'audit.k8s.io/v1' || policy.kind !== 'Policy') {
     throw new AuditPolicyError('an audit policy has apiVersion audit.k8s.io/v1 and kind Policy');
   }
   if (!Array.isArray(policy.rules) || policy.rules.length === 0) {

@@ -11,11 +11,12 @@ function fieldsOf(line: string): string[] {
 /** Tokens of a file: `token,user,uid,"group1,group2"` in each line. Throws on a line that is none. */
 export function staticTokens(text: string, path: string): TokenSource {
   const users = new Map<string, TokenUser>();
-  for (const [index, line] of text.split(/\r?\n/).entries()) {
-    if (line.trim() === '' || line.startsWith('#')) continue;
-    const [token = '', name = '', uid = '', groups = ''] = fieldsOf(line);
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+    if (/^[\s,]*$/.test(line) || line.startsWith('#')) continue;
+    if (line.split('"').length % 2 === 0) throw new Error(`${path}:${index + 1}: a quote is not closed`);
+    const [token = '', name = '', uid = '', groups = ''] = fieldsOf(line).map((field) => field.trim());
     if (name === '' || fieldsOf(line).length < 3) {
-      throw new Error(`${path}:${index + 1}: a line has at least token, user name and user uid`);
+      throw new Error(`${path}:${index + 1}: a line has at least token, user name and user uid, separated by commas`);
     }
     const names = groups.split(',').filter((group) => group !== '');
     if (token !== '')

@@ -1,5 +1,5 @@
-import { parse as parseYaml } from 'yaml';
 import type { Resource } from '../../apimachinery/resource.ts';
+import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
 import { aesCbc, aesGcm, identityTransformer, Keyring, type Transformer } from './transformer.ts';
 
 interface Keys {
@@ -27,19 +27,42 @@ export class EncryptionConfigurationError extends Error {
 export type KeyringFor = (resource: Pick<Resource, 'group' | 'resource'>) => Keyring | undefined;
 
 /** Reads an `EncryptionConfiguration` of apiserver.config.k8s.io/v1: providers aesgcm, aescbc and identity. */
-export function parseEncryptionConfiguration(text: string): KeyringFor {
-  const configuration = parseYaml(text) as Configuration | null;
+export function parseEncryptionConfiguration(text: string, file = 'the encryption configuration'): KeyringFor {
+  // Plain YAML: a key's name is stored with all that it encrypts, and `y` must stay that name.
+  const configuration = readSingleMap(text, file, 'plain');
+  try {
+    return keyringsOf(configuration);
+  } catch (error) {
+    throw error instanceof EncryptionConfigurationError
+      ? new EncryptionConfigurationError(`${file}: ${error.message}`)
+      : error;
+  }
+}
+
+/** Returns a list that has entries, none of them empty. */
+function required<T>(list: readonly T[] | undefined, field: string): readonly T[] {
+  if (!Array.isArray(list ?? [])) throw new EncryptionConfigurationError(`${field}: must be a list`);
+  if (!list?.length) throw new EncryptionConfigurationError(`${field}: Required value`);
+  const empty = list.indexOf(null as T);
+  if (empty !== -1) throw new EncryptionConfigurationError(`${field}[${empty}]: Required value`);
+  return list;
+}
+
+function keyringsOf(configuration: Configuration | undefined): KeyringFor {
   const isKnown = configuration?.apiVersion === 'apiserver.config.k8s.io/v1';
   if (!isKnown || configuration.kind !== 'EncryptionConfiguration') {
     throw new EncryptionConfigurationError('expected kind EncryptionConfiguration of apiserver.config.k8s.io/v1');
   }
-  const sets = (configuration.resources ?? []).map(({ resources, providers }, index) => {
-    const transformers = (providers ?? []).flatMap((provider, at) =>
+  // An empty list is allowed; a missing one is more likely misspelt, and would turn encryption off.
+  const listed = configuration.resources?.length === 0 ? [] : required(configuration.resources, 'resources');
+  const sets = listed.map(({ resources, providers }, index) => {
+    const [first, ...others] = required(providers, `resources[${index}].providers`).flatMap((provider, at) =>
       transformersOf(provider, `resources[${index}].providers[${at}]`),
     );
-    const [first, ...others] = transformers;
-    if (first === undefined) throw new EncryptionConfigurationError(`resources[${index}].providers: Required value`);
-    return { resources, keyring: new Keyring([first, ...others]) };
+    return {
+      resources: required(resources, `resources[${index}].resources`),
+      keyring: new Keyring([first!, ...others]),
+    };
   });
   // The first set that names a resource counts, as in Kubernetes.
   return ({ group, resource }) =>
@@ -52,14 +75,13 @@ const qualified = (group: string, resource: string): string => (group === '' ? r
 
 function transformersOf(provider: Provider, field: string): Transformer[] {
   const read = (
-    keys: Keys,
+    keys: Keys | null,
     make: (name: string, secret: Buffer) => Transformer,
     sizes: readonly number[],
     at: string,
   ) => {
-    if ((keys.keys ?? []).length === 0) throw new EncryptionConfigurationError(`${at}.keys: Required value`);
-    return keys.keys!.map(({ name, secret }, index) => {
-      const bytes = Buffer.from(secret ?? '', 'base64');
+    return required(keys?.keys, `${at}.keys`).map(({ name, secret }, index) => {
+      const bytes = Buffer.from(String(secret ?? ''), 'base64');
       if (!sizes.includes(bytes.length)) {
         throw new EncryptionConfigurationError(
           `${at}.keys[${index}].secret: Invalid value: "REDACTED": secret is not of the expected length, got ${bytes.length}, expected one of [${sizes.join(' ')}]`,

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../../apimachinery/text-file.ts';
 import type { Logger } from '../../log/logger.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { type KeyringFor, parseEncryptionConfiguration } from './configuration.ts';
@@ -22,11 +22,11 @@ export class EncryptionKeys {
     this.#path = path;
     this.#rows = rows;
     this.#logger = logger;
-    this.#load(readFileSync(path, 'utf8'));
+    this.#load(readTextFile(path));
   }
 
   #load(text: string): void {
-    const keyringFor = parseEncryptionConfiguration(text);
+    const keyringFor = parseEncryptionConfiguration(text, this.#path);
     const keyrings = new Map<string, Keyring>();
     for (const { handle, storage } of this.#rows) {
       const keyring = keyringFor(handle);
@@ -40,7 +40,7 @@ export class EncryptionKeys {
   /** Reads the file again; one that is wrong changes nothing. */
   reload(): void {
     try {
-      const text = readFileSync(this.#path, 'utf8');
+      const text = readTextFile(this.#path);
       if (text === this.#text) return;
       this.#load(text);
       this.#logger.info({ path: this.#path }, 'the encryption configuration has changed');

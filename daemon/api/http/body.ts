@@ -1,5 +1,6 @@
 import { parseExact } from '../../apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { decodeUtf16 } from '../../apimachinery/text-file.ts';
 import { parseWritten } from '../../apimachinery/written-numbers.ts';
 import { noteBody } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
@@ -82,7 +83,7 @@ function parseBody(
   if (type === protobufType) return parseProtobuf(bytes, body, (why) => fail(why, bytes));
   const text = bytes.toString();
   if (type === 'application/yaml')
-    return parseYaml(text, (why) => fail(why, bytes)).then((parsed) => ({ bytes, ...parsed }));
+    return parseYaml(decodeUtf16(bytes) ?? text, (why) => fail(why, bytes)).then((parsed) => ({ bytes, ...parsed }));
   return {
     value: parseJson(
       text,
@@ -161,5 +162,5 @@ export async function parseYaml(text: string, fail: (why: string) => Error): Pro
   const { json, repeated } = converted;
   if (depthBeyond(json, maxDepth)) throw fail('exceeded max depth');
   const strictErrors = repeated.length === 0 ? [] : [`yaml: unmarshal errors:\n  ${repeated.join('\n  ')}`];
-  return { value: JSON.parse(json), strictErrors };
+  return { value: parseExact(json), strictErrors };
 }

@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { decodeUtf16 } from '../../apimachinery/text-file.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { PatchType } from '../../client/api-client.ts';
 import { noteBody } from '../audit/notes.ts';
@@ -54,7 +55,8 @@ export function patchTypeOf(exchange: Exchange, query: URLSearchParams, row: Res
 
 /** Fails with 400 or 413. */
 export async function readPatch(exchange: Exchange, type: PatchType): Promise<RequestBody> {
-  const text = (await exchange.readBody(maxBodyBytes)).toString();
+  const bytes = await exchange.readBody(maxBodyBytes);
+  const text = (type === 'apply' ? decodeUtf16(bytes) : undefined) ?? bytes.toString();
   const fail = (why: string) => badRequest(`${undecodable[type]}${why}`);
   const body = type === 'apply' ? await parseYaml(text, fail) : parseJsonPatch(text, type, fail);
   noteBody(exchange, body.value);

@@ -1,4 +1,3 @@
-import { parseAllDocuments } from 'yaml';
 import {
   type ApplyRequest,
   type ApplyResponse,
@@ -12,8 +11,10 @@ import {
   type PatchResponse,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
+import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { readManifests } from '../../apimachinery/manifests.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
-import { kubernetesYaml } from '../../apimachinery/yaml.ts';
+import { InputError } from '../../apimachinery/text-file.ts';
 import { collectionPath, lookupKind, lookupResource, type ServedResource } from './resource-lookup.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
 
@@ -68,15 +69,12 @@ export async function* watchObjects(
 }
 
 function parseDocuments(text: string): KubernetesObject[] {
-  return parseAllDocuments(text, kubernetesYaml).flatMap((document, index) => {
-    const [problem] = document.errors;
-    if (problem !== undefined) throw apiError('BadRequest', `document ${index + 1}: ${problem.message}`);
-    const object = document.toJS() as (KubernetesObject & { items?: KubernetesObject[] }) | null;
-    if (object === null) return [];
-    if (typeof object !== 'object' || typeof object.apiVersion !== 'string' || typeof object.kind !== 'string')
-      throw apiError('BadRequest', `document ${index + 1}: apiVersion and kind must be set`);
-    return object.kind === 'List' ? (object.items ?? []) : [object];
-  });
+  try {
+    // balsactl has warned of repeated keys already, with the names of their files.
+    return readManifests(text, 'documents', () => {});
+  } catch (error) {
+    throw error instanceof InputError ? apiError('BadRequest', error.message) : error;
+  }
 }
 
 const typeName = ({ kind, group }: ServedResource): string => `${kind.toLowerCase()}${group === '' ? '' : `.${group}`}`;
@@ -97,7 +95,7 @@ async function applyOne(caller: RestCaller, object: KubernetesObject, request: A
     path,
     query: { fieldManager: 'balsactl', force: String(request.force), dryRun: request.dryRun ? 'All' : undefined },
     contentType: 'application/apply-patch+yaml',
-    body: JSON.stringify(object),
+    body: stringifyExact(object),
   });
   const outcome =
     before === undefined

@@ -1,5 +1,5 @@
 import { type FSWatcher, watch } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -20,7 +20,7 @@ export interface ManifestDirectoryOptions extends ManifestReader {
 /** The pods that the files of a directory describe, one each. Hidden files and directories are passed over. */
 export class ManifestDirectory {
   readonly #options: ManifestDirectoryOptions;
-  readonly #read = new Map<string, { text: string; pod: Pod | undefined }>();
+  readonly #read = new Map<string, { content: string; pod: Pod | undefined }>();
   #pods: ReadonlyMap<string, Pod> = new Map();
   #watcher: FSWatcher | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -72,7 +72,7 @@ export class ManifestDirectory {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#leave();
       else logger.warn({ err: error, directory }, 'cannot read the manifests of static pods');
     }
-    const pods = new Map([...this.#read.values()].flatMap(({ pod }) => (pod === undefined ? [] : [[keyOf(pod), pod]])));
+    const pods = this.#podsByName();
     const uids = (of: ReadonlyMap<string, Pod>): string => [...of.values()].map(({ metadata }) => metadata.uid).join();
     const changed = uids(pods) !== uids(this.#pods);
     this.#pods = pods;
@@ -80,10 +80,30 @@ export class ManifestDirectory {
     this.#lookIn(everyMs);
   }
 
-  /** Throws when there is no such directory. */
+  /** Of two files with one pod, the first by name counts: `web.yaml`, not an editor's `web.yaml~`. */
+  #podsByName(): Map<string, Pod> {
+    const pods = new Map<string, Pod>();
+    for (const file of [...this.#read.keys()].sort()) {
+      const pod = this.#read.get(file)?.pod;
+      if (pod === undefined) continue;
+      if (!pods.has(keyOf(pod))) pods.set(keyOf(pod), pod);
+      else
+        this.#options.logger.warn({ file, pod: keyOf(pod) }, 'manifest ignored: another file has a pod of this name');
+    }
+    return pods;
+  }
+
+  /** Without a watch, as when inotify's limits are reached, the directory is still polled. */
   #follow(): void {
     if (this.#watcher !== undefined || this.#stopped) return;
-    const watcher = watch(this.#options.directory, { persistent: false }, () => this.#lookIn(settleMs));
+    let watcher: FSWatcher;
+    try {
+      watcher = watch(this.#options.directory, { persistent: false }, () => this.#lookIn(settleMs));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        this.#options.logger.warn({ err: error }, 'cannot watch the manifests of static pods');
+      return;
+    }
     this.#watcher = watcher;
     watcher.on('error', (error) => {
       this.#options.logger.debug({ err: error }, 'the directory of manifests cannot be watched any more');
@@ -102,14 +122,22 @@ export class ManifestDirectory {
   /** A file that makes no sense is told of once, and leaves the pod that it described before as it is. */
   async #readFile(name: string): Promise<void> {
     const file = join(this.#options.directory, name);
-    const text = await readFile(file, 'utf8');
+    const { logger } = this.#options;
     const before = this.#read.get(name);
-    if (before?.text === text) return;
+    let content = '';
     try {
-      this.#read.set(name, { text, pod: readManifest(text, file, this.#options) });
+      // Reading a FIFO would never end.
+      if (!(await stat(file)).isFile()) throw new Error('it is not a regular file');
+      const bytes = await readFile(file);
+      content = bytes.toString('latin1');
+      if (before?.content === content) return;
+      this.#read.set(name, {
+        content,
+        pod: readManifest(bytes, file, this.#options, (warning) => logger.warn(warning)),
+      });
     } catch (error) {
-      this.#options.logger.warn({ err: error, file }, 'this manifest is no static pod');
-      this.#read.set(name, { text, pod: before?.pod });
+      if (before?.content !== content) logger.warn({ err: error, file }, 'this manifest is no static pod');
+      this.#read.set(name, { content, pod: before?.pod });
     }
   }
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { parse } from 'yaml';
+import { readManifests } from '../../apimachinery/manifests.ts';
+import { decodeText } from '../../apimachinery/text-file.ts';
 import type { Pod, PodSpec } from '../../apimachinery/types/core-v1.ts';
-import { kubernetesYaml } from '../../apimachinery/yaml.ts';
 import { annotations } from '../container/labels.ts';
 
 /** On a static pod and its mirror: what the pod was made from, and also its uid. */
@@ -14,20 +14,31 @@ export const isMirror = ({ metadata }: Pod): boolean => metadata.annotations?.[m
 
 export interface ManifestReader {
   readonly nodeName: string;
+  /** Reads a parsed manifest as the API would; throws when a field has the wrong type. */
+  readonly decode: (value: unknown) => { readonly object: Pod; readonly unknownFields: readonly string[] };
   /** Gives it the API's defaults; throws when the API would refuse it. */
   readonly complete: (pod: Pod) => void;
 }
 
 /** The pod that a file describes, as the kubelet runs it. Throws an Error that says what is wrong with it. */
-export function readManifest(text: string, file: string, { nodeName, complete }: ManifestReader): Pod {
-  const written = parse(text, kubernetesYaml) as Partial<Pod> | null;
-  if (written?.apiVersion !== 'v1' || written.kind !== 'Pod' || written.spec === undefined)
-    throw new Error('it does not describe a Pod of v1');
+export function readManifest(
+  bytes: Buffer,
+  file: string,
+  { nodeName, decode, complete }: ManifestReader,
+  warn: (warning: string) => void,
+): Pod {
+  const [first, ...others] = readManifests(decodeText(bytes, file), file, warn);
+  if (first?.apiVersion !== 'v1' || first.kind !== 'Pod') throw new Error('it does not describe a Pod of v1');
+  if (others.length > 0) warn(`${file}: only the first object is read; give each pod a file of its own`);
+  const { object: written, unknownFields } = decode(first);
+  for (const field of unknownFields) warn(`${file}: unknown field "${field}" is ignored`);
+  if (!written.metadata?.name) throw new Error('metadata.name: Required value');
+  if (written.spec === undefined) throw new Error('spec: Required value');
   const reference = referenceIn(written.spec);
   if (reference !== undefined)
     throw new Error(`static pods may not refer to other objects, and this one has a ${reference}`);
-  const { name = '', namespace, uid, annotations: own, ...metadata } = written.metadata ?? {};
-  const hash = uid ?? createHash('md5').update(`host:${nodeName}file:${file}${text}`).digest('hex');
+  const { name, namespace, uid, annotations: own, ...metadata } = written.metadata;
+  const hash = uid ?? createHash('md5').update(`host:${nodeName}file:${file}${bytes}`).digest('hex');
   const pod: Pod = {
     apiVersion: 'v1',
     kind: 'Pod',

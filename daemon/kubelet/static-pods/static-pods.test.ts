@@ -1,9 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { pino } from 'pino';
 import t from 'tap';
-import { completePod } from '../../api/resources/complete-pod.ts';
+import { completePod, decodePod } from '../../api/resources/complete-pod.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/fake-client.ts';
@@ -11,6 +13,7 @@ import { createLogger } from '../../log/logger.ts';
 import { HollowRuntime } from '../hollow-runtime.ts';
 import { startKubelet } from '../kubelet.ts';
 import { readManifest } from './manifest.ts';
+import { ManifestDirectory } from './manifest-directory.ts';
 
 const logger = createLogger('test', 'silent');
 const key = { namespace: 'default', name: 'web-n1' };
@@ -24,9 +27,15 @@ spec:
 `;
 
 t.test('a manifest becomes a pod of its node', async (t) => {
-  const reader = { nodeName: 'n1', complete: completePod };
+  const reader = { nodeName: 'n1', decode: decodePod, complete: completePod };
+  const warnings: string[] = [];
   const read = (spec: string): Pod =>
-    readManifest(`{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: ${spec}}`, '/a.yaml', reader);
+    readManifest(
+      Buffer.from(`{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: ${spec}}`),
+      '/a.yaml',
+      reader,
+      (warning) => warnings.push(warning),
+    );
   const pod = read('{containers: [{name: c, image: i}], tolerations: [{key: k, operator: Exists}]}');
   const { uid } = pod.metadata;
   t.match(uid, /^[0-9a-f]{32}$/);
@@ -45,7 +54,31 @@ t.test('a manifest becomes a pod of its node', async (t) => {
   });
   t.throws(() => read('{containers: []}'), /spec.containers: Required value/);
   t.throws(() => read('{containers: [{name: c, image: i}], serviceAccountName: x}'), /has a serviceAccountName/);
-  t.throws(() => readManifest('kind: Service', '/b.yaml', reader), /does not describe a Pod/);
+  const service = Buffer.from('{apiVersion: v1, kind: Service}');
+  t.throws(() => readManifest(service, '/b.yaml', reader, t.fail), /does not describe a Pod/);
+
+  const plain = read('{containers: [{name: c, image: i, env: , resources: {limits: {cpu: 1}, requests: {cpu: 0.1}}}]}');
+  t.strictSame(plain.spec?.containers[0]?.resources, { limits: { cpu: '1' }, requests: { cpu: '100m' } });
+  t.throws(() => read('{containers: [{name: c, image: i, args: one}]}'), /cannot unmarshal string into .*args/);
+  t.throws(() => read('{containers: [{name: c, image: i}'), /^\/a\.yaml:1: /);
+  t.same(warnings, []);
+  read('{containers: [{name: c, image: i, comand: [x]}]}');
+  t.same(warnings, ['/a.yaml: unknown field "spec.containers[0].comand" is ignored']);
+});
+
+t.test('one bad file harms only itself', async (t) => {
+  const directory = t.testdir({ 'web.yaml': manifest('new'), 'web.yaml~': manifest('old'), folder: {} });
+  symlinkSync('nowhere', join(directory, 'a-dangling.yaml'));
+  symlinkSync('folder', join(directory, 'b-folder.yaml'));
+  execFileSync('mkfifo', [join(directory, 'c-fifo.yaml')]);
+  const reader = { nodeName: 'n1', decode: decodePod, complete: completePod };
+  const manifests = new ManifestDirectory({ ...reader, directory, logger: pino({ level: 'silent' }), onChange() {} });
+  await manifests.start();
+  await manifests.stop();
+  t.same(
+    [...manifests.pods.values()].map(({ spec }) => spec?.containers[0]?.image),
+    ['new'],
+  );
 });
 
 t.test('it runs without an API, is mirrored there, and goes with its file', async (t) => {
@@ -87,7 +120,7 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
     runtime,
     clusterDns: ['10.96.0.10'],
     clusterDomain: 'cluster.local',
-    manifests: { directory, complete: completePod },
+    manifests: { directory, decode: decodePod, complete: completePod },
     logger,
   });
   await until(() => runtime.containers.size > 0 || undefined);
