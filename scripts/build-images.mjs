@@ -7,12 +7,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { imageArchive } from './image-archive.mjs';
+import { staticBusybox } from './prerequisites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const { architecture, busybox, emulator, out } = parseArgs({
   options: {
     architecture: { type: 'string' },
-    busybox: { type: 'string', default: '/usr/bin/busybox' },
+    busybox: { type: 'string', default: staticBusybox() ?? '/usr/bin/busybox' },
     emulator: { type: 'string' },
     out: { type: 'string', default: join(root, 'dist/images') },
   },
