@@ -132,7 +132,8 @@ clean_up() {
         rm -rf "${home:?}/$release"
     fi
     [ -z "$work" ] || rm -rf "$work"
-    rmdir --ignore-fail-on-non-empty "$home"
+    # A link or a mount point is the administrator's.
+    [ -L "$home" ] || mountpoint -q "$home" || rmdir --ignore-fail-on-non-empty "$home"
 }
 
 main() {

@@ -99,10 +99,11 @@ export function addInstall(program: Command): void {
     .addOption(jsonOption())
     .action((flags: OutputFlags & { clean?: boolean }) => {
       requireRoot();
+      const fromArchive = isInArchive(ownPath);
+      if (!fromArchive) refuseBesideArchive();
       // Without systemd there is no service to stop: balsad was only put in place, as with install --no-start.
       const isService = existsSync(systemdDirectory);
       if (isService) systemctl('disable', '--now', unit);
-      const fromArchive = isInArchive(ownPath);
       const balsad = fromArchive ? archiveCommand('balsad') : '/usr/bin/balsad';
       if (flags.clean === true) execFileSync(balsad, ['--clean'], { stdio });
       const packaged = !fromArchive && spawnSync('dpkg', ['-S', '/usr/bin/balsad'], { stdio: 'ignore' }).status === 0;

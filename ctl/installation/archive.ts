@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  realpathSync,
   renameSync,
   rmdirSync,
   rmSync,
@@ -26,8 +27,9 @@ const commandDirectories = ['/usr/local/bin', '/opt/bin'] as const;
 
 export const archiveCommand = (name: string): string => join(current, 'bin', name);
 
-/** Whether `program`, a real path, is part of an installed archive. */
-export const isInArchive = (program: string): boolean => program.startsWith(join(home, 'release-'));
+/** Whether `program`, a real path, is part of an installed archive. On some hosts /opt is a link. */
+export const isInArchive = (program: string): boolean =>
+  existsSync(home) && program.startsWith(join(realpathSync(home), 'release-'));
 
 const entryAt = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 
@@ -46,11 +48,11 @@ function isWritable(directory: string): boolean {
   }
 }
 
-/** Throws when an archive is installed: its unit would hide that of another installation. */
+/** Throws when an archive is installed: the service is then not this program's to change. */
 export function refuseBesideArchive(): void {
   if (isOurUnit())
     throw new Error(
-      `Balsa is installed in ${home}: upgrade it with install.sh, or run ${archiveCommand('balsactl')} uninstall first`,
+      `Balsa is installed in ${home}: upgrade it with install.sh, or remove it with ${archiveCommand('balsactl')} uninstall`,
     );
 }
 
@@ -85,7 +87,7 @@ export function removeArchive(): void {
     for (const path of commands.map((name) => join(directory, name))) if (isOurLink(path)) rmSync(path);
   for (const link of ['nodejs', 'current']) rmSync(join(home, link), { force: true });
   removeReleases();
-  // A mount point cannot be removed.
+  // A link or a mount point is the administrator's.
   if (readdirSync(home).length === 0 && lstatSync(home).dev === lstatSync('/opt/').dev && lstatSync(home).isDirectory())
     rmdirSync(home);
 }

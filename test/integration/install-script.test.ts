@@ -163,6 +163,16 @@ t.test('an /opt that cannot hold it is told, and left empty', async (t) => {
   }
 });
 
+t.test('/opt/balsa may be a link or a mount point', async (t) => {
+  const host = makeHost(t);
+  host.archive('good');
+  for (const before of [
+    'mkdir /opt/balsa; mount -t tmpfs tmpfs /opt/balsa',
+    'mv /opt/balsa /opt/real; ln -s real /opt/balsa',
+  ])
+    t.match(host.install(['good'], { before }), { status: 0, stderr: /^$/, opt: /current release-/ });
+});
+
 t.test('one runs at a time', async (t) => {
   const host = makeHost(t);
   host.archive('good');

@@ -64,8 +64,10 @@ const throughService = async (name: string) =>
   answer(one, await one.sh(`balsactl get service/${name} -o 'jsonpath={.spec.clusterIP}'`));
 /** All that an installation may make, with checksums and link targets. Every containerd makes /opt/containerd. */
 const footprint = (host: SystemdHost) =>
-  host.sh(`find /opt /usr/local/bin /etc/systemd/system /etc/default -maxdepth 2 ! -path '/opt/containerd*' -printf '%p %l\\n' | sort
+  host.sh(`find /opt/ /usr/local/bin /etc/systemd/system /etc/default -maxdepth 2 ! -path '/opt/containerd*' -printf '%p %l\\n' | sort
     find /etc/default -type f -exec cksum {} +`);
+// As on Fedora CoreOS.
+await two.sh('rmdir /opt && ln -s var/opt /opt');
 const untouched = await footprint(two);
 
 await t.test('the hosts lack all that the archive brings', { timeout }, async (t) => {
@@ -89,11 +91,12 @@ await t.test('installed from a file, it runs a Deployment behind a Service', { t
   t.match(await answer(two, `${one.address}:8081`), /^hello from near-/, 'through a host port');
   t.match(await answer(two, `-H 'Host: near.test' ${one.address}`), /^hello from near-/, 'through HAProxy');
   t.match(await one.sh('/opt/balsa/current/libexec/node --version'), /^v24\./);
+  t.match(await one.sh('balsactl doctor'), /failures: 0$/);
 });
 
 await t.test('its programs use its own libraries, and pass none on', { timeout }, async (t) => {
   const ofEach = (command: string) =>
-    one.sh(`for process in $(find /proc/[0-9]*/exe -maxdepth 0 -lname '/opt/balsa/*' 2>/dev/null); do
+    one.sh(`for process in $(find /proc/[0-9]*/exe -maxdepth 0 -lname '*/opt/balsa/*' 2>/dev/null); do
       (cd "$(dirname $process)" && ${command}) 2>/dev/null || true; done | sort -u`);
   t.match(await ofEach('basename $(readlink exe)'), /^containerd\ncontainerd-shim-runc-v2\nhaproxy\nnode$/);
   const libraries = (await ofEach("grep -o '/.*\\.so.*' maps")).split('\n');
@@ -144,6 +147,7 @@ await t.test('installed from a URL with --join, a second host joins', { timeout 
   await two.sh(`${fromUrl} --token ${token}`);
   t.match(await one.sh('balsactl get nodes'), /^two +Ready/m);
   t.notMatch(await two.sh('cat /etc/default/balsad'), token);
+  await two.sh('/opt/balsa/current/fallback/iptables -P FORWARD DROP');
   await one.sh('balsactl apply -f /mnt/far.yaml');
   t.match(await throughService('far'), /^hello from far-/);
 });
@@ -179,7 +183,7 @@ await t.test('run again it upgrades: pods run on and options are kept', { timeou
     await host.sh(upgrade);
     t.equal(await host.sh('balsad --version'), '99.0.0');
     t.equal(await kept(), earlier, 'the same options and the same processes in pods');
-    const release = await host.sh('ls -d /opt/balsa/release-*');
+    const release = await host.sh('realpath /opt/balsa/release-*');
     t.equal(await host.sh('readlink /proc/$(systemctl show -P MainPID balsad)/exe'), `${release}/libexec/node`);
   }
   t.equal(await containers(), before);
@@ -192,7 +196,7 @@ await t.test('run again it upgrades: pods run on and options are kept', { timeou
 await t.test('uninstall keeps the data, and with --clean leaves only the options', { timeout }, async (t) => {
   await two.sh('balsactl uninstall --clean && rm /etc/default/balsad');
   t.equal(await footprint(two), untouched);
-  t.equal(await two.sh("find /proc/[0-9]*/exe -maxdepth 0 -lname '/opt/balsa/*' 2>/dev/null || true"), '');
+  t.equal(await two.sh("find /proc/[0-9]*/exe -maxdepth 0 -lname '*/opt/balsa/*' 2>/dev/null || true"), '');
   t.equal(await two.sh('ls -A /var/lib/balsa 2>/dev/null || true'), '');
 
   await one.sh('echo mine >/opt/balsa/notes && balsactl uninstall');
