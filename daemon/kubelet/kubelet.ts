@@ -122,7 +122,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   const hostIps = [nodeIp, options.secondNodeIp ?? []].flat();
   const probes = new ProbeManager({ runtime, events, hostIps, onChange: (uid) => workers.wake(uid) });
   const storage = createCsi({ client, nodeName, paths, events, logger, reportNode: () => registration.refresh() });
-  const imageManager = createImageManager(runtime, sources, events);
+  const imageManager = createImageManager(runtime, sources, events, join(paths.root, 'image-pulls'));
   const devices = new DeviceManager({
     directory: join(paths.root, 'device-plugins'),
     logger,

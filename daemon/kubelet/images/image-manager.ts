@@ -5,7 +5,8 @@ import type { ConfigSource } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
-import { pullCredentials } from './pull-secrets.ts';
+import { anyone, PullRecords, sha256 } from './pull-records.ts';
+import { type PullCredential, pullCredentials } from './pull-secrets.ts';
 import { registryOf, withDefaultTag } from './reference.ts';
 
 /** Images of this registry come with the node and are nowhere else: one that is there is used, even where the policy is to pull always. */
@@ -50,11 +51,22 @@ export interface ImageManager {
 
 const quoted = (text: string): string => JSON.stringify(text);
 
+/** Access outlasts a change of the password in the Secret, and is shared by Secrets with the same password. */
+const grantsOf = ({ auth, secretUid }: PullCredential): string[] => [
+  `auth:${sha256(JSON.stringify(auth))}`,
+  `secret:${secretUid}`,
+];
+
+/** A pod that was given an image keeps it, also while its Secret cannot be read. */
+const podGrant = (pod: Pod): string => `pod:${uidOf(pod)}`;
+
 export function createImageManager(
   runtime: ContainerRuntime,
   config: ConfigSource,
   events: KubeletEvents,
+  recordsDirectory: string,
 ): ImageManager {
+  const records = new PullRecords(recordsDirectory, runtime);
   const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
   const lastErrors = new Map<string, string>();
   /** Pulls run one after the other, as by default in the original: they share one disk and one line. */
@@ -76,12 +88,40 @@ export function createImageManager(
     }
   }
 
+  async function credentialsFor(pod: Pod, image: string): Promise<PullCredential[]> {
+    const { credentials, problems } = await pullCredentials(pod, image, config);
+    if (problems.length > 0)
+      events.pod(
+        pod,
+        'Warning',
+        'FailedToRetrieveImagePullSecret',
+        `Unable to use image pull secrets: ${problems.join('; ')}`,
+      );
+    return credentials;
+  }
+
+  /** Whether the pod has shown, or need not show, that it could pull an image that the node has. */
+  async function mayUse(pod: Pod, image: string, id: string): Promise<boolean> {
+    const grants = await records.grantsOf(id);
+    if (grants === undefined || grants.includes(anyone) || grants.includes(podGrant(pod))) return true;
+    const known = (await credentialsFor(pod, image))
+      .map(grantsOf)
+      .find((own) => own.some((one) => grants.includes(one)));
+    if (known !== undefined) await records.grant(id, [...known, podGrant(pod)]);
+    return known !== undefined;
+  }
+
   async function pull(pod: Pod, container: Container, image: string, sandbox?: PodSandboxConfig): Promise<string> {
-    const credentials = await pullCredentials(pod, image, config);
+    const credentials = await credentialsFor(pod, image);
     let last: unknown;
-    for (const auth of credentials.length === 0 ? [undefined] : credentials) {
+    for (const credential of credentials.length === 0 ? [undefined] : credentials) {
       try {
-        return await runtime.pullImage(image, auth, sandbox);
+        return await records.whilePulling(image, async () => {
+          const ref = await runtime.pullImage(image, credential?.auth, sandbox);
+          const id = (await runtime.imageStatus(ref))?.id ?? ref;
+          await records.grant(id, credential === undefined ? [anyone] : [...grantsOf(credential), podGrant(pod)]);
+          return ref;
+        });
       } catch (error) {
         last = error;
       }
@@ -145,8 +185,8 @@ export function createImageManager(
       }
       const policy = container.imagePullPolicy ?? (image.endsWith(':latest') ? 'Always' : 'IfNotPresent');
       const present = await inspect(pod, container, image);
-      const local = policy !== 'Always' || registryOf(image) === LOCAL_REGISTRY;
-      if (present !== undefined && local) {
+      const shipped = registryOf(image) === LOCAL_REGISTRY;
+      if (present !== undefined && (shipped || (policy !== 'Always' && (await mayUse(pod, image, present.id))))) {
         events.container(
           pod,
           container,

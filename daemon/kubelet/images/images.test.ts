@@ -41,7 +41,7 @@ t.test('pull secrets: the most specific key first', async (t) => {
     metadata: { namespace: 'n' },
     spec: { containers: [], imagePullSecrets: [{ name: 's' }, { name: 'broken' }] },
   };
-  const credentials = await pullCredentials(pod, 'quay.io/team/x', {
+  const { credentials, problems } = await pullCredentials(pod, 'quay.io/team/x', {
     configMap: () => Promise.reject(new Error('not asked')),
     secret: async (_, name) => ({
       metadata: {},
@@ -49,10 +49,14 @@ t.test('pull secrets: the most specific key first', async (t) => {
       data: { '.dockerconfigjson': Buffer.from(name === 's' ? JSON.stringify(config) : '{').toString('base64') },
     }),
   });
-  t.strictSame(credentials, [
-    { username: 'team', password: 'p:w' },
-    { username: 'all', password: 'p:w' },
-  ]);
+  t.same(problems, ['broken: .dockerconfigjson is not JSON']);
+  t.strictSame(
+    credentials.map(({ auth }) => auth),
+    [
+      { username: 'team', password: 'p:w' },
+      { username: 'all', password: 'p:w' },
+    ],
+  );
 });
 
 t.test('pull policies and what is told of them', async (t) => {
@@ -72,7 +76,7 @@ t.test('pull policies and what is told of them', async (t) => {
     node: (_, reason, message) => tell(reason, message),
   };
   const none = () => Promise.reject(new Error('none'));
-  const manager = createImageManager(runtime, { configMap: none, secret: none }, events);
+  const manager = createImageManager(runtime, { configMap: none, secret: none }, events, t.testdir());
   const pod: Pod = { metadata: { name: 'p', uid: 'u' }, spec: { containers: [] } };
   const ensure = (container: Partial<Container>) =>
     manager.ensure(pod, { name: 'c', ...container }, { labels: {} } as never).then(

@@ -13,17 +13,19 @@ interface DockerEntry {
 
 type Entries = Readonly<Record<string, DockerEntry>>;
 
-/** The registries a pull secret holds credentials for; a secret that cannot be read as such holds none. */
+/** Returns the registries that a pull secret holds credentials for. Throws when it is none. */
 function entriesOf(secret: Secret): Entries {
-  try {
-    const text = (key: string): string => Buffer.from(secret.data?.[key] ?? '', 'base64').toString();
-    if (secret.type === 'kubernetes.io/dockerconfigjson')
-      return (JSON.parse(text('.dockerconfigjson')) as { auths?: Entries }).auths ?? {};
-    if (secret.type === 'kubernetes.io/dockercfg') return JSON.parse(text('.dockercfg')) as Entries;
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-  }
-  return {};
+  const json = (key: string): unknown => {
+    try {
+      return JSON.parse(Buffer.from(secret.data?.[key] ?? '', 'base64').toString());
+    } catch {
+      throw new Error(`${key} is not JSON`); // The parser's message would quote the credentials.
+    }
+  };
+  if (secret.type === 'kubernetes.io/dockerconfigjson')
+    return (json('.dockerconfigjson') as { auths?: Entries } | null)?.auths ?? {};
+  if (secret.type === 'kubernetes.io/dockercfg') return (json('.dockercfg') as Entries | null) ?? {};
+  throw new Error(`its type is ${secret.type}, not kubernetes.io/dockerconfigjson`);
 }
 
 const hubNames = ['docker.io', 'index.docker.io', 'registry-1.docker.io'];
@@ -44,21 +46,43 @@ export function matchRank(key: string, image: string): number | undefined {
   return prefix.length;
 }
 
-/** Credentials for an image from a pod's `imagePullSecrets`, the most specific first. Secrets that are missing are passed over. */
-export async function pullCredentials(pod: Pod, image: string, config: ConfigSource): Promise<RegistryAuth[]> {
-  const found: { rank: number; auth: RegistryAuth }[] = [];
+export interface PullCredential {
+  readonly auth: RegistryAuth;
+  readonly secretUid: string;
+}
+
+/**
+ * Returns the credentials for an image from a pod's `imagePullSecrets`, the most specific first. A Secret that cannot be
+ * used is passed over, since the image may be public, and `problems` says why.
+ */
+export async function pullCredentials(
+  pod: Pod,
+  image: string,
+  config: ConfigSource,
+): Promise<{ credentials: PullCredential[]; problems: string[] }> {
+  const found: (PullCredential & { rank: number })[] = [];
+  const problems: string[] = [];
   for (const { name = '' } of pod.spec?.imagePullSecrets ?? []) {
-    const secret = await config.secret(pod.metadata?.namespace ?? '', name).catch(() => undefined);
-    if (secret === undefined) continue;
-    for (const [key, entry] of Object.entries(entriesOf(secret))) {
+    if (name === '') continue;
+    let secret: Secret;
+    let entries: Entries;
+    try {
+      secret = await config.secret(pod.metadata?.namespace ?? '', name);
+      entries = entriesOf(secret);
+    } catch (error) {
+      problems.push(`${name}: ${(error as Error).message}`);
+      continue;
+    }
+    for (const [key, entry] of Object.entries(entries)) {
       const rank = matchRank(key, image);
-      if (rank === undefined) continue;
+      if (rank === undefined || entry === null) continue;
       const [user, ...password] = Buffer.from(entry.auth ?? '', 'base64')
         .toString()
         .split(':');
       const username = entry.username ?? user;
       found.push({
         rank,
+        secretUid: secret.metadata?.uid ?? '',
         auth: {
           ...(username === undefined ? {} : { username, password: entry.password ?? password.join(':') }),
           ...(entry.identitytoken === undefined ? {} : { identityToken: entry.identitytoken }),
@@ -67,5 +91,5 @@ export async function pullCredentials(pod: Pod, image: string, config: ConfigSou
       });
     }
   }
-  return found.sort((a, b) => b.rank - a.rank).map(({ auth }) => auth);
+  return { credentials: found.sort((a, b) => b.rank - a.rank), problems };
 }
