@@ -10,7 +10,7 @@ import { UsageError } from '../usage-error.ts';
 interface DoctorFlags {
   readonly dataDir: string;
   readonly runDir: string;
-  readonly cniBinDir: string;
+  readonly cniBinDir?: string;
   readonly podCidr?: string;
   readonly serviceCidr?: string;
   readonly role: string;
@@ -46,7 +46,7 @@ export function addDoctor(program: Command): void {
     .option('--role <role>', 'server or agent: an agent listens on fewer ports', 'server')
     .option('--data-dir <directory>', "balsad's --data-dir", '/var/lib/balsa')
     .option('--run-dir <directory>', "balsad's --run-dir", '/run/balsa')
-    .option('--cni-bin-dir <directory>', "balsad's --cni-bin-dir", '/usr/lib/cni')
+    .option('--cni-bin-dir <directory>', "balsad's --cni-bin-dir (default: as for balsad)")
     .option('--pod-cidr <cidrs>', "balsad's --pod-cidr (default: that of the running node, else balsad's)", cidrs)
     .option('--service-cidr <cidrs>', "balsad's --service-cidr (default: as for --pod-cidr)", cidrs)
     .addOption(jsonOption())

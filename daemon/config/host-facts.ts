@@ -67,5 +67,7 @@ export function ipv6Beside(nodeIp: string): string | undefined {
   const link = Object.values(networkInterfaces()).find((addresses) =>
     addresses?.some(({ address }) => address === nodeIp),
   );
-  return link?.find(({ family, scopeid, internal }) => family === 'IPv6' && scopeid === 0 && !internal)?.address;
+  const all = link?.filter(({ family, scopeid, internal }) => family === 'IPv6' && scopeid === 0 && !internal) ?? [];
+  // Load-balancer addresses that this node announces are /128.
+  return (all.find(({ cidr }) => !cidr?.endsWith('/128')) ?? all[0])?.address;
 }

@@ -1,6 +1,7 @@
 import type { LeaderQuestion } from '../../proto/generated/raft/messages.ts';
 import type { ConfigChangeStep } from '../raft/config-change.ts';
 import type { MemberState } from '../raft/driver.ts';
+import type { DiscoveryOptions } from '../raft/peer-discovery.ts';
 import type { PeerTls } from '../raft/peer-link.ts';
 import type { Retention } from './auto-compaction.ts';
 
@@ -36,6 +37,7 @@ export interface PeerSetup {
   readonly listen: { readonly host: string; readonly port: number };
   /** PEM; without it peers speak in the clear, as tests do. */
   readonly tls: PeerTls | undefined;
+  readonly discovery?: DiscoveryOptions;
 }
 
 /** A member as the cluster records it. */
