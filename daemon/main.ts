@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { clean } from './cluster/clean.ts';
+import { addCleanOptions, clean } from './cluster/clean.ts';
 import { leave } from './cluster/leave.ts';
 import { doNotRestart, LeftClusterError } from './cluster/left-cluster.ts';
 import { waitForPlausibleClock } from './cluster/pki/plausible-clock.ts';
@@ -17,10 +17,9 @@ const stopTimeoutMs = 30_000;
 
 let flags: Record<string, unknown> = {};
 
-const command = addConfigOptions(new Command('balsad'))
+const command = addCleanOptions(addConfigOptions(new Command('balsad')))
   .description('Runs one node of a Balsa cluster in the foreground.')
   .version(version)
-  .option('--clean', 'stop every pod of this node and remove all that balsad made, then exit')
   .helpCommand(false)
   .exitOverride()
   .action(() => {
@@ -61,7 +60,7 @@ async function run(): Promise<void> {
   const logger = createLogger(undefined, config.logLevel);
   const manager = connectServiceManager(process.env, logger);
   if (flags['clean'] === true) {
-    await clean(config, logger);
+    await clean(config, logger, flags);
     release();
     return;
   }

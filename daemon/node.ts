@@ -396,6 +396,8 @@ async function startServer(
       clusterDomain: config.clusterDomain,
       access: accessOf(config),
       maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
+      maxStoredBytes: config.maxStoredBytes,
+      enableAdmissionPlugins: config.enableAdmissionPlugins,
       requestTimeoutMs: config.requestTimeout,
       shutdownDelayMs: config.shutdownDelayDuration,
       ...(config.encryptionProviderConfig === '' ? {} : { encryptionConfig: config.encryptionProviderConfig }),

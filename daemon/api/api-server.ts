@@ -107,6 +107,10 @@ export interface ApiServerOptions {
   readonly access?: AccessOptions;
   /** How much is served at once, reads and writes together; default: 600. */
   readonly maxRequestsInflight?: number;
+  /** A quantity; empty or absent: derived from the heap. */
+  readonly maxStoredBytes?: string;
+  /** Names of admission plug-ins that are off by default. */
+  readonly enableAdmissionPlugins?: readonly string[];
   /** When a request that has not begun to answer is given up; default: a minute. */
   readonly requestTimeoutMs?: number;
   /** How long requests are still served after `readyz` has begun to fail; default: not at all. */
@@ -165,6 +169,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       customResources: () => customResources,
       rbac: () => rbac,
       authorizer: () => authorizer,
+      enabled: options.enableAdmissionPlugins ?? [],
       dynamic: [mutatingPolicies.plugin, webhooks.mutating, policies.plugin, webhooks.validating],
     }),
   );

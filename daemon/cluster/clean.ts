@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Command } from 'commander';
 import type { Config } from '../config/config.ts';
 import { endLeftHaproxy } from '../ingress/haproxy.ts';
 import { removeAllPods, startContainerd } from '../kubelet/containerd.ts';
@@ -10,6 +11,9 @@ import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
 import type { Logger } from '../log/logger.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
+
+export const addCleanOptions = (command: Command): Command =>
+  command.option('--clean', 'stop every pod of this node and remove all that balsad made, then exit');
 
 /** Unmounts what is mounted below a directory, deepest first. */
 function unmountBelow(directory: string): void {
@@ -29,7 +33,7 @@ function unmountBelow(directory: string): void {
  * Undoes everything balsad did to this host: stops and removes its pods, ends its containerd, takes its rules, interfaces and
  * mounts away and deletes its state. Refuses a directory that holds no state of ours, so that a slip of the pen costs nothing.
  */
-export async function clean(config: Config, logger: Logger): Promise<void> {
+export async function clean(config: Config, logger: Logger, _flags: Record<string, unknown>): Promise<void> {
   const { dataDir, runDir } = config;
   const ours = existsSync(join(dataDir, 'pki')) || existsSync(join(dataDir, 'containerd'));
   if (!ours && existsSync(dataDir) && readdirSync(dataDir).length > 0)

@@ -201,6 +201,19 @@ export const optionRows = [
     help: 'API requests served at once, with those of the next option; priority and fairness shares them out',
   },
   { name: 'maxMutatingRequestsInflight', kind: 'integer', fallback: 200, help: 'see maxRequestsInflight' },
+  {
+    name: 'maxStoredBytes',
+    kind: 'string',
+    fallback: '',
+    help: 'size of all stored objects, such as 200Mi, past which creates are refused; empty: derived from the heap',
+  },
+  {
+    name: 'enableAdmissionPlugins',
+    kind: 'list',
+    fallback: [],
+    choices: ['DenyServiceExternalIPs'],
+    help: 'admission plug-ins to add to the default ones: DenyServiceExternalIPs',
+  },
   { name: 'requestTimeout', kind: 'duration', fallback: '1m0s', help: 'when an API request is given up' },
   {
     name: 'shutdownDelayDuration',

@@ -8,6 +8,7 @@ import { certificateApproval, certificateSigning, certificateSubjectRestriction 
 import { refuseTerminating } from './custom-resource-definitions.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
 import { defaultTolerationSeconds } from './default-tolerations.ts';
+import { denyServiceExternalIps } from './deny-service-external-ips.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
@@ -29,16 +30,19 @@ export interface AdmissionContext {
   readonly customResources: () => CustomResources | undefined;
   readonly rbac: () => RbacAuthorizer;
   readonly authorizer: () => AuthorizerChain;
+  /** Names of the plug-ins to add that are off by default. */
+  readonly enabled: readonly string[];
   /** Webhooks and policies, which come after the plug-ins that are built in. */
   readonly dynamic: readonly AdmissionPlugin[];
 }
 
-/** The plug-ins that are on by default, in kube-apiserver's order. */
+/** The plug-ins that are on, in kube-apiserver's order. */
 export function defaultPlugins({
   registry,
   customResources,
   rbac,
   authorizer,
+  enabled,
   dynamic,
 }: AdmissionContext): AdmissionPlugin[] {
   return [
@@ -60,6 +64,7 @@ export function defaultPlugins({
     certificateSigning(authorizer),
     certificateSubjectRestriction,
     defaultIngressClass(registry),
+    ...[denyServiceExternalIps].filter(({ name }) => enabled.includes(name)),
     topologyLabels(registry),
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),
