@@ -20,13 +20,11 @@ import { addPortForward } from './commands/port-forward.ts';
 import { addRollout } from './commands/rollout.ts';
 import { addRun } from './commands/run.ts';
 import { addScale } from './commands/scale.ts';
-import { addSecretsEncrypt } from './commands/secrets-encrypt.ts';
 import { addServer } from './commands/server.ts';
 import { addSnapshot } from './commands/snapshot.ts';
 import { addStatus } from './commands/status.ts';
 import { addToken } from './commands/token.ts';
 import { addTop } from './commands/top.ts';
-import { addVolume } from './commands/volume.ts';
 
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')
@@ -50,8 +48,6 @@ for (const add of [
   addSnapshot,
   addNode,
   addCa,
-  addSecretsEncrypt,
-  addVolume,
   addDoctor,
   addDescribe,
   addEvents,
