@@ -25,6 +25,7 @@ import { addSnapshot } from './commands/snapshot.ts';
 import { addStatus } from './commands/status.ts';
 import { addToken } from './commands/token.ts';
 import { addTop } from './commands/top.ts';
+import { addVolume } from './commands/volume.ts';
 
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')
@@ -47,6 +48,7 @@ for (const add of [
   addMember,
   addSnapshot,
   addNode,
+  addVolume,
   addCa,
   addDoctor,
   addDescribe,

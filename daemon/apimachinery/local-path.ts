@@ -1,0 +1,93 @@
+import { createHash } from 'node:crypto';
+import { basename, isAbsolute } from 'node:path';
+import type { Node, PersistentVolume } from './types/core-v1.ts';
+
+// What the controller, the kubelet and balsactl agree on about local-path volumes; docs/storage.md has the protocol.
+
+/** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
+export const localPathProvisioner = 'balsa.io/local-path';
+/** Label of a volume by which its node lists it. */
+export const localPathNodeLabel = 'balsa.io/local-path-node';
+/** Keeps a volume with the policy Delete in the API until its node has removed the directory. */
+export const localPathFinalizer = 'balsa.io/local-path-directory';
+/** Annotation of a volume: the controller's order to remove the directory. */
+export const deleteOrderAnnotation = 'balsa.io/delete-directory';
+/** `status.reason` of a volume whose node has carried out the order. */
+export const directoryRemoved = 'DirectoryRemoved';
+/** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
+export const orphansAnnotation = 'balsa.io/orphaned-volumes';
+
+const provisionedBy = 'pv.kubernetes.io/provisioned-by';
+const hostnameLabel = 'kubernetes.io/hostname';
+const maxLabelLength = 63;
+
+export interface LocalPath {
+  readonly volume: string;
+  readonly node: string;
+  readonly path: string;
+}
+
+/** The value of `localPathNodeLabel` for a node. */
+export const nodeLabelValue = (node: string): string =>
+  node.length <= maxLabelLength ? node : createHash('sha1').update(node).digest('hex');
+
+export const volumesOfNode = (node: string): string => `${localPathNodeLabel}=${nodeLabelValue(node)}`;
+
+/** Parses a directory name of the provisioner's, `pvc-<claim uid>_<namespace>_<claim>`; undefined for any other. */
+export function parseDirectoryName(
+  path: string,
+): { volume: string; claim: { uid: string; namespace: string; name: string } } | undefined {
+  const [, uid, namespace = '', name = ''] = /^pvc-([a-z0-9-]+)_([a-z0-9-]+)_([a-z0-9.-]+)$/.exec(basename(path)) ?? [];
+  return uid === undefined ? undefined : { volume: `pvc-${uid}`, claim: { uid, namespace, name } };
+}
+
+/** The directory of a volume that the provisioner made; undefined for any other volume, whatever its annotations say. */
+export function localPathOf({ metadata, spec }: PersistentVolume): LocalPath | undefined {
+  if (metadata.annotations?.[provisionedBy] !== localPathProvisioner) return undefined;
+  const { name: volume = '' } = metadata;
+  const path = spec.hostPath?.path ?? '';
+  const expressions = spec.nodeAffinity?.required?.nodeSelectorTerms[0]?.matchExpressions;
+  const node = expressions?.find(({ key }) => key === hostnameLabel)?.values?.[0];
+  if (node === undefined || !isAbsolute(path) || !basename(path).startsWith(`${volume}_`)) return undefined;
+  return { volume, node, path };
+}
+
+/** A PersistentVolume for a directory, with the rest of its spec given. */
+export function localPathObject({ volume, node, path }: LocalPath, spec: PersistentVolume['spec']): PersistentVolume {
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: {
+      name: volume,
+      labels: { [localPathNodeLabel]: nodeLabelValue(node) },
+      annotations: { [provisionedBy]: localPathProvisioner },
+    },
+    spec: {
+      ...spec,
+      hostPath: { path, type: 'DirectoryOrCreate' },
+      nodeAffinity: {
+        required: {
+          nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [node] }] }],
+        },
+      },
+    },
+  };
+}
+
+/** The order names the object and its claim, so it is void on a copy of the volume and after a rebind. */
+export const deleteOrderFor = ({ metadata, spec }: PersistentVolume): string => `${metadata.uid}/${spec.claimRef?.uid}`;
+
+export const hasDeleteOrder = (volume: PersistentVolume): boolean =>
+  volume.spec.persistentVolumeReclaimPolicy === 'Delete' &&
+  volume.status?.phase === 'Released' &&
+  volume.metadata.annotations?.[deleteOrderAnnotation] === deleteOrderFor(volume);
+
+/** The directories that a node reports as orphaned. Throws when the annotation is not a JSON list. */
+export function orphansOf({ metadata }: Node): LocalPath[] {
+  const paths: unknown = JSON.parse(metadata.annotations?.[orphansAnnotation] ?? '[]');
+  if (!Array.isArray(paths)) throw new Error('not a list');
+  return paths.map(String).flatMap((path) => {
+    const volume = parseDirectoryName(path)?.volume;
+    return volume === undefined ? [] : [{ volume, node: metadata.name ?? '', path }];
+  });
+}
