@@ -17,6 +17,7 @@ import { MutatingPolicies } from './admission/policy/mutating-policies.ts';
 import { keepPolicyStatus } from './admission/policy/policy-status.ts';
 import { ValidatingPolicies } from './admission/policy/validating-policies.ts';
 import { AdmissionVariables } from './admission/policy/variables.ts';
+import { unreadablePolicies } from './admission/unreadable-policies.ts';
 import { WebhookClient } from './admission/webhook/webhook-client.ts';
 import { Webhooks } from './admission/webhook/webhooks.ts';
 import { Aggregator } from './aggregation/aggregator.ts';
@@ -53,14 +54,17 @@ import { createPathHandler } from './http/paths.ts';
 import { ResourceHandler } from './http/resource-handler.ts';
 import { type ListenerTls, listen } from './http/tls-listener.ts';
 import { Connector } from './kubelet/connect.ts';
+import { formatMebibytes, heapBytes, memoryBudget } from './memory-budget.ts';
 import { OpenApi } from './openapi/openapi.ts';
 import { trackUpdate } from './patch/managed-fields.ts';
 import { compactRegularly } from './registry/compaction.ts';
 import type { Fence } from './registry/fence.ts';
 import { Registry } from './registry/registry.ts';
 import { followServiceRanges, reserveForServices } from './registry/service-reservations.ts';
+import { parseMaxStoredBytes } from './registry/storage-limit.ts';
 import { measuredStore, measureStorage } from './registry/storage-metrics.ts';
 import { cacheKey } from './registry/stored-object.ts';
+import { describeUnreadable } from './registry/unreadable-object.ts';
 import { ResourceApi, type VirtualResource } from './resource-api.ts';
 import { resourceMetrics } from './resourcemetrics/resource-metrics.ts';
 import { NodeUsage, type StatsSummary } from './resourcemetrics/usage.ts';
@@ -140,6 +144,7 @@ const stopGraceMs = 5000;
 /** Starts the API server and resolves when it serves. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { logger } = options;
+  const maxStoredBytes = parseMaxStoredBytes(options.maxStoredBytes);
   const measured = measuredStore(options.store, resourceRows);
   const encryptionLogger = logger.child({ part: 'encryption' });
   const keys =
@@ -170,7 +175,13 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       rbac: () => rbac,
       authorizer: () => authorizer,
       enabled: options.enableAdmissionPlugins ?? [],
-      dynamic: [mutatingPolicies.plugin, webhooks.mutating, policies.plugin, webhooks.validating],
+      dynamic: [
+        unreadablePolicies(() => registry),
+        mutatingPolicies.plugin,
+        webhooks.mutating,
+        policies.plugin,
+        webhooks.validating,
+      ],
     }),
   );
   const registry: Registry = new Registry({
@@ -178,9 +189,18 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     rows: resourceRows,
     track: trackUpdate,
     admission,
+    maxStoredBytes,
     logger,
   });
   await registry.hub.start();
+  const sizes = {
+    stored: formatMebibytes(registry.hub.usage.storedBytes),
+    limit: formatMebibytes(maxStoredBytes),
+    heap: formatMebibytes(heapBytes),
+  };
+  if (maxStoredBytes > memoryBudget.stored)
+    logger.warn(sizes, '--max-stored-bytes is more than an eighth of the heap: the server may run out of memory');
+  else logger.info(sizes, 'the stored objects are loaded');
 
   const cacheOf = (group: string, resource: string) => registry.hub.cacheOf(registry.require(group, 'v1', resource));
   const serviceCidrs = options.serviceCidr.split(',');
@@ -266,6 +286,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     isLoaded: () => registry.hub.ready,
     isBootstrapped: () => bootstrapped,
     isStopping: () => stopping,
+    unreadable: () => describeUnreadable(registry.hub.unreadable()),
   });
   const serverAddress = (port: number) => `${bracketed(options.advertiseAddress)}:${port}`;
   const discovery = new Discovery(resourceRows, virtual);

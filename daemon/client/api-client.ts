@@ -29,6 +29,13 @@ export interface ListOptions {
   readonly resourceVersionMatch?: 'Exact' | 'NotOlderThan';
   readonly limit?: number;
   readonly continue?: string;
+  /**
+   * Objects that cannot be decrypted or decoded may be left out, instead of failing the request. Only for a caller that concludes
+   * nothing from an absence. Over HTTPS the request fails all the same.
+   */
+  readonly skipUnreadable?: boolean;
+  /** The items of a list may lack all but `metadata`, and that its annotations and managed fields. */
+  readonly metadataOnly?: boolean;
 }
 
 export interface WatchOptions extends ListOptions {

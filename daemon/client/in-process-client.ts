@@ -1,7 +1,9 @@
 import { type Attributes, selecting } from '../api/authorization/authorizer.ts';
 import { decodeBody } from '../api/codec/decode-body.ts';
+import { objectOverheadBytes } from '../api/registry/cache-usage.ts';
 import type { Fence } from '../api/registry/fence.ts';
 import { storeFailure } from '../api/registry/object-store.ts';
+import { costOf } from '../api/registry/resource-cache.ts';
 import { selectionOf } from '../api/registry/selection.ts';
 import { inTurns } from '../api/registry/turns.ts';
 import type { WriteRequest } from '../api/registry/write-request.ts';
@@ -30,6 +32,11 @@ import type {
   WriteOptions,
 } from './api-client.ts';
 import { queryString, resourcePath } from './resource-path.ts';
+
+function metadataOf(object: KubernetesObject): KubernetesObject {
+  const { annotations: _annotations, managedFields: _managedFields, ...metadata } = object.metadata ?? {};
+  return { metadata };
+}
 
 /** An `ApiClient` straight on the registry: no sockets and no JSON text, the same authorization and admission. */
 export class InProcessClient implements ApiClient {
@@ -62,7 +69,10 @@ export class InProcessClient implements ApiClient {
     if (row === undefined) return (await this.#readUnstored(resource, options)) as ObjectList<T>;
     const page = await this.#api.registry.reads.list({ ...options, selection: selectionOf(row, options) });
     const items: T[] = [];
-    await inTurns(page.items, (stored) => items.push(stored.object as T));
+    const isWhole = options.metadataOnly !== true;
+    const bytes = page.items.reduce((sum, stored) => sum + (isWhole ? costOf(stored) : objectOverheadBytes), 0);
+    this.#api.registry.limit.checkDecodedList(row, bytes);
+    await inTurns(page.items, (stored) => items.push((isWhole ? stored.object : metadataOf(stored.peek())) as T));
     return {
       kind: listKindOf(row.handle),
       apiVersion: apiVersionOf(row.handle),
@@ -98,6 +108,7 @@ export class InProcessClient implements ApiClient {
       {
         selection: selectionOf(row, options),
         allowBookmarks: options.allowWatchBookmarks === true,
+        skipUnreadable: options.skipUnreadable === true,
         ...(options.resourceVersion === undefined ? {} : { resourceVersion: options.resourceVersion }),
         ...(options.sendInitialEvents === undefined ? {} : { sendInitialEvents: options.sendInitialEvents }),
         ...(options.timeoutSeconds === undefined ? {} : { timeoutSeconds: options.timeoutSeconds }),

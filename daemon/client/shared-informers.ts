@@ -6,6 +6,7 @@ import type { ApiClient } from './api-client.ts';
 import { type Clock, systemClock } from './clock.ts';
 import { IndexedCache } from './indexed-cache.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from './informer.ts';
+import { isUnreadableError } from './unreadable.ts';
 
 export interface SharedInformersOptions {
   readonly clock?: Clock;
@@ -18,6 +19,18 @@ const lastDelayMs = 30_000;
 /** A watch that ends sooner than this without having told anything counts as a failure. */
 const shortWatchMs = 1_000;
 const minWatchSeconds = 300;
+/**
+ * Resources of which nothing is deleted because one is absent: their informers sync without the objects that cannot be read. Of any
+ * other resource an informer waits, as a controller would take the missing pod, node or claim for deleted.
+ */
+const syncsWithoutUnreadable: ReadonlySet<string> = new Set([
+  '/secrets',
+  '/configmaps',
+  'apps/deployments',
+  'apps/daemonsets',
+  'batch/cronjobs',
+  'autoscaling/horizontalpodautoscalers',
+]);
 
 /** Why a watch ended: list again, or go on from the last version seen. */
 type WatchEnd = 'expired' | 'ended' | 'empty';
@@ -93,15 +106,21 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
       } catch (error) {
         if (!this.#abort.signal.aborted) {
           this.#logger.warn({ resource: this.#resource.resource, err: error }, 'list or watch failed; will retry');
+          if (isUnreadableError(error) && this.#syncsWithoutUnreadable) this.#markSynced();
           await this.#backOff();
         }
       }
     }
   }
 
+  get #syncsWithoutUnreadable(): boolean {
+    return syncsWithoutUnreadable.has(`${this.#resource.group}/${this.#resource.resource}`);
+  }
+
   async #list(): Promise<void> {
     const list = await this.#client.list(this.#resource, {
       ...this.#options,
+      skipUnreadable: this.#syncsWithoutUnreadable,
       // Any state not older than the one last seen will do: a watch cache may answer.
       resourceVersion: this.#resourceVersion === '' ? '0' : this.#resourceVersion,
     });
@@ -156,6 +175,8 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
       ...this.#options,
       resourceVersion: this.#resourceVersion,
       allowWatchBookmarks: true,
+      // The cache keeps the last state of an object that becomes unreadable.
+      skipUnreadable: true,
       timeoutSeconds: Math.round(minWatchSeconds * (1 + this.#random())),
       signal: this.#abort.signal,
     });

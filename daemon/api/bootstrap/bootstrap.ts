@@ -4,6 +4,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
 import type { Identity } from '../../client/api-client.ts';
+import { isUnreadableError } from '../../client/unreadable.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
@@ -34,7 +35,7 @@ export async function ensure(
   try {
     await registry.writes.createObject(row, namespace, copyJson(object), selfWrite);
   } catch (error) {
-    if (!isApiError(error, 'AlreadyExists')) throw error;
+    if (!isApiError(error, 'AlreadyExists') && !isUnreadableError(error)) throw error;
   }
 }
 

@@ -44,7 +44,8 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
     if (wanted !== undefined) await registry.writes.createObject(row, '', wanted, selfWrite);
   };
   const settle = async (): Promise<void> => {
-    if (!registry.store.isLeader()) return;
+    // The address of a service that cannot be read would look unused.
+    if (!registry.store.isLeader() || services.unreadableIn('') !== undefined) return;
     const repairs = repairsOf(
       services.list('').map(({ object }) => object as Service),
       addresses.list('').map(({ object }) => object as IPAddress),

@@ -2,6 +2,7 @@ import type { ApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject, listKindOf } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, joinBytes } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
+import { memoryBudget } from '../memory-budget.ts';
 import { fillMessage } from '../protobuf/encode.ts';
 import { EncodedObjects } from '../protobuf/encoded-objects.ts';
 import { encodeObject, encodeWatchFrame, envelopeOf, fillPartial, payload } from '../protobuf/envelope.ts';
@@ -113,11 +114,11 @@ export function formOf(
 
 const partialObjects = new EncodedObjects(
   (stored) => payload((writer) => fillPartial(stored.peek(), writer)),
-  32 * 2 ** 20,
+  memoryBudget.protobuf / 4,
 );
 const wholeObjects = new EncodedObjects(
   (stored) => payload((writer) => fillMessage(stored.row.handle.definition, stored.peek(), writer)),
-  128 * 2 ** 20,
+  memoryBudget.protobuf,
 );
 
 /** Objects as they stand in protobuf lists and envelopes: whole, or their metadata alone. */

@@ -37,7 +37,12 @@ export class HealthChecks {
   /** `check` names one check alone; empty: all. */
   run(
     endpoint: string,
-    options: { readonly check: string; readonly verbose: boolean; readonly exclude: readonly string[] },
+    options: {
+      readonly check: string;
+      readonly verbose: boolean;
+      readonly exclude: readonly string[];
+      readonly showReasons: boolean;
+    },
   ): { healthy: boolean; text: string } {
     const lines: string[] = [];
     let healthy = true;
@@ -52,7 +57,7 @@ export class HealthChecks {
       if (reason === undefined) lines.push(`[+]${name} ok`);
       else {
         healthy = false;
-        lines.push(`[-]${name} failed: reason withheld`);
+        lines.push(`[-]${name} failed: ${options.showReasons ? reason : 'reason withheld'}`);
       }
     }
     if (excluded.size > 0) {
@@ -65,9 +70,12 @@ export class HealthChecks {
   }
 }
 
-/** The checks of a server. Their names are the original's, which probes use in `?exclude=`. */
+/** The checks of a server. All but `storage-readable` have kube-apiserver's names, which probes use in `?exclude=`. */
 export function serverHealth(
-  state: Readonly<Record<'isLoaded' | 'isBootstrapped' | 'isStopping', () => boolean>>,
+  state: Readonly<Record<'isLoaded' | 'isBootstrapped' | 'isStopping', () => boolean>> & {
+    /** Names the stored objects that cannot be decrypted or decoded, if there are any. */
+    readonly unreadable: () => string | undefined;
+  },
 ): HealthChecks {
   const [all, ready] = [['healthz', 'livez', 'readyz'], ['readyz']] as const;
   const loaded = () => (state.isLoaded() ? undefined : 'the caches are not loaded');
@@ -76,6 +84,7 @@ export function serverHealth(
     { name: 'log', endpoints: all, failure: () => undefined },
     { name: 'etcd', endpoints: all, failure: loaded },
     { name: 'etcd-readiness', endpoints: ready, failure: loaded },
+    { name: 'storage-readable', endpoints: ready, failure: state.unreadable },
     { name: 'informer-sync', endpoints: ready, failure: loaded },
     {
       name: 'poststarthook/rbac/bootstrap-roles',

@@ -173,9 +173,11 @@ function healthHandler(health: HealthChecks, path: string): Handler | undefined 
   if (!health.has(endpoint)) return undefined;
   const check = parts.slice(2).join('/');
   if (check !== '' && !health.hasCheck(endpoint, check)) return undefined;
-  return ({ exchange, info }) => {
+  return ({ exchange, info, identity }) => {
     const result = health.run(endpoint, {
       check,
+      // Anyone may ask `/readyz`; the path of one check needs a permission.
+      showReasons: check !== '' || identity.groups.includes('system:masters'),
       verbose: info.query.has('verbose'),
       exclude: info.query.getAll('exclude').flatMap((names) => names.split(',')),
     });

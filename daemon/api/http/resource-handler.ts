@@ -66,6 +66,10 @@ export class ResourceHandler {
     if (deprecated !== undefined) warnOfDeprecation(context, deprecated);
     const row = this.#api.registry.row(group, version, resource);
     if (row === undefined) {
+      const { registry } = this.#api;
+      const crds = registry.hub.cacheOf(registry.require('apiextensions.k8s.io', 'v1', 'customresourcedefinitions'));
+      const unreadable = crds.unreadableAt(`${resource}.${group}`);
+      if (unreadable !== undefined) throw unreadable.error();
       // Of groups of its own a server knows what there is not; any other path leads nowhere.
       return this.#ownGroups.has(group) ? this.#virtual(context) : sendText(context.exchange, 404, nothingHere);
     }
@@ -324,7 +328,8 @@ export class ResourceHandler {
 
   /** The options of a deletion are read apart from those of other writes. */
   #deletion(context: HandlerContext, dryRun: boolean): WriteRequest {
-    return this.#writeOf(context, { dryRun, fieldManager: '', fieldValidation: 'Ignore' });
+    const write = this.#writeOf(context, { dryRun, fieldManager: '', fieldValidation: 'Ignore' });
+    return { ...write, deletesUnreadable: context.request.name !== '' };
   }
 
   async #sendList(context: HandlerContext, page: ListPage, representation: Representation): Promise<void> {

@@ -67,7 +67,7 @@ t.test('caches hold what the store holds, with the revision spliced in', async (
   t.match(cache.since(revision), [{ type: 'DELETED', revision: deleted.revision }]);
 });
 
-t.test('text written in another order, or damaged, is served all the same', async (t) => {
+t.test('text written in another order is served, and damaged text is known as unreadable', async (t) => {
   const store = new MemoryStore();
   const foreign = Buffer.from('{"metadata":{"name":"odd"},"apiVersion":"v1","kind":"ConfigMap"}');
   await store.put({ key: storeKey(configMapRow, 'n/odd'), value: foreign });
@@ -79,12 +79,17 @@ t.test('text written in another order, or damaged, is served all the same', asyn
   const hub = await started(store);
   t.teardown(() => hub.stop());
   const cache = hub.cacheOf(configMapRow);
-  t.match(cache.get('n/open')!.metadataJson, /^{.*}$/, 'comes to an end');
   t.match(JSON.parse(cache.get('n/odd')!.json.toString()), { kind: 'ConfigMap', metadata: { resourceVersion: /\d/ } });
-  t.match(cache.get('n/broken')!.object, { metadata: { name: 'broken', namespace: 'n' } });
-  t.match(JSON.parse(cache.get('n/broken')!.json.toString()), { metadata: { name: 'broken' } });
-  t.match(cache.get('n/numeric')!.object, { metadata: { name: 'numeric' } });
-  t.equal(cache.get('n/garbage'), undefined);
+  t.same(
+    cache.unreadable.map(({ name, isEncrypted }) => [name, isEncrypted]),
+    [
+      ['broken', false],
+      ['garbage', true],
+      ['numeric', false],
+      ['open', false],
+    ],
+  );
+  t.equal(cache.size, 1);
 });
 
 t.test('when the watch of the store ends, caches load anew and watchers are told', async (t) => {

@@ -1,32 +1,35 @@
 import type { Logger } from '../../log/logger.ts';
 import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../store/store.ts';
+import { memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { noSuchResource } from '../status-errors.ts';
+import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
 import { OwnWrites } from './own-writes.ts';
-import { ResourceCache } from './resource-cache.ts';
+import { type CacheChange, ResourceCache } from './resource-cache.ts';
+import { storePages } from './store-pages.ts';
 import { StoredObject } from './stored-object.ts';
-import { looksLikeObject, textOfValue } from './stored-value.ts';
+import { textOfValue } from './stored-value.ts';
+import { UnreadableObject } from './unreadable-object.ts';
 
 export const registryPrefix = '/registry/';
 const registryKey = Buffer.from(registryPrefix);
 const registryEnd = Buffer.from('/registry0');
-const pageSize = 1000;
 const reloadDelayMs = 200;
+/** How often the store is asked whether what could not be decrypted can be now. */
+const decryptAgainMs = 5000;
 
 /** How long a new cache waits for the watch to reach what it has read. */
 const joinTimeoutMs = 10_000;
 
 /** A change of a resource whose cache is not there yet. */
-interface CacheChange {
+interface JoiningChange {
   readonly key: string;
   readonly revision: number;
   /** Undefined: deleted. */
   readonly kv: KeyValue | undefined;
 }
 
-function decodeChange(row: ResourceRow, key: string, kv: KeyValue | undefined): StoredObject | undefined {
-  return kv === undefined ? undefined : decodeKeyValue(row, key, kv);
-}
+type Decoded = StoredObject | UnreadableObject;
 
 /** Key of an object in the store, as Kubernetes lays them out. */
 export function storeKey(row: ResourceRow, key: string): Buffer {
@@ -42,8 +45,10 @@ export class CacheHub {
   readonly #logger: Logger;
   readonly #byStorage = new Map<string, ResourceCache>();
   /** Caches that are being filled while the server runs, with the changes seen meanwhile. */
-  readonly #joining = new Map<string, CacheChange[]>();
+  readonly #joining = new Map<string, JoiningChange[]>();
   #loads = 0;
+  /** Counts the watches of the store: only the last one is listened to. */
+  #watches = 0;
   #watcher: Watcher | undefined;
   #revision = 0;
   #stopped = false;
@@ -52,14 +57,17 @@ export class CacheHub {
   readonly #waiters: { readonly revision: number; readonly resolve: () => void }[] = [];
   readonly #revisionListeners = new Set<(revision: number) => void>();
   readonly ownWrites: OwnWrites = new OwnWrites();
+  readonly usage: CacheUsage;
+  #decryptTimer: NodeJS.Timeout | undefined;
 
-  constructor(store: Store, rows: readonly ResourceRow[], logger: Logger) {
+  constructor(store: Store, rows: readonly ResourceRow[], logger: Logger, usage: CacheUsage = new CacheUsage()) {
+    this.usage = usage;
     this.#store = store;
     this.#logger = logger;
     for (const row of rows) {
       if (row.stored !== undefined) continue;
       if (this.#byStorage.has(row.storage)) throw new Error(`two resources are stored as ${row.storage}`);
-      this.#byStorage.set(row.storage, new ResourceCache(row));
+      this.#byStorage.set(row.storage, new ResourceCache(row, usage));
     }
   }
 
@@ -70,6 +78,14 @@ export class CacheHub {
 
   get ready(): boolean {
     return this.#loaded;
+  }
+
+  caches(): ResourceCache[] {
+    return [...this.#byStorage.values()];
+  }
+
+  unreadable(): UnreadableObject[] {
+    return this.usage.unreadableCount === 0 ? [] : this.caches().flatMap((cache) => cache.unreadable);
   }
 
   /** The cache that serves `row`, which may be another version of the stored kind. */
@@ -87,7 +103,7 @@ export class CacheHub {
   async addRow(row: ResourceRow, install: () => void): Promise<void> {
     const { storage } = row;
     for (;;) {
-      const changes: CacheChange[] = [];
+      const changes: JoiningChange[] = [];
       this.#joining.set(storage, changes);
       const loads = this.#loads;
       const { objects, revision } = await this.#readAll(row);
@@ -95,11 +111,11 @@ export class CacheHub {
       if (this.#stopped) return;
       if (this.#loads !== loads || this.#revision < revision || this.#joining.get(storage) !== changes) continue;
       this.#joining.delete(storage);
-      const cache = new ResourceCache(row);
+      const cache = new ResourceCache(row, this.usage);
       cache.load(objects, revision);
       const later = changes.filter((change) => change.revision > revision);
       cache.apply(
-        later.map(({ key, revision: at, kv }) => ({ key, revision: at, object: decodeChange(row, key, kv) })),
+        later.map(({ key, revision: at, kv }) => ({ key, revision: at, object: kv && this.#decode(row, key, kv) })),
         performance.now(),
       );
       const before = this.#byStorage.get(storage);
@@ -118,29 +134,51 @@ export class CacheHub {
     cache?.load([], this.#revision);
   }
 
-  async #readAll(row: ResourceRow): Promise<{ objects: StoredObject[]; revision: number }> {
+  async #readAll(row: ResourceRow): Promise<{ objects: Decoded[]; revision: number }> {
     const prefix = storeKey(row, '');
-    const rangeEnd = Buffer.from(`${prefix.toString().slice(0, -1)}0`);
-    const objects: StoredObject[] = [];
+    const objects: Decoded[] = [];
     let revision = 0;
-    let key: Buffer = prefix;
-    for (;;) {
-      const page = await this.#store.range({ key, rangeEnd, limit: pageSize, revision });
-      if (revision === 0) revision = page.revision;
-      for (const kv of page.kvs) objects.push(this.#decode(row, kv.key.toString('latin1', prefix.length), kv));
-      const last = page.kvs[page.kvs.length - 1];
-      if (!page.more || last === undefined) return { objects, revision };
-      key = Buffer.concat([last.key, Buffer.from([0])]);
+    let heldBytes = this.usage.storedBytes;
+    for await (const page of storePages(this.#store, prefix, Buffer.from(`${prefix.toString().slice(0, -1)}0`))) {
+      revision = page.revision;
+      for (const kv of page.kvs) {
+        heldBytes += kv.value.length + objectOverheadBytes;
+        objects.push(this.#decode(row, kv.key.toString('latin1', prefix.length), kv, heldBytes));
+      }
     }
+    return { objects, revision };
   }
 
   async start(): Promise<void> {
     await this.#load();
+    this.#decryptTimer = setInterval(() => void this.decryptAgain(), decryptAgainMs).unref();
+  }
+
+  /** Loads the caches again if a key that was missing is back. One object is tried for each missing key. */
+  async decryptAgain(): Promise<void> {
+    const encrypted = this.unreadable().filter(({ isEncrypted }) => isEncrypted);
+    try {
+      for (const { row, key } of new Map(encrypted.map((object) => [object.reason, object])).values()) {
+        const [kv] = (await this.#store.range({ key: storeKey(row, key), serializable: true })).kvs;
+        if (this.#stopped || !this.#loaded) return;
+        if (kv === undefined || decodeKeyValue(row, key, kv) instanceof UnreadableObject) continue;
+        this.#logger.info('an encryption key is back; loading the caches again');
+        this.#loaded = false;
+        this.#watches++;
+        this.#watcher?.cancel();
+        this.#watcher = undefined;
+        this.#scheduleReload(0);
+        return;
+      }
+    } catch (error) {
+      this.#logger.warn({ err: error }, 'cannot read encrypted objects again');
+    }
   }
 
   stop(): void {
     this.#stopped = true;
     clearTimeout(this.#reloadTimer);
+    clearInterval(this.#decryptTimer);
     this.#watcher?.cancel();
   }
 
@@ -171,32 +209,35 @@ export class CacheHub {
   }
 
   async #load(): Promise<void> {
-    const byCache = new Map<ResourceCache, StoredObject[]>();
-    for (const cache of this.#byStorage.values()) byCache.set(cache, []);
+    const byCache = new Map<ResourceCache, Decoded[]>(this.caches().map((cache) => [cache, []]));
     let revision = 0;
-    let key: Buffer = registryKey;
-    for (;;) {
-      const page = await this.#store.range({ key, rangeEnd: registryEnd, limit: pageSize, revision });
-      if (revision === 0) revision = page.revision;
+    let heldBytes = 0;
+    for await (const page of storePages(this.#store, registryKey, registryEnd)) {
+      revision = page.revision;
       for (const kv of page.kvs) {
         const place = this.#place(kv.key);
-        if (place === undefined || !this.#isObject(kv)) continue;
-        byCache.get(place.cache)!.push(this.#decode(place.cache.row, place.key, kv));
+        if (place === undefined) continue;
+        const { cache, key } = place;
+        heldBytes += kv.value.length + objectOverheadBytes;
+        // What has not changed is not held twice during a reload.
+        const cached = cache.get(key);
+        const isSame = cached?.revision === kv.modRevision;
+        byCache.get(cache)?.push(isSame ? cached : this.#decode(cache.row, key, kv, heldBytes));
       }
-      const last = page.kvs[page.kvs.length - 1];
-      if (!page.more || last === undefined) break;
-      key = Buffer.concat([last.key, Buffer.from([0])]);
     }
     this.ownWrites.clear();
     this.#loads++;
     this.#revision = revision;
-    for (const [cache, objects] of byCache) cache.load(objects, revision);
+    for (const [cache, objects] of byCache) {
+      if (this.#byStorage.get(cache.row.storage) === cache) cache.load(objects, revision);
+    }
+    const watch = ++this.#watches;
     this.#watcher = await this.#store.watch(
       { key: registryKey, rangeEnd: registryEnd, startRevision: revision + 1, progressNotify: true },
       {
-        onEvents: (events, seen) => this.#onEvents(events, seen),
-        onProgress: (seen) => this.#advance(seen),
-        onCancel: (reason) => this.#onCancel(reason),
+        onEvents: (events, seen) => watch === this.#watches && this.#onEvents(events, seen),
+        onProgress: (seen) => watch === this.#watches && this.#advance(seen),
+        onCancel: (reason) => watch === this.#watches && this.#onCancel(reason),
       },
     );
     this.#loaded = true;
@@ -204,7 +245,7 @@ export class CacheHub {
   }
 
   #onEvents(events: readonly WatchEvent[], seen: number): void {
-    const changes = new Map<ResourceCache, { key: string; revision: number; object: StoredObject | undefined }[]>();
+    const changes = new Map<ResourceCache, CacheChange[]>();
     for (const event of events) {
       if (this.#joining.size > 0) this.#noteJoining(event);
       const place = this.#place(event.kv.key);
@@ -215,7 +256,7 @@ export class CacheHub {
         changes.set(place.cache, list);
       }
       const revision = event.kv.modRevision;
-      const gone = event.type === 'delete' || !this.#isObject(event.kv);
+      const gone = event.type === 'delete';
       const { row } = place.cache;
       const object = gone
         ? undefined
@@ -225,6 +266,11 @@ export class CacheHub {
     const now = performance.now();
     this.#revision = Math.max(this.#revision, seen);
     for (const [cache, list] of changes) cache.apply(list, now);
+    while (this.usage.historyBytes > memoryBudget.history) {
+      const longest = this.caches().reduce((one, other) => (other.historyBytes > one.historyBytes ? other : one));
+      // Somewhat more than needed, so that the next writes do not search again.
+      longest.dropHistory(memoryBudget.history / 32);
+    }
     this.#advance(seen);
   }
 
@@ -237,17 +283,12 @@ export class CacheHub {
     }
   }
 
-  /** Whatever someone puts under the registry by hand must not bring down who reads it. */
-  #isObject({ key, value }: KeyValue): boolean {
-    if (looksLikeObject(value)) return true;
-    this.#logger.error({ key: key.toString() }, 'the store holds something that is no object; it is left out');
-    return false;
-  }
-
-  #decode(row: ResourceRow, key: string, kv: KeyValue): StoredObject {
-    return decodeKeyValue(row, key, kv, (err) =>
-      this.#logger.error({ err, key: kv.key.toString() }, 'a stored object is damaged; only its name is served'),
-    );
+  /** `heldBytes`: how much is in memory with this object. */
+  #decode(row: ResourceRow, key: string, kv: KeyValue, heldBytes: number = this.usage.storedBytes): Decoded {
+    const object = decodeKeyValue(row, key, kv);
+    if (object instanceof UnreadableObject) this.#logger.error({ key: kv.key.toString() }, object.description);
+    else if (heldBytes > this.usage.overloadBytes) object.pack();
+    return object;
   }
 
   #advance(revision: number): void {
@@ -295,11 +336,9 @@ export class CacheHub {
   }
 }
 
-export function decodeKeyValue(
-  row: ResourceRow,
-  key: string,
-  kv: KeyValue,
-  onDamage?: (error: unknown) => void,
-): StoredObject {
-  return new StoredObject(row, key, kv.modRevision, textOfValue(row, kv.value, onDamage));
+export function decodeKeyValue(row: ResourceRow, key: string, { value, modRevision }: KeyValue): Decoded {
+  const text = textOfValue(row, value);
+  return text === undefined
+    ? new UnreadableObject(row, key, modRevision, value)
+    : new StoredObject(row, key, modRevision, text);
 }

@@ -62,6 +62,7 @@ export class Creation {
     this.#parts.track?.(object, undefined, row, tracked(write, '', new Date()));
     // Those who may change an object see it before it has a generated name, a uid or a time.
     const target = { row, namespace, name: metadata.name ?? '', subresource: '' };
+    this.#parts.objects.requireRoom(row, cacheKey(namespace, target.name), object, write);
     await this.#parts.admission.admit(admissionOf('CREATE', target, object, undefined, write));
     dropRepeatedOwners(object, write.warn, true);
     if (row.handle.namespaced) setNamespace(row, object, namespace);
@@ -119,14 +120,7 @@ export class Creation {
         if ((await this.#parts.objects.current(row, key)) !== undefined) throw alreadyExists(row.handle, name);
         return dryRunResult(row, key, 0, object);
       }
-      return this.#parts.objects.create(
-        row,
-        key,
-        name,
-        object,
-        await this.#parts.eventLeases.leaseFor(row),
-        write.fence,
-      );
+      return this.#parts.objects.create(row, key, name, object, await this.#parts.eventLeases.leaseFor(row), write);
     });
   }
 }

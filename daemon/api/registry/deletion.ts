@@ -2,11 +2,12 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
-import { conflict, invalid, notFound, successStatus } from '../status-errors.ts';
+import { conflict, invalid, modified, notFound, successStatus } from '../status-errors.ts';
 import type { Contender, Contention } from './contention.ts';
 import { isOver, planDeletion } from './deletion-plan.ts';
 import type { ObjectStore } from './object-store.ts';
 import { cacheKey, type StoredObject, viewOf } from './stored-object.ts';
+import { UnreadableObject } from './unreadable-object.ts';
 import { dryRunResult, type WriteParts, type WriteRequest } from './write-request.ts';
 
 export interface DeleteRequest {
@@ -59,7 +60,8 @@ export class Deletion {
     const key = cacheKey(namespace, name);
     const afterLosing = async (newer: StoredObject | undefined) =>
       (await contender.turn()) ? this.#objects.current(row, key) : newer;
-    let current = await this.#objects.current(row, key);
+    let current = await this.#objects.find(row, key);
+    if (current instanceof UnreadableObject) return this.#deleteUnreadable(row, current, options, write);
     /** As this deletion has marked it: who else removes it then does what was asked. */
     let marked: StoredObject | undefined;
     for (;;) {
@@ -94,7 +96,7 @@ export class Deletion {
       if (plan !== 'remove') {
         const gone = isOver(plan);
         if (write.dryRun) return { object: dryRunResult(row, key, view.revision, plan), gone };
-        const result = await this.#objects.replace(row, current, plan, undefined, write.fence);
+        const result = await this.#objects.replace(row, current, plan, undefined, write);
         if ('written' in result) {
           if (!gone) return { object: result.written, gone };
           current = result.written;
@@ -109,6 +111,29 @@ export class Deletion {
       if ('revision' in result) return this.#gone(row, view, result.revision);
       current = await afterLosing(result.newer);
     }
+  }
+
+  /** At once, without finalizers or a grace period: they cannot be read. Nor can a precondition be checked. */
+  async #deleteUnreadable(
+    row: ResourceRow,
+    unreadable: UnreadableObject,
+    options: DeleteRequest,
+    write: WriteRequest,
+  ): Promise<Deleted> {
+    const { uid, resourceVersion } = options.preconditions ?? {};
+    const needsObject =
+      Boolean(uid || resourceVersion || options.orphanDependents) || options.propagationPolicy === 'Orphan';
+    if (write.deletesUnreadable !== true || needsObject) throw unreadable.error();
+    const { namespace, name } = unreadable;
+    const stored = unreadable.nameOnly();
+    const { identity, dryRun, warn, notes } = write;
+    const target = { row, namespace, name, subresource: '', old: stored.object };
+    const admission = { ...target, operation: 'DELETE' as const, identity, dryRun, warn, notes, options };
+    await this.#admission.admit(admission);
+    await this.#admission.validate(admission);
+    const result = dryRun ? undefined : await this.#objects.remove(stored, write.fence);
+    if (result !== undefined && 'newer' in result) throw modified(row.handle, name);
+    return { status: successStatus(row.handle, name, undefined) };
   }
 
   #gone(row: ResourceRow, object: StoredObject, revision?: number): Deleted {

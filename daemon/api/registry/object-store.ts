@@ -3,19 +3,29 @@ import { type KeyValue, type Store, StoreError, type TxnRequest, type TxnResult 
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { alreadyExists, entityTooLarge, internalError, serviceUnavailable, timeout } from '../status-errors.ts';
 import { type CacheHub, decodeKeyValue, storeKey } from './cache-hub.ts';
+import { objectOverheadBytes } from './cache-usage.ts';
 import { checkFence, type Fence, holding, whoHolds } from './fence.ts';
 import type { OwnWrite } from './own-writes.ts';
+import type { Growth, StorageLimit } from './storage-limit.ts';
 import { encodeForStore, type StoredObject, viewOf } from './stored-object.ts';
+import { readable, type UnreadableObject } from './unreadable-object.ts';
+import type { WriteRequest } from './write-request.ts';
 
 /** Largest object the store takes in one request, in bytes: etcd's own limit. */
 const maxObjectBytes = 1.5 * 1024 * 1024;
+/** The most that a deletion adds to an object: a time, a grace period, finalizers and a phase. */
+const deletionMarkBytes = 512;
+
+type Writer = Pick<WriteRequest, 'identity' | 'fence'>;
 
 /** Objects in the store, each write conditional on the revision it was computed from. */
 export class ObjectStore {
   readonly #store: Store;
   readonly #hub: CacheHub;
+  readonly #limit: StorageLimit;
 
-  constructor(store: Store, hub: CacheHub) {
+  constructor(store: Store, hub: CacheHub, limit: StorageLimit) {
+    this.#limit = limit;
     this.#store = store;
     this.#hub = hub;
   }
@@ -25,8 +35,24 @@ export class ObjectStore {
     return this.#hub.cacheOf(row).get(key);
   }
 
-  /** The object as the store has it now. */
+  /** The object as the store has it now. Fails with 500 when it cannot be read. */
   async current(row: ResourceRow, key: string): Promise<StoredObject | undefined> {
+    return readable(await this.find(row, key));
+  }
+
+  /** Fails with 403 when not even the smallest such object would fit: before admission is asked, and charges a quota. */
+  requireRoom(row: ResourceRow, key: string, object: KubernetesObject, { identity }: Writer): void {
+    const growth = { row, object, identity, isCreate: true, bytes: objectOverheadBytes };
+    if (!this.#exists(row, key)) this.#limit.check(growth);
+  }
+
+  #exists(row: ResourceRow, key: string): boolean {
+    const cache = this.#hub.cacheOf(row);
+    return (cache.get(key) ?? cache.unreadableAt(key)) !== undefined;
+  }
+
+  /** As `current`, but returns what cannot be read, too. */
+  async find(row: ResourceRow, key: string): Promise<StoredObject | UnreadableObject | undefined> {
     const stored = this.#hub.cacheOf(row).row;
     const result = await this.#call(() => this.#store.range({ key: storeKey(stored, key) }));
     const kv = result.kvs[0];
@@ -39,16 +65,22 @@ export class ObjectStore {
     key: string,
     name: string,
     object: KubernetesObject,
-    lease?: bigint,
-    fence?: Fence,
+    lease: bigint | undefined,
+    { identity, fence }: Writer,
   ): Promise<StoredObject> {
     const write = await this.#begin(row, key, object);
     const storedKey = storeKey(write.row, key);
-    const result = await this.#commit(write, {
-      compare: [{ key: storedKey, result: 'equal', target: { modRevision: 0 } }, ...holding(fence)],
-      success: [{ put: { key: storedKey, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
-      failure: [...whoHolds(fence)],
-    });
+    // A name that is taken is the better answer.
+    const bytes = this.#exists(row, key) ? 0 : write.value.length + objectOverheadBytes;
+    const result = await this.#commit(
+      write,
+      { row, object, identity, isCreate: true, bytes },
+      {
+        compare: [{ key: storedKey, result: 'equal', target: { modRevision: 0 } }, ...holding(fence)],
+        success: [{ put: { key: storedKey, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
+        failure: [...whoHolds(fence)],
+      },
+    );
     checkFence(fence, result);
     if (!result.succeeded) throw alreadyExists(row.handle, name);
     return viewOf(write.at(result.revision), row);
@@ -59,16 +91,23 @@ export class ObjectStore {
     row: ResourceRow,
     current: StoredObject,
     object: KubernetesObject,
-    lease?: bigint,
-    fence?: Fence,
+    lease: bigint | undefined,
+    { identity, fence }: Writer,
   ): Promise<{ written: StoredObject } | { newer: StoredObject | undefined }> {
     const write = await this.#begin(row, current.key, object);
     const key = storeKey(write.row, current.key);
-    const result = await this.#commit(write, {
-      compare: [{ key, result: 'equal', target: { modRevision: current.revision } }, ...holding(fence)],
-      success: [{ put: { key, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
-      failure: [{ range: { key } }, ...whoHolds(fence)],
-    });
+    const growth = write.value.length - current.size;
+    // The mark of a deletion is never refused.
+    const isMark = object.metadata?.deletionTimestamp !== undefined && growth <= deletionMarkBytes;
+    const result = await this.#commit(
+      write,
+      { row, object, identity, isCreate: false, bytes: isMark ? 0 : growth },
+      {
+        compare: [{ key, result: 'equal', target: { modRevision: current.revision } }, ...holding(fence)],
+        success: [{ put: { key, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
+        failure: [{ range: { key } }, ...whoHolds(fence)],
+      },
+    );
     checkFence(fence, result);
     if (!result.succeeded) return { newer: this.#newer(write.row, current.key, result.responses[0]) };
     return { written: await viewOf(write.at(result.revision), row) };
@@ -111,20 +150,25 @@ export class ObjectStore {
     return this.#hub.ownWrites.begin(stored, key, text, decoded);
   }
 
-  async #commit(write: OwnWrite, request: TxnRequest): Promise<TxnResult> {
+  async #commit(write: OwnWrite, growth: Growth, request: TxnRequest): Promise<TxnResult> {
+    let isReserved = false;
     try {
+      this.#limit.reserve(growth);
+      isReserved = true;
       const result = await this.#store.txn(request);
       if (!result.succeeded) this.#hub.ownWrites.withdraw(write);
       return result;
     } catch (error) {
       this.#hub.ownWrites.withdraw(write);
       throw asApiError(error);
+    } finally {
+      if (isReserved) this.#limit.release(growth);
     }
   }
 
   #newer(row: ResourceRow, key: string, response: unknown): StoredObject | undefined {
     const kv = (response as { range: { kvs: readonly KeyValue[] } }).range.kvs[0];
-    return kv === undefined ? undefined : decodeKeyValue(row, key, kv);
+    return kv === undefined ? undefined : readable(decodeKeyValue(row, key, kv));
   }
 
   async #call<T>(call: () => Promise<T>): Promise<T> {

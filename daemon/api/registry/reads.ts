@@ -6,9 +6,11 @@ import { type CacheHub, decodeKeyValue, registryPrefix } from './cache-hub.ts';
 import { type ContinueToken, decodeContinue, encodeContinue, justAfter } from './continue-token.ts';
 import type { ReadBarrier } from './read-barrier.ts';
 import type { ResourceCache } from './resource-cache.ts';
-import { looksAtConverted, type Selection, selects } from './selection.ts';
+import { looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
+import { storePages } from './store-pages.ts';
 import { cacheKey, type StoredObject, viewOf, viewsOf } from './stored-object.ts';
 import { inTurns } from './turns.ts';
+import { UnreadableObject } from './unreadable-object.ts';
 
 export interface ListQuery {
   readonly selection: Selection;
@@ -16,6 +18,8 @@ export interface ListQuery {
   readonly resourceVersionMatch?: string;
   readonly limit?: number;
   readonly continue?: string;
+  /** Leaves out what cannot be read, instead of failing. */
+  readonly skipUnreadable?: boolean;
 }
 
 export interface ListPage {
@@ -28,12 +32,16 @@ export interface ListPage {
 
 /** How long a read waits for the caches to reach the revision it asks for. */
 const catchUpMs = 3000;
+/** A page of a past revision ends early once it holds so much text that is not in the caches. */
+const pastPageBytes = 4 * 2 ** 20;
 
 /** GET and LIST: from the caches where that is correct, else from the store's past revisions. */
 export class Reads {
   readonly #store: Store;
   readonly #hub: CacheHub;
   readonly #barrier: ReadBarrier;
+  /** Lists of past revisions read the store one after the other: each holds a page of values while it does. */
+  #lastPastList: Promise<unknown> = Promise.resolve();
 
   constructor(store: Store, hub: CacheHub, barrier: ReadBarrier) {
     this.#store = store;
@@ -43,8 +51,10 @@ export class Reads {
 
   async get(row: ResourceRow, namespace: string, name: string, resourceVersion?: string): Promise<StoredObject> {
     await this.reach(resourceVersion);
-    const stored = this.#hub.cacheOf(row).get(cacheKey(namespace, name));
-    if (stored === undefined) throw notFound(row.handle, name);
+    const cache = this.#hub.cacheOf(row);
+    const key = cacheKey(namespace, name);
+    const stored = cache.get(key);
+    if (stored === undefined) throw cache.unreadableAt(key)?.error() ?? notFound(row.handle, name);
     return viewOf(stored, row);
   }
 
@@ -71,6 +81,7 @@ export class Reads {
     }
     await this.reach(query.resourceVersion);
     const { revision } = this.#hub;
+    if (query.skipUnreadable !== true) requireReadable(cache, selection);
     return this.#page(selection, await this.#fromCache(cache, selection), revision, limit, '');
   }
 
@@ -145,10 +156,13 @@ export class Reads {
     token: ContinueToken | undefined,
   ): Promise<ListPage> {
     if (revision <= this.#hub.revision && cache.lastRevision <= revision) {
+      requireReadable(cache, selection);
       return this.#page(selection, await this.#fromCache(cache, selection), revision, limit, token?.start ?? '');
     }
     try {
-      return await this.#listFromStore(cache, selection, revision, limit, token);
+      const page = this.#lastPastList.then(() => this.#listFromStore(cache, selection, revision, limit, token));
+      this.#lastPastList = page.then(ignore, ignore);
+      return await page;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       if (error.code === 'compacted') {
@@ -169,32 +183,46 @@ export class Reads {
   ): Promise<ListPage> {
     const prefix = `${registryPrefix}${cache.row.storage}/${selection.namespace === '' ? '' : `${selection.namespace}/`}`;
     const rangeEnd = Buffer.from(`${prefix.slice(0, -1)}0`);
-    let key = Buffer.from(prefix + (token?.start ?? ''));
-    const plain = selection.labels === undefined && selection.fields === undefined;
+    const first = Buffer.from(prefix + (token?.start ?? ''));
+    const cut = registryPrefix.length + cache.row.storage.length + 1;
     const selected: StoredObject[] = [];
     let count = 0;
-    for (;;) {
-      const page = await this.#store.range({
-        key,
-        rangeEnd,
-        revision,
-        limit: limit > 0 ? Math.max(limit + 1, plain ? 0 : 500) : 1000,
-      });
+    let copiedBytes = 0;
+    let pageLength = limit;
+    for await (const page of storePages(this.#store, first, rangeEnd, revision)) {
       if (count === 0) count = page.count;
-      const cut = registryPrefix.length + cache.row.storage.length + 1;
-      const states = page.kvs.map((kv) => decodeKeyValue(cache.row, kv.key.toString('latin1', cut), kv));
+      const states = page.kvs.flatMap((kv) => {
+        const key = kv.key.toString('latin1', cut);
+        const cached = cache.get(key);
+        const state = cached?.revision === kv.modRevision ? cached : decodeKeyValue(cache.row, key, kv);
+        if (!(state instanceof UnreadableObject)) return [state];
+        if (maySelect(selection, state)) throw state.error();
+        return [];
+      });
       if (looksAtConverted(selection)) await viewsOf(states, selection.row);
       for (const stored of states) {
-        if (selects(selection, stored)) selected.push(stored);
-        if (limit > 0 && selected.length > limit) break;
+        if (!selects(selection, stored)) continue;
+        selected.push(stored);
+        if (limit > 0 && selected.length > pageLength) break;
+        if (stored !== cache.get(stored.key)) copiedBytes += stored.size;
+        if (copiedBytes <= pastPageBytes) continue;
+        if (limit > 0) pageLength = selected.length;
+        else if (stored !== cache.get(stored.key)) stored.pack();
       }
-      const last = page.kvs[page.kvs.length - 1];
-      if (!page.more || last === undefined || (limit > 0 && selected.length > limit)) break;
-      key = Buffer.concat([last.key, Buffer.from([0])]);
+      if (limit > 0 && selected.length > pageLength) break;
     }
-    const result = await this.#page(selection, selected, revision, limit, '');
-    return result.remaining === undefined ? result : { ...result, remaining: count - limit };
+    const result = await this.#page(selection, selected, revision, pageLength, '');
+    return result.remaining === undefined ? result : { ...result, remaining: count - pageLength };
   }
+}
+
+/** The caller of a list gets its result; the next list only waits for it. */
+function ignore(): void {}
+
+/** Fails with 500 when the selection may hold an object that cannot be read. */
+export function requireReadable(cache: ResourceCache, { namespace, name }: Selection): void {
+  const unreadable = cache.unreadableIn(namespace, name);
+  if (unreadable !== undefined) throw unreadable.error();
 }
 
 function firstFrom(sorted: readonly StoredObject[], key: string): number {

@@ -2,8 +2,10 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Logger } from '../../log/logger.ts';
 import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
+import { memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { CacheHub } from './cache-hub.ts';
+import { CacheUsage } from './cache-usage.ts';
 import { Contention } from './contention.ts';
 import { type DeleteRequest, Deletion } from './deletion.ts';
 import { EventLeases } from './event-leases.ts';
@@ -11,6 +13,7 @@ import { ObjectStore } from './object-store.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import { type ListPage, type ListQuery, Reads } from './reads.ts';
 import { Reservations } from './reservations.ts';
+import { StorageLimit } from './storage-limit.ts';
 import { Watches } from './watches.ts';
 import type { TrackFields, WriteRequest } from './write-request.ts';
 import { Writes } from './writes.ts';
@@ -22,6 +25,7 @@ export class Registry {
   #rows: readonly ResourceRow[];
   readonly store: Store;
   readonly hub: CacheHub;
+  readonly limit: StorageLimit;
   readonly objects: ObjectStore;
   readonly reads: Reads;
   readonly watches: Watches;
@@ -37,14 +41,17 @@ export class Registry {
     readonly rows: readonly ResourceRow[];
     readonly admission: AdmissionChain;
     readonly track?: TrackFields;
+    readonly maxStoredBytes: number;
     readonly logger: Logger;
   }) {
-    const { store, rows, admission, logger } = options;
+    const { store, rows, admission, maxStoredBytes, logger } = options;
     this.#rows = rows;
     this.store = store;
     this.admission = admission;
-    this.hub = new CacheHub(store, rows, logger);
-    this.objects = new ObjectStore(store, this.hub);
+    // A limit that the administrator has raised holds with its reserves, whatever the heap.
+    this.hub = new CacheHub(store, rows, logger, new CacheUsage(Math.max(memoryBudget.overload, 2 * maxStoredBytes)));
+    this.limit = new StorageLimit(this.hub, maxStoredBytes, logger);
+    this.objects = new ObjectStore(store, this.hub, this.limit);
     this.reads = new Reads(store, this.hub, new ReadBarrier(store));
     this.watches = new Watches(this.hub, this.reads);
     this.reservations = new Reservations((revision) => this.hub.waitFor(revision, 10_000));

@@ -1,6 +1,8 @@
 import type { ResourceRow } from '../resources/resource-row.ts';
+import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
 import { SortedObjects } from './sorted-objects.ts';
 import type { StoredObject } from './stored-object.ts';
+import { UnreadableObject } from './unreadable-object.ts';
 
 /** One change of one object, as the history keeps it and watchers are told of it. */
 export interface CacheEvent {
@@ -14,6 +16,14 @@ export interface CacheEvent {
   readonly bytes: number;
 }
 
+/** What a key holds from a revision on. */
+export interface CacheChange {
+  readonly key: string;
+  readonly revision: number;
+  /** Undefined: deleted. */
+  readonly object: StoredObject | UnreadableObject | undefined;
+}
+
 export type CacheListener = (events: readonly CacheEvent[]) => void;
 
 /** History younger than this is kept while there are no more than `maxHistory` events; `minHistory` are kept however old. */
@@ -22,6 +32,8 @@ const minHistory = 1024;
 const maxHistory = 50_000;
 /** Whatever their number: one large object that is written again and again would fill any heap. */
 export const maxHistoryBytes = 64 * 2 ** 20;
+/** What an event costs besides the text that it holds. */
+const eventOverheadBytes = 512;
 
 /**
  * Every object of one stored resource in memory, in key order, with the recent changes: what reads, lists and watches
@@ -30,6 +42,11 @@ export const maxHistoryBytes = 64 * 2 ** 20;
 export class ResourceCache {
   readonly row: ResourceRow;
   readonly #byKey = new Map<string, StoredObject>();
+  /** They are not among the others. `last`: the state that watchers know, for the event of the next change. */
+  readonly #unreadable = new Map<string, { readonly object: UnreadableObject; readonly last?: StoredObject }>();
+  readonly #unreadableListeners = new Set<(object: UnreadableObject) => void>();
+  readonly #usage: CacheUsage;
+  #storedBytes = 0;
   readonly #sorted = new SortedObjects();
   /** Undefined before `#historyStart`. */
   #history: (CacheEvent | undefined)[] = [];
@@ -42,8 +59,41 @@ export class ResourceCache {
   /** Bumped by each change: memoised list bodies hold as long as it stands. */
   generation = 0;
 
-  constructor(row: ResourceRow) {
+  constructor(row: ResourceRow, usage: CacheUsage = new CacheUsage()) {
     this.row = row;
+    this.#usage = usage;
+  }
+
+  /** This cache's part of `CacheUsage.storedBytes`. */
+  get storedBytes(): number {
+    return this.#storedBytes;
+  }
+
+  /** This cache's part of `CacheUsage.historyBytes`. */
+  get historyBytes(): number {
+    return this.#historyBytes + (this.#history.length - this.#historyStart) * eventOverheadBytes;
+  }
+
+  get unreadable(): UnreadableObject[] {
+    return [...this.#unreadable.values()].map(({ object }) => object);
+  }
+
+  unreadableAt(key: string): UnreadableObject | undefined {
+    return this.#unreadable.get(key)?.object;
+  }
+
+  /** One that is in a namespace (empty: in any), and has the name if one is given. */
+  unreadableIn(namespace: string, name?: string): UnreadableObject | undefined {
+    for (const { object } of this.#unreadable.values()) {
+      if ((namespace === '' || object.namespace === namespace) && (name ?? object.name) === object.name) return object;
+    }
+    return undefined;
+  }
+
+  /** `listener` runs when something unreadable is written, after the events before it. */
+  onUnreadable(listener: (object: UnreadableObject) => void): () => void {
+    this.#unreadableListeners.add(listener);
+    return () => this.#unreadableListeners.delete(listener);
   }
 
   get size(): number {
@@ -101,12 +151,21 @@ export class ResourceCache {
   }
 
   /** Replaces everything by what the store held at `revision`; `objects` in key order. */
-  load(objects: StoredObject[], revision: number): void {
+  load(objects: readonly (StoredObject | UnreadableObject)[], revision: number): void {
     this.#byKey.clear();
+    this.#usage.unreadableCount -= this.#unreadable.size;
+    this.#unreadable.clear();
+    this.#grow(-this.#storedBytes);
     for (const object of objects) {
-      this.#byKey.set(object.key, object);
+      if (object instanceof UnreadableObject) this.#unreadable.set(object.key, { object });
+      else {
+        this.#byKey.set(object.key, object);
+        this.#grow(costOf(object));
+      }
     }
-    this.#sorted.load(objects);
+    this.#usage.unreadableCount += this.#unreadable.size;
+    this.#sorted.load([...this.#byKey.values()]);
+    this.#usage.historyBytes -= this.historyBytes;
     this.#history = [];
     this.#historyBytes = 0;
     this.#historyStart = 0;
@@ -115,35 +174,66 @@ export class ResourceCache {
     for (const listener of [...this.#resetListeners]) listener();
   }
 
-  /** Applies changes (of whole revisions, in order) and tells the listeners. `object` undefined: deleted. */
-  apply(changes: readonly { key: string; revision: number; object: StoredObject | undefined }[], now: number): void {
+  /** Applies changes (of whole revisions, in order) and tells the listeners. */
+  apply(changes: readonly CacheChange[], now: number): void {
     const events: CacheEvent[] = [];
+    let unreadable: UnreadableObject[] | undefined;
     for (const { key, revision, object } of changes) {
-      const previous = this.#byKey.get(key);
+      const cached = this.#byKey.get(key);
+      const before = cached === undefined ? this.#takeUnreadable(key) : undefined;
+      const previous = cached ?? before?.last;
       const bytes = previous?.size ?? 0;
-      this.#historyBytes += bytes;
-      if (object !== undefined) {
+      if (cached !== undefined) this.#grow(-costOf(cached));
+      if (object !== undefined && !(object instanceof UnreadableObject)) {
         this.#byKey.set(key, object);
         this.#sorted.put(object);
-        events.push({
-          type: previous === undefined ? 'ADDED' : 'MODIFIED',
-          object,
-          previous,
-          revision,
-          time: now,
-          bytes,
-        });
-      } else if (previous !== undefined) {
-        this.#byKey.delete(key);
-        this.#sorted.remove(key);
-        events.push({ type: 'DELETED', object: previous.withRevision(revision), previous, revision, time: now, bytes });
+        this.#grow(costOf(object));
+        const type = previous === undefined ? 'ADDED' : 'MODIFIED';
+        events.push({ type, object, previous, revision, time: now, bytes });
+        continue;
       }
+      this.#byKey.delete(key);
+      this.#sorted.remove(key);
+      if (object !== undefined) {
+        this.#unreadable.set(key, { object, last: previous });
+        this.#usage.unreadableCount++;
+        unreadable ??= [];
+        unreadable.push(object);
+        continue;
+      }
+      const last = previous ?? before?.object.nameOnly();
+      if (last === undefined) continue;
+      const deleted = last.withRevision(revision);
+      events.push({ type: 'DELETED', object: deleted, previous: last, revision, time: now, bytes: 2 * bytes });
     }
-    if (events.length === 0) return;
     this.generation++;
-    for (const event of events) this.#history.push(event);
-    this.#trim(now);
-    for (const listener of [...this.#listeners]) listener(events);
+    if (events.length > 0) {
+      for (const event of events) {
+        this.#history.push(event);
+        this.#historyBytes += event.bytes;
+        this.#usage.historyBytes += event.bytes + eventOverheadBytes;
+      }
+      this.#trim(now);
+      for (const listener of [...this.#listeners]) listener(events);
+    }
+    for (const object of unreadable ?? []) for (const listener of [...this.#unreadableListeners]) listener(object);
+  }
+
+  /** Drops the oldest events until the history has shrunk by so many bytes, or is empty. */
+  dropHistory(bytes: number): void {
+    const wanted = Math.max(this.historyBytes - bytes, 0);
+    while (this.historyBytes > wanted) this.#dropOldestRevision();
+  }
+
+  #takeUnreadable(key: string) {
+    const found = this.#unreadable.get(key);
+    if (this.#unreadable.delete(key)) this.#usage.unreadableCount--;
+    return found;
+  }
+
+  #grow(bytes: number): void {
+    this.#storedBytes += bytes;
+    this.#usage.storedBytes += bytes;
   }
 
   #trim(now: number): void {
@@ -153,17 +243,26 @@ export class ResourceCache {
       if (oldest === undefined) break;
       const isWanted = length <= minHistory || (length <= maxHistory && oldest.time > now - freshMs);
       if (isWanted && this.#historyBytes <= maxHistoryBytes) break;
-      // Never between two changes of one revision.
-      const revision = oldest.revision;
-      while (this.#history[this.#historyStart]?.revision === revision) {
-        this.#historyBytes -= this.#history[this.#historyStart]!.bytes;
-        this.#history[this.#historyStart++] = undefined;
-      }
-      this.#historyFloor = revision;
+      this.#dropOldestRevision();
     }
+  }
+
+  /** The history never begins between two changes of one revision. */
+  #dropOldestRevision(): void {
+    const { revision } = this.#history[this.#historyStart]!;
+    while (this.#history[this.#historyStart]?.revision === revision) {
+      const { bytes } = this.#history[this.#historyStart]!;
+      this.#historyBytes -= bytes;
+      this.#usage.historyBytes -= bytes + eventOverheadBytes;
+      this.#history[this.#historyStart++] = undefined;
+    }
+    this.#historyFloor = revision;
     if (this.#historyStart > 4096 && this.#historyStart * 2 > this.#history.length) {
       this.#history = this.#history.slice(this.#historyStart);
       this.#historyStart = 0;
     }
   }
 }
+
+/** What an object counts as against `--max-stored-bytes`. */
+export const costOf = ({ size }: StoredObject): number => size + objectOverheadBytes;

@@ -76,10 +76,15 @@ export function beforeConversion(selection: Selection): Selection {
   return { ...selection, labels: undefined, fields: undefined, id };
 }
 
+/** Whether an object of that namespace and name is selected, as far as those tell. */
+export function maySelect(selection: Selection, object: Pick<StoredObject, 'namespace' | 'name'>): boolean {
+  if (selection.namespace !== '' && object.namespace !== selection.namespace) return false;
+  return selection.name === undefined || object.name === selection.name;
+}
+
 /** Whether a stored object (of the stored version) is selected. */
 export function selects(selection: Selection, stored: StoredObject): boolean {
-  if (selection.namespace !== '' && stored.namespace !== selection.namespace) return false;
-  if (selection.name !== undefined && stored.name !== selection.name) return false;
+  if (!maySelect(selection, stored)) return false;
   const { row, labels: wantedLabels, fields: wantedFields } = selection;
   if (wantedLabels === undefined && wantedFields === undefined) return true;
   const { labels, fields } = stored.viewAs(row).selectableBy(row);

@@ -40,6 +40,22 @@ new Gauge({
   },
 });
 
+const storageGauges: readonly [name: string, help: string, valueOf: (registry: Registry) => number][] = [
+  ['balsa_stored_bytes', 'What the stored objects count as against the limit.', ({ hub }) => hub.usage.storedBytes],
+  ['balsa_stored_bytes_limit', 'The limit past which creates are refused.', ({ limit }) => limit.maxBytes],
+  ['balsa_unreadable_objects', 'Objects that cannot be decrypted or decoded.', ({ hub }) => hub.usage.unreadableCount],
+];
+for (const [name, help, read] of storageGauges) {
+  new Gauge({
+    name,
+    help,
+    registers: [metrics],
+    collect() {
+      for (const registry of registries.keys()) this.set(read(registry));
+    },
+  });
+}
+
 new Gauge({
   name: 'aggregator_unavailable_apiservice',
   help: '1 for an APIService that is not available, 0 for the others.',

@@ -1,6 +1,7 @@
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
-import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
+import { type ByteText, bytesOf, byteText, byteTextOf, readByteText } from '../codec/byte-text.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { inPresentForm } from '../codec/present-form.ts';
 import { copyJson, type JsonObject } from '../patch/json-value.ts';
@@ -37,7 +38,7 @@ const backslash = 0x5c;
 const open = 0x7b;
 const close = 0x7d;
 
-/** Where the JSON object that begins at `from` ends; the end of the text when it is damaged. */
+/** Where the JSON object that begins at `from` ends. */
 function endOfObject(json: ByteText, from: number): number {
   let depth = 0;
   for (let at = from; at < json.length; at++) {
@@ -64,6 +65,8 @@ export function cacheKey(namespace: string, name: string): string {
 }
 
 const freshMs = 10;
+/** A buffer costs the heap about as much as a shorter text does. */
+const shortestPacked = 256;
 const recent: StoredObject[] = [];
 
 /** What selectors look at. */
@@ -88,7 +91,10 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   readonly row: ResourceRow;
   readonly key: string;
   readonly revision: number;
-  #text: ByteText;
+  /** About how long its text is. */
+  readonly size: number;
+  /** A buffer: compressed, see `pack`. */
+  #held: ByteText | Buffer;
   #spliced = false;
   /** An object takes several times the memory of its text: it is kept for as long as someone uses it. */
   #object: WeakRef<T> | undefined;
@@ -107,7 +113,8 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.row = row;
     this.key = key;
     this.revision = revision;
-    this.#text = text;
+    this.#held = text;
+    this.size = text.length;
     this.#isOwn = object !== undefined;
     this.#fresh = object;
     // Now, while the text as it is stored is young garbage: a first list of all would leave as much of it in the old heap as there are objects.
@@ -128,9 +135,16 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     return this.key.slice(this.key.indexOf('/') + 1);
   }
 
-  /** About how long its text is. */
-  get size(): number {
-    return this.#text.length;
+  get #text(): ByteText {
+    const held = this.#held;
+    return typeof held === 'string' ? held : byteTextOf(inflateRawSync(held));
+  }
+
+  /** Moves the text out of the heap, compressed; each use then pays for a copy. For a store that is larger than the heap. */
+  pack(): void {
+    if (typeof this.#held !== 'string' || this.size < shortestPacked) return;
+    // A copy: zlib returns a view of a much larger buffer.
+    this.#held = Buffer.from(deflateRawSync(bytesOf(this.#held), { level: 1 }));
   }
 
   /** The decoded object, with its resource version. Shared: never change it. */
@@ -176,23 +190,19 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     return `${partialHead}${json.slice(from, endOfObject(json, from))}}`;
   }
 
-  /** Damaged text reads as an object that has a name and nothing else, so that it can be deleted. */
   #parse(): T {
-    const parsed = parseObject(this.row, readByteText(this.#text));
-    if (parsed !== undefined) return parsed as T;
-    this.#spliced = true;
-    const { name, namespace } = this;
-    const metadata = { name, ...(namespace === '' ? {} : { namespace }), resourceVersion: String(this.revision) };
-    const object = typeFirst(this.row, { metadata }) as T;
-    this.#text = byteText(JSON.stringify(object));
-    return object;
+    // Only custom resources have numbers that long.
+    const parse = isCustomDefinition(this.row.handle.definition) ? parseExact : JSON.parse;
+    return parse(readByteText(this.#text)) as T;
   }
 
   /** The JSON text that a client gets. */
   get json(): ByteText {
     // Revision 0: a dry run's result, never stored. Not in our form: written by another program (an API server on a shared store).
     if (!this.#spliced && this.revision > 0) {
-      this.#text = byteText(stringifyExact(typeFirst(this.row, this.object)));
+      const wasPacked = typeof this.#held !== 'string';
+      this.#held = byteText(stringifyExact(typeFirst(this.row, this.object)));
+      if (wasPacked) this.pack();
     }
     this.#spliced = true;
     return this.#text;
@@ -205,7 +215,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     if (this.row.normalizeStored !== undefined || !text.startsWith(prefix)) return false;
     const more = text.charCodeAt(prefix.length) === close ? '' : ',';
     // Joined, it is one string, and not a tree that holds on to the former.
-    this.#text = [prefix, `"resourceVersion":"${this.revision}"${more}`, text.slice(prefix.length)].join('');
+    this.#held = [prefix, `"resourceVersion":"${this.revision}"${more}`, text.slice(prefix.length)].join('');
     return true;
   }
 
@@ -269,15 +279,4 @@ function typeFirst({ handle }: ResourceRow, object: KubernetesObject): Kubernete
     if (name !== 'kind' && name !== 'apiVersion' && name !== 'metadata') ordered[name] = (object as JsonObject)[name];
   }
   return ordered;
-}
-
-function parseObject(row: ResourceRow, text: string): KubernetesObject | undefined {
-  try {
-    // Only custom resources have numbers that long.
-    const parse = isCustomDefinition(row.handle.definition) ? parseExact : JSON.parse;
-    const object = parse(text) as KubernetesObject;
-    return typeof object.metadata === 'object' && object.metadata !== null ? object : undefined;
-  } catch {
-    return undefined; // the caller serves what can be known of it
-  }
 }

@@ -10,22 +10,18 @@ import { fromStoredDefinition } from '../customresources/stored-definition.ts';
 import { isEnvelope } from '../protobuf/envelope.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 
-const [open, close, newline] = [0x7b, 0x7d, 0x0a];
+const [open, close] = [0x7b, 0x7d];
 
-export const looksLikeObject = (value: Buffer): boolean =>
-  value[0] === open ? value.at(-1) === close || value.at(-1) === newline : isEnvelope(value);
-
-/** The JSON of a value. `onDamage` is told why one that has to be decoded cannot be. */
-export function textOfValue(row: ResourceRow, value: Buffer, onDamage?: (error: unknown) => void): ByteText {
-  if (value[0] === open && value.at(-1) === close) return byteTextOf(value);
-  // Those say in which version they are stored, and get their defaults as they are read.
-  if (isCustomDefinition(row.handle.definition)) return byteTextOf(value).trimEnd();
+/** The JSON of a value; undefined when it is no object. */
+export function textOfValue(row: ResourceRow, value: Buffer): ByteText | undefined {
   try {
-    return byteText(stringifyExact(adopted(row, value)));
-  } catch (error) {
-    onDamage?.(error);
-    // Its reader finds no JSON, and serves what lets it be deleted.
-    return '';
+    // Custom resources say in which version they are stored, and get their defaults as they are read.
+    const isAsServed = value[0] === open && (value.at(-1) === close || isCustomDefinition(row.handle.definition));
+    const text = isAsServed ? byteTextOf(value).trimEnd() : byteText(stringifyExact(adopted(row, value)));
+    const { metadata } = JSON.parse(text) as KubernetesObject;
+    return typeof metadata === 'object' && metadata !== null ? text : undefined;
+  } catch {
+    return undefined; // The parser's message would quote the value, which may be a Secret.
   }
 }
 

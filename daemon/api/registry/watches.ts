@@ -1,9 +1,16 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
-import { timeout, toApiError, tooLargeResourceVersion, tooOldResourceVersion } from '../status-errors.ts';
+import { expired, timeout, toApiError, tooLargeResourceVersion, tooOldResourceVersion } from '../status-errors.ts';
 import type { CacheHub } from './cache-hub.ts';
-import { parseRevision, type Reads } from './reads.ts';
-import { beforeConversion, looksAtConverted, type SelectedEvent, type Selection, selectEvent } from './selection.ts';
+import { parseRevision, type Reads, requireReadable } from './reads.ts';
+import {
+  beforeConversion,
+  looksAtConverted,
+  maySelect,
+  type SelectedEvent,
+  type Selection,
+  selectEvent,
+} from './selection.ts';
 import { viewsOf } from './stored-object.ts';
 import { missedOf, stateOf, WatchStart } from './watch-beginning.ts';
 import { type WatchBatch, WatchGroups } from './watch-groups.ts';
@@ -15,6 +22,8 @@ export interface WatchQuery {
   /** Default: whether the watch is from no version in particular. */
   readonly sendInitialEvents?: boolean;
   readonly timeoutSeconds?: number;
+  /** Says nothing of an object while it cannot be read, instead of failing. */
+  readonly skipUnreadable?: boolean;
 }
 
 export interface WatchSink {
@@ -71,6 +80,9 @@ export class Watches {
     }
     if (this.#stopping || !this.#hub.ready) throw timeout('the server is shutting down', 1);
 
+    const isStrict = query.skipUnreadable !== true;
+    if (isStrict) requireReadable(cache, selection);
+
     // From here to the join nothing else runs: what the watch begins with and what follows have no gap between them.
     const missed = from > 0 ? cache.since(from) : [];
     if (!wantsState && missed === undefined) {
@@ -86,6 +98,7 @@ export class Watches {
       over = true;
       start.stop();
       leave();
+      leaveUnreadable();
       clearInterval(bookmarks);
       clearTimeout(deadline);
       this.#open.delete(end);
@@ -99,7 +112,13 @@ export class Watches {
       onBatch: (batch) => {
         if (!start.onBatch(batch)) end();
       },
-      onReset: () => end(),
+      onReset: () => end(hasSkipped ? expired('objects that could not be read may be readable now') : undefined),
+    });
+    let hasSkipped = cache.unreadableIn(selection.namespace, selection.name) !== undefined;
+    const leaveUnreadable = cache.onUnreadable((object) => {
+      if (!maySelect(selection, object)) return;
+      if (isStrict) end(object.error());
+      hasSkipped = true;
     });
     this.#open.add(end);
     const bookmark = (): void => {

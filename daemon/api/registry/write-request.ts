@@ -27,6 +27,8 @@ export interface WriteRequest {
   readonly isUntracked?: boolean;
   /** As the client has sent them, for admission. */
   readonly options?: object | undefined;
+  /** A client has named the object to delete: it goes even if it cannot be read. Controllers never say so. */
+  readonly deletesUnreadable?: boolean;
   /** Who leads no more must not write any more. */
   readonly fence?: Fence | undefined;
 }

@@ -1,6 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { OwnerReference } from '../../apimachinery/types/meta-v1.ts';
+import type { ApiClient } from '../../client/api-client.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { MetadataFeed } from '../metadata-feed.ts';
@@ -38,6 +39,8 @@ class GarbageCollector {
   readonly #graph: OwnerGraph;
   readonly #absent = new AbsentOwners();
   readonly #feeds = new Map<string, MetadataFeed>();
+  /** Resources whose last list has failed: the graph may lack some of their objects. */
+  readonly #unlisted = new Set<string>();
   readonly #toDelete: WorkQueue;
   readonly #toOrphan: WorkQueue;
   #stopped = false;
@@ -69,15 +72,50 @@ class GarbageCollector {
     for (const [name, feed] of this.#feeds) {
       if (served.has(name)) continue;
       this.#feeds.delete(name);
+      this.#unlisted.delete(name);
       void feed.stop();
     }
-    const { client, clock, logger } = this.#context;
+    const { clock, logger } = this.#context;
     const handler = {
       onSeen: (resource: Resource, object: KubernetesObject) => this.#queue(this.#graph.upsert(resource, object)),
       onGone: (_: Resource, uid: string) => this.#removed(uid),
     };
     for (const [name, resource] of served) {
-      if (!this.#feeds.has(name)) this.#feeds.set(name, new MetadataFeed(client, resource, handler, clock, logger));
+      if (this.#feeds.has(name)) continue;
+      this.#feeds.set(name, new MetadataFeed(this.#feedClient(name), resource, handler, clock, logger));
+    }
+  }
+
+  /** What a feed needs of a client. It lists metadata only, and notes a list that fails. */
+  #feedClient(name: string): ApiClient {
+    const { client } = this.#context;
+    const reader: Pick<ApiClient, 'list' | 'watch'> = {
+      watch: (resource, options) => client.watch(resource, options),
+      list: async (resource, options) => {
+        try {
+          const list = await client.list(resource, { ...options, metadataOnly: true });
+          this.#unlisted.delete(name);
+          return list;
+        } catch (error) {
+          if (!isNotServed(error)) this.#unlisted.add(name);
+          throw error;
+        }
+      },
+    };
+    return reader as ApiClient;
+  }
+
+  /** Adds to the graph what the failing feeds may have missed of an owner's dependents. Throws when that cannot be known. */
+  async #findUnlistedDependents(owner: GraphNode): Promise<void> {
+    if (this.#unlisted.size === 0) return;
+    for (const resource of this.#context.settings.resources()) {
+      if (!this.#unlisted.has(`${resource.group}/${resource.resource}`)) continue;
+      if (owner.namespace !== undefined && !resource.namespaced) continue;
+      const { items } = await this.#context.client.list(resource, { namespace: owner.namespace, metadataOnly: true });
+      for (const object of items) {
+        const isDependent = object.metadata?.ownerReferences?.some(({ uid }) => uid === owner.uid) === true;
+        if (isDependent) this.#queue(this.#graph.upsert(resource, object));
+      }
     }
   }
 
@@ -130,6 +168,7 @@ class GarbageCollector {
   }
 
   async #finishForeground(node: GraphNode): Promise<void> {
+    await this.#findUnlistedDependents(node);
     const blocking = [...(node.dependents ?? [])].filter((dependent) => blocks(dependent, node));
     if (blocking.length === 0) return this.#removeFinalizer(node, foregroundFinalizer);
     for (const dependent of blocking) if (!dependent.deletingDependents) this.#toDelete.add(dependent.uid);
@@ -220,6 +259,8 @@ class GarbageCollector {
     await this.#allListed();
     const owner = this.#graph.get(uid);
     if (owner === undefined) return;
+    // A dependent that kept its reference would be deleted once it is seen.
+    await this.#findUnlistedDependents(owner);
     for (const dependent of [...(owner.dependents ?? [])]) {
       const latest = await this.#fetch(dependent);
       if (latest !== undefined) await this.#dropReferences(dependent, latest, new Set([uid]));
@@ -264,6 +305,10 @@ class GarbageCollector {
 /** Events own nothing, are owned by nobody, and are many. */
 function isIgnored(resource: Resource): boolean {
   return isSecondEventsGroup(resource) || (resource.group === '' && resource.resource === 'events');
+}
+
+function isNotServed(error: unknown): boolean {
+  return isApiError(error, 'NotFound') || isApiError(error, 'MethodNotAllowed');
 }
 
 function keyFor(node: GraphNode): { namespace?: string; name: string } {

@@ -52,6 +52,7 @@ export async function deleteAllContent(
       errors.push(
         `unexpected items still remain in namespace: ${namespace} for gvr: ${gvr(resource)}: ${messageOf(error)}`,
       );
+      if (isPods(resource)) break;
     }
   }
   return { counts, finalizers, errors, estimateSeconds };
@@ -87,7 +88,7 @@ async function deleteResource(client: ApiClient, resource: Resource, namespace: 
 }
 
 async function listMetadata(client: ApiClient, resource: Resource, namespace: string): Promise<KubernetesObject[]> {
-  return (await client.list(resource, { namespace })).items;
+  return (await client.list(resource, { namespace, metadataOnly: true })).items;
 }
 
 export function groupResource(resource: Resource): string {

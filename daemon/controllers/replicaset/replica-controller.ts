@@ -23,6 +23,8 @@ import { replicaStatus } from './replica-status.ts';
 
 /** The most pods created or deleted for one owner in one round. */
 const burstReplicas = 500;
+/** The most bytes of pods that are being created for one owner at a time. */
+const batchBytes = 2 * 2 ** 20;
 
 export function startReplicaSetController(context: ControllerContext, workers: number): void {
   new ReplicaController(context, replicaSetKind, workers);
@@ -110,14 +112,16 @@ class ReplicaController<T extends KubernetesObject> {
     const template = this.#kind.template(owner);
     if (template === undefined) return undefined;
     this.#expectations.expectCreations(key, count);
-    const { successes, error } = await slowStart(count, async () => {
+    const createPod = async (): Promise<void> => {
       try {
         await this.#podControl.create(owner, podFromTemplate(template, owner, this.#kind.resource));
       } catch (error) {
         if (!isNamespaceTerminating(error)) throw error;
         this.#expectations.creationObserved(key);
       }
-    });
+    };
+    const largestBatch = Math.ceil(batchBytes / JSON.stringify(template).length);
+    const { successes, error } = await slowStart(count, createPod, largestBatch);
     // Neither those that failed nor those never tried will be seen by the informer.
     for (let i = successes; i < count; i++) this.#expectations.creationObserved(key);
     return error;

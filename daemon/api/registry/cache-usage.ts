@@ -1,0 +1,18 @@
+import { memoryBudget } from '../memory-budget.ts';
+
+/** What an object costs besides its text: its entries in the caches, indexes and queues of the server and its controllers. */
+export const objectOverheadBytes = 1024;
+
+/** What the caches of one server hold together. Each cache adds its own changes. */
+export class CacheUsage {
+  /** The objects' text, and `objectOverheadBytes` for each. */
+  storedBytes = 0;
+  historyBytes = 0;
+  unreadableCount = 0;
+  /** See `memoryBudget.overload`. */
+  readonly overloadBytes: number;
+
+  constructor(overloadBytes: number = memoryBudget.overload) {
+    this.overloadBytes = overloadBytes;
+  }
+}

@@ -1,0 +1,177 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import t, { type Test } from 'tap';
+import { configmaps, secrets } from '../apimachinery/types/resources.ts';
+import { createSharedInformers } from '../client/shared-informers.ts';
+import { controllerRows } from '../controllers/controller-table.ts';
+import { startControllers } from '../controllers/controllers.ts';
+import { createLogger } from '../log/logger.ts';
+import { MemoryStore } from '../store/memory.ts';
+import { overlayStore } from '../store/overlay-store.ts';
+import type { Store } from '../store/store.ts';
+import { TestingHttp } from './testing-http.ts';
+import { startTestingServer } from './testing-server.ts';
+
+const logger = createLogger('test', 'silent');
+const admin = { name: 'test', groups: ['system:masters'] };
+const inDefault = '/api/v1/namespaces/default';
+
+async function until(condition: () => unknown): Promise<void> {
+  while (!(await condition())) await delay(20);
+}
+
+function encrypting(t: Test, resource: string): string {
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-unreadable-'));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const providers = [{ aesgcm: { keys: [{ name: 'one', secret: Buffer.alloc(32, 1).toString('base64') }] } }];
+  const type = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' };
+  writeFileSync(
+    join(directory, 'keys'),
+    JSON.stringify({ ...type, resources: [{ resources: [resource], providers }] }),
+  );
+  return join(directory, 'keys');
+}
+
+async function serve(store: Store, encryptionConfig?: string) {
+  const server = await startTestingServer({ store, logLevel: 'silent', settings: { encryptionConfig } });
+  const http = new TestingHttp(server);
+  return { server, http, client: server.api.clientFor(admin), stop: () => http.close().then(server.stop) };
+}
+
+t.test('a Secret whose key is missing is an error until the key is back or it is deleted', async (t) => {
+  const [store, keys] = [new MemoryStore(), encrypting(t, 'secrets')];
+  const before = await serve(store, keys);
+  for (const name of ['a', 'b']) await before.http.post(`${inDefault}/secrets`, { metadata: { name } });
+  await before.stop();
+
+  const { http, client, server, stop } = await serve(store);
+  const path = `${inDefault}/secrets/a`;
+  const object = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } };
+  const { revision } = await store.status();
+  await http.post('/api/v1/namespaces/kube-public/secrets', object);
+  const answers = {
+    get: await http.get(path),
+    list: await http.get('/api/v1/secrets'),
+    selected: await http.get(`${inDefault}/secrets?labelSelector=x`),
+    past: await http.get(`${inDefault}/secrets?resourceVersionMatch=Exact&resourceVersion=${revision}`),
+    watch: await http.get(`${inDefault}/secrets?watch=true`),
+    update: await http.send('PUT', path, object),
+    patch: await http.patch(path, 'merge-patch+json', {}),
+    apply: await http.patch(`${path}?fieldManager=m`, 'apply-patch+yaml', object),
+    create: await http.post(`${inDefault}/secrets`, object),
+    'delete all': await http.delete(`${inDefault}/secrets`),
+    'delete if': await http.send('DELETE', path, { preconditions: { uid: '1' } }),
+  };
+  for (const [verb, answer] of Object.entries(answers))
+    t.match(answer, { code: 500, body: { message: /"default\/a" cannot be decrypted.*key "one"/ } }, verb);
+  await t.rejects(client.delete(secrets, { namespace: 'default', name: 'a' }), { code: 500 }, "a controller's delete");
+  t.equal((await http.get('/api/v1/namespaces/kube-public/secrets')).body.items.length, 1, 'other namespaces');
+  t.equal((await http.get(`${inDefault}/secrets?fieldSelector=metadata.name%3Dc`)).code, 200, 'other names');
+  t.equal((await http.get('/livez')).code, 200);
+  for (const check of ['/readyz?verbose', '/readyz/storage-readable'])
+    t.match(await http.get(check), {
+      code: 500,
+      text: /\[-\]storage-readable failed: secrets "default\/a".*default\/b/,
+    });
+  const user = new TestingHttp({ ...server, admin: server.clientCertificate('user', []) });
+  t.match((await user.get('/readyz?verbose')).text, /storage-readable failed: reason withheld/);
+  await user.close();
+
+  t.equal((await http.delete(`${inDefault}/secrets/b`)).code, 200);
+  t.equal((await http.get(`${inDefault}/secrets/b`)).code, 404);
+  await stop();
+  const after = await serve(store, keys);
+  t.equal((await after.http.get(path)).code, 200);
+  t.equal((await after.http.get(`${inDefault}/secrets`)).body.items.length, 1);
+  await after.stop();
+});
+
+t.test('a server starts when it can read nothing', async (t) => {
+  const store = new MemoryStore();
+  await (await serve(store, encrypting(t, '*.*'))).stop();
+  const { http, stop } = await serve(store);
+  t.teardown(stop);
+  t.equal((await http.get('/api/v1/namespaces/default')).code, 500);
+  t.match((await http.get('/readyz/storage-readable')).text, /more: .* and those in the log/);
+});
+
+t.test('a key that comes back is used without a restart', async (t) => {
+  const memory = new MemoryStore();
+  const key = Buffer.from('/registry/secrets/default/a');
+  await memory.put({ key, value: Buffer.from('k8s:enc:aesgcm:v1:one:sealed') });
+  let opened: Buffer | undefined;
+  const store = overlayStore(memory, {
+    async range(request) {
+      const result = await memory.range(request);
+      const kvs = result.kvs.map((kv) => (opened !== undefined && kv.key.equals(key) ? { ...kv, value: opened } : kv));
+      return { ...result, kvs };
+    },
+  });
+  const { http, client, stop } = await serve(store);
+  const informers = createSharedInformers(client, logger);
+  t.teardown(() => informers.stop().then(stop));
+  const { lister } = informers.informer(secrets);
+  await informers.start();
+  t.equal(lister.size, 0);
+  opened = Buffer.from('{"kind":"Secret","apiVersion":"v1","metadata":{"name":"a","namespace":"default"}}');
+  await until(() => lister.size === 1);
+  await until(async () => (await http.get('/readyz')).code === 200);
+  t.equal((await http.get(`${inDefault}/secrets/a`)).code, 200);
+});
+
+t.test('damage under a running server deletes nothing', async (t) => {
+  const store = new MemoryStore();
+  const { http, client, stop } = await serve(store);
+  const informers = createSharedInformers(client, logger);
+  const rows = controllerRows.filter(({ name }) => /garbage.?collector|^namespace/.test(name) && !/pod/.test(name));
+  const known = informers.informer(secrets).lister;
+  const options = { clientFor: () => client, informers, logger, rootCa: '', clusterPodCidr: '', rows };
+  const controllers = await startControllers(options);
+  t.teardown(() =>
+    controllers
+      .stop()
+      .then(() => informers.stop())
+      .then(stop),
+  );
+  const damage = (key: string) => store.put({ key: Buffer.from(`/registry/${key}`), value: Buffer.from('{"meta}') });
+  const inApp = '/api/v1/namespaces/app';
+  const owned = (name: string, kind: string, owner: { name?: string; uid?: string }) => ({
+    metadata: { name, ownerReferences: [{ apiVersion: 'v1', kind, name: owner.name, uid: owner.uid }] },
+  });
+  await http.post('/api/v1/namespaces', { metadata: { name: 'app' } });
+  const { metadata: owner } = (await http.post(`${inApp}/secrets`, { metadata: { name: 'owner' } })).body;
+  await http.post(`${inApp}/configmaps`, owned('before', 'Secret', owner));
+  const watch = client.watch(secrets, { namespace: 'app' })[Symbol.asyncIterator]();
+  await watch.next();
+  await damage('secrets/app/owner');
+  t.match((await watch.next()).value, { type: 'ERROR', object: { code: 500, message: /cannot be decoded/ } });
+  await watch.return?.();
+  await http.post(`${inApp}/configmaps`, owned('after', 'Secret', owner));
+
+  await http.post(`${inApp}/configmaps`, { metadata: { name: 'parent' } });
+  await http.send('DELETE', `${inApp}/configmaps/parent`, { propagationPolicy: 'Orphan' });
+  // The collector has had its turn when it has removed an object whose owner is really absent.
+  await http.post(`${inApp}/configmaps`, owned('garbage', 'Secret', { name: 'absent', uid: 'absent' }));
+  await until(async () => (await http.get(`${inApp}/configmaps/garbage`)).code === 404);
+  const names = async () =>
+    (await client.list(configmaps, { namespace: 'app' })).items.map(({ metadata }) => metadata.name);
+  t.same(await names(), ['after', 'before', 'parent'], 'the unreadable Secret may be a dependent to be orphaned');
+  t.ok(known.get('app/owner'), 'an informer keeps the last state');
+
+  await http.delete(inApp);
+  await until(async () => JSON.stringify((await http.get(inApp)).body.status).includes('cannot be decoded'));
+  t.equal((await http.get(`${inApp}/secrets/owner`)).code, 500, 'the namespace waits for it');
+  await http.delete(`${inApp}/secrets/owner`);
+  await until(async () => (await http.get(inApp)).code === 404);
+  t.notOk(known.get('app/owner'));
+
+  await damage('validatingwebhookconfigurations/guard');
+  await damage('apiextensions.k8s.io/customresourcedefinitions/boxes.example.com');
+  await until(async () => (await http.get('/apis/example.com/v1/boxes')).code === 500);
+  const create = async () => (await http.post(`${inDefault}/configmaps`, { metadata: { name: 'a' } })).code;
+  t.equal(await create(), 500, 'an unreadable webhook configuration lets nothing through');
+  await http.delete('/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/guard');
+  await until(async () => (await create()) === 201);
+});
