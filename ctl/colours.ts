@@ -1,3 +1,5 @@
+import { controlSequence } from './terminal.ts';
+
 const codes = { red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36 } as const;
 export type Colour = keyof typeof codes;
 export const colourNames = Object.keys(codes) as readonly Colour[];
@@ -6,4 +8,5 @@ export const colourNames = Object.keys(codes) as readonly Colour[];
 export const coloured = (stream: { readonly isTTY?: boolean }): boolean =>
   stream.isTTY === true && (process.env['NO_COLOR'] ?? '') === '';
 
-export const paint = (colour: Colour, text: string): string => `\x1b[${codes[colour]}m${text}\x1b[0m`;
+export const paint = (colour: Colour, text: string): string =>
+  controlSequence(`\x1b[${codes[colour]}m`) + text + controlSequence('\x1b[0m');

@@ -1,6 +1,10 @@
+import { escapeControls } from './terminal.ts';
+
 /** Rows as kubectl prints them: columns three spaces apart, headings in capitals, no space at a line's end. */
 export function formatColumns(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  const lines = [headings.map((heading) => heading.toUpperCase()), ...rows];
+  const lines = [headings.map((heading) => heading.toUpperCase()), ...rows].map((line) =>
+    line.map((cell) => escapeControls(cell).replaceAll('\n', '\\n')),
+  );
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => (line[column] ?? '').length)));
   return lines
     .map(

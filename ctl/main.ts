@@ -1,7 +1,10 @@
 import { CommanderError } from 'commander';
 import { exitCodes, explainFailure } from './exit-codes.ts';
 import { program } from './program.ts';
+import { guardTerminal } from './terminal.ts';
 
+guardTerminal(process.stdout);
+guardTerminal(process.stderr);
 try {
   await program.parseAsync();
 } catch (error) {

@@ -1,8 +1,11 @@
 import { formatBytes } from './columns.ts';
+import { controlSequence } from './terminal.ts';
 
 const width = 30;
 /** Milliseconds between two drawings. */
 const interval = 100;
+
+const clearLine = (): string => controlSequence('\r\x1b[K');
 
 export interface Progress {
   add(bytes: number): void;
@@ -25,10 +28,10 @@ export function showProgress(what: string, expected: () => number): Progress {
       done += bytes;
       if (!shown || performance.now() - drawn < interval) return;
       drawn = performance.now();
-      process.stderr.write(`\r\x1b[K${progressLine(what, done, expected())}`);
+      process.stderr.write(`${clearLine()}${progressLine(what, done, expected())}`);
     },
     end() {
-      if (shown) process.stderr.write('\r\x1b[K');
+      if (shown) process.stderr.write(clearLine());
     },
   };
 }

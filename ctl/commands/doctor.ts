@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { parsePrefix } from '../../daemon/proxy/nftables/addresses.ts';
+import { type Colour, paint } from '../colours.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
@@ -17,7 +18,7 @@ interface DoctorFlags {
   readonly output?: string;
 }
 
-const colours: Record<Verdict, string> = { ok: '\x1b[32m', warning: '\x1b[33m', failure: '\x1b[31m' };
+const colours: Record<Verdict, Colour> = { ok: 'green', warning: 'yellow', failure: 'red' };
 const labels: Record<Verdict, string> = { ok: 'OK', warning: 'warning', failure: 'FAILURE' };
 
 /** A line for each finding, and a second, indented, that says what to do. */
@@ -25,7 +26,7 @@ export function printFindings(findings: readonly Finding[], coloured: boolean): 
   const width = Math.max(...findings.map((finding) => finding.check.length));
   const lines = findings.flatMap(({ check, verdict, found, advice }) => {
     const label = labels[verdict].padEnd(7);
-    const line = `${coloured ? `${colours[verdict]}${label}\x1b[0m` : label}  ${check.padEnd(width)}  ${found}\n`;
+    const line = `${coloured ? paint(colours[verdict], label) : label}  ${check.padEnd(width)}  ${found}\n`;
     return advice === '' ? [line] : [line, `${' '.repeat(width + 11)}-> ${advice}\n`];
   });
   const count = (verdict: Verdict): number => findings.filter((finding) => finding.verdict === verdict).length;

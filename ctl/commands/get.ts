@@ -120,8 +120,11 @@ export function addGet(program: Command): void {
           type: of.isOne ? '' : reply.type,
         });
       };
-      const showWhole = (body: unknown): string =>
-        whole?.(forPeople(body, flags.showManagedFields ?? false), template) ?? '';
+      const showWhole = (body: unknown): string | Buffer => {
+        const text = whole?.(forPeople(body, flags.showManagedFields ?? false), template) ?? '';
+        // A script gets values as they are; only a terminal has control characters escaped.
+        return process.stdout.isTTY ? text : Buffer.from(text);
+      };
 
       return withServer(program, async (client) => {
         const answers = await Promise.all(requests.map((request) => ask(client, request)));

@@ -87,7 +87,7 @@ export function addLogs(program: Command): void {
         const labelSelector = flags.selector ?? (await selectorOf(client, pod ?? '', namespace));
         const show = flags.output === 'json' ? json : behindNames(coloured(process.stdout));
         await podsLogs(client, { namespace, labelSelector }, request, {
-          write: (line) => process.stdout.write(show(line)),
+          write: (line) => process.stdout.write(process.stdout.isTTY ? show(line) : Buffer.from(show(line))),
           error: (line) => process.stderr.write(line),
         });
       });
