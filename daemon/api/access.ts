@@ -16,7 +16,6 @@ import {
   alwaysDeny,
   privilegedGroups,
 } from './authorization/authorizer.ts';
-import { ingressCertificates } from './authorization/ingress-certificates.ts';
 import { accessReviewTtlMs, WebhookAuthorizer } from './authorization/webhook.ts';
 import type { ResourceCache } from './registry/resource-cache.ts';
 
@@ -70,7 +69,7 @@ export function authenticatorsOf(
 /** Throws when mode Webhook has no server to ask. */
 export function authorizersOf(
   { modes = ['Node', 'RBAC'], accessWebhook }: AccessOptions,
-  own: { readonly node: Authorizer; readonly rbac: Authorizer },
+  own: { readonly node: Authorizer; readonly rbac: Authorizer; readonly ingress: Authorizer },
   logger: Logger,
 ): AuthorizerChain {
   const webhook = (): Authorizer => {
@@ -84,5 +83,5 @@ export function authorizersOf(
     RBAC: () => own.rbac,
     Webhook: webhook,
   };
-  return new AuthorizerChain([privilegedGroups, ingressCertificates, ...modes.map((mode) => byMode[mode]())]);
+  return new AuthorizerChain([privilegedGroups, own.ingress, ...modes.map((mode) => byMode[mode]())]);
 }

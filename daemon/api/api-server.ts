@@ -29,6 +29,7 @@ import { legacyTokens } from './authentication/legacy-token.ts';
 import { RequestHeaderAuthenticator } from './authentication/request-header.ts';
 import { ServiceAccountTokens, serviceAccountTokens } from './authentication/service-account-token.ts';
 import type { AuthorizerChain } from './authorization/authorizer.ts';
+import { ingressCertificates } from './authorization/ingress-certificates.ts';
 import { NodeAuthorizer } from './authorization/node.ts';
 import { RbacAuthorizer } from './authorization/rbac.ts';
 import { reviews } from './authorization/reviews.ts';
@@ -216,7 +217,11 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     clusterRoleBindings: cacheOf(rbacGroup, 'clusterrolebindings'),
   });
   const access = options.access ?? {};
-  const authorizer: AuthorizerChain = authorizersOf(access, { node: new NodeAuthorizer(cacheOf), rbac }, logger);
+  const authorizer: AuthorizerChain = authorizersOf(
+    access,
+    { node: new NodeAuthorizer(cacheOf), rbac, ingress: ingressCertificates(cacheOf) },
+    logger,
+  );
 
   const webhookClient: WebhookClient = new WebhookClient(registry);
   const admissionVariables: AdmissionVariables = new AdmissionVariables(registry, authorizer);

@@ -2,14 +2,7 @@ import { isConditionTrue } from '../apimachinery/conditions.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
-import {
-  endpointslices,
-  ingressclasses,
-  ingresses,
-  nodes,
-  secrets,
-  services,
-} from '../apimachinery/types/resources.ts';
+import { endpointslices, ingressclasses, ingresses, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
@@ -20,6 +13,7 @@ import { SyncLoop } from '../proxy/sync-loop.ts';
 import { Haproxy } from './haproxy.ts';
 import { isOurs, servingLabel } from './ingress-class.ts';
 import { desiredRouting, type Problem } from './routing.ts';
+import { TlsSecrets } from './tls-secrets.ts';
 
 export interface IngressOptions {
   /** Acts as `system:serviceaccount:kube-system:balsa-ingress`. */
@@ -61,6 +55,7 @@ export async function startIngress(options: IngressOptions): Promise<{ stop(): P
   const ingressInformer = informers.informer(ingresses);
   const classInformer = informers.informer(ingressclasses);
   const nodeInformer = informers.informer(nodes, { labelSelector: servingLabel });
+  const tlsSecrets = new TlsSecrets(client, logger, () => loop.request());
   let watched: Watched | undefined;
   let synced = false;
   let told = new Set<string>();
@@ -107,12 +102,13 @@ export async function startIngress(options: IngressOptions): Promise<{ stop(): P
     if (!synced) return;
     const classes = classInformer.lister.list();
     const ours = ingressInformer.lister.list().filter((ingress) => isOurs(ingress, classes));
+    await tlsSecrets.follow(ours);
     if (ours.length === 0) {
       tell([]);
       if (haproxy.running) await haproxy.stop();
       return;
     }
-    watched ??= await watchBackends(client, logger, () => loop.request());
+    watched ??= await watchBackends(client, tlsSecrets, logger, () => loop.request());
     const routing = watched.routing(ours);
     tell(routing.problems);
     await haproxy.apply(routing);
@@ -129,7 +125,7 @@ export async function startIngress(options: IngressOptions): Promise<{ stop(): P
       for (const stop of unsubscribe) stop();
       clearTimeout(retry);
       await loop.stop();
-      await Promise.all([informers.stop(), watched?.informers.stop()]);
+      await Promise.all([informers.stop(), watched?.informers.stop(), tlsSecrets.follow([])]);
       await haproxy.stop();
       await recorder.flush();
     },
@@ -158,18 +154,21 @@ function onChange<T extends KubernetesObject>(
   });
 }
 
-async function watchBackends(client: ApiClient, logger: Logger, changed: () => void): Promise<Watched> {
+async function watchBackends(
+  client: ApiClient,
+  tlsSecrets: TlsSecrets,
+  logger: Logger,
+  changed: () => void,
+): Promise<Watched> {
   const informers = createSharedInformers(client, logger);
   const serviceInformer = informers.informer(services);
   const sliceInformer = informers.informer(endpointslices);
-  const secretInformer = informers.informer(secrets, { fieldSelector: 'type=kubernetes.io/tls' });
   sliceInformer.addIndex(byService, (slice: EndpointSlice) => {
     const name = slice.metadata.labels?.[serviceNameLabel];
     return name === undefined ? [] : [`${slice.metadata.namespace}/${name}`];
   });
   onChange(serviceInformer, changed);
   onChange(sliceInformer, changed);
-  onChange(secretInformer, changed);
   await informers.start();
   return {
     informers,
@@ -178,7 +177,7 @@ async function watchBackends(client: ApiClient, logger: Logger, changed: () => v
         ingresses: ours,
         service: (key) => serviceInformer.lister.get(key),
         slicesOf: (key) => sliceInformer.lister.byIndex(byService, key),
-        secret: (key) => secretInformer.lister.get(key),
+        secret: (key) => tlsSecrets.get(key),
       }),
   };
 }

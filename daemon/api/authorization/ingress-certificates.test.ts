@@ -1,9 +1,9 @@
 import t from 'tap';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
-import { secrets } from '../../apimachinery/types/resources.ts';
+import { ingressclasses, ingresses, secrets } from '../../apimachinery/types/resources.ts';
 import { startTestingServer } from '../testing-server.ts';
 
-t.test('a node that serves Ingresses reads TLS secrets and no others', async (t) => {
+t.test('a node that serves Ingresses reads the TLS secrets that they name, and no others', async (t) => {
   const server = await startTestingServer();
   t.teardown(() => server.stop());
   const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
@@ -19,12 +19,26 @@ t.test('a node that serves Ingresses reads TLS secrets and no others', async (t)
   await admin.create(secrets, secret('certificate', 'kubernetes.io/tls', { 'tls.crt': '', 'tls.key': '' }));
   await admin.create(secrets, secret('password', 'Opaque', { password: 'eA==' }));
 
-  const seen = await ingress.list(secrets, { fieldSelector: 'type=kubernetes.io/tls' });
-  t.same(
-    seen.items.map(({ metadata }) => metadata.name),
-    ['certificate'],
-  );
-  const refused = /can only list and watch secrets of type kubernetes\.io\/tls/;
+  const read = async (name: string, namespace = 'default') =>
+    (await ingress.list(secrets, { namespace, fieldSelector: `metadata.name=${name},type=kubernetes.io/tls` })).items;
+  const refused = /can only list and watch secrets of type kubernetes\.io\/tls that a served Ingress names/;
+  const serve = (name: string, ingressClassName: string) =>
+    admin.create(ingresses, {
+      metadata: { namespace: 'default', name },
+      spec: {
+        ingressClassName,
+        tls: [{ secretName: 'certificate' }, { secretName: 'password' }],
+        defaultBackend: { service: { name: 'web', port: { number: 80 } } },
+      },
+    });
+  await admin.create(ingressclasses, { metadata: { name: 'balsa' }, spec: { controller: 'balsa.io/haproxy' } });
+  await serve('elsewhere', 'nginx');
+  await t.rejects(read('certificate'), refused, 'named by an Ingress of another controller');
+  await serve('ours', 'balsa');
+  t.equal((await read('certificate')).length, 1);
+  t.same(await read('password'), [], 'named, but of another type');
+  await t.rejects(read('certificate', 'kube-system'), refused);
+  await t.rejects(ingress.list(secrets, { fieldSelector: 'type=kubernetes.io/tls' }), refused);
   await t.rejects(ingress.list(secrets), refused);
   await t.rejects(ingress.list(secrets, { fieldSelector: 'type!=kubernetes.io/tls' }), refused);
   await t.rejects(ingress.get(secrets, { namespace: 'default', name: 'certificate' }), refused);
