@@ -18,6 +18,7 @@ import { startNetwork } from './network/network.ts';
 import { writeNetworkRecord } from './network/network-record.ts';
 import { startNetworkPolicy } from './network/policy/network-policy.ts';
 import { startProxy } from './proxy/proxy.ts';
+import { reservedBy } from './proxy/reserved-addresses.ts';
 
 /** How long a node may take to become Ready before the log says, each time that long, what it waits for. */
 const readyPatienceMs = 10_000;
@@ -102,6 +103,7 @@ export async function startAgent(
       nodeIps,
       clusterPodCidr: config.podCidr,
       backend: config.proxyMode,
+      reserved: reservedBy(config, nodeIps),
       health: { host: config.bindAddress, port: config.proxyHealthPort },
       logger: log('proxy'),
     }),

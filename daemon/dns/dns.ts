@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Registry } from 'prom-client';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../log/logger.ts';
-import { metrics as processMetrics } from '../metrics/metrics.ts';
 import { serveMetrics } from '../metrics/metrics-server.ts';
 import { addServiceAddress, keepServiceAddress } from '../network/service-address.ts';
 import { AnswerCache } from './answer-cache.ts';
@@ -38,6 +38,7 @@ export interface Dns {
 
 const metricsPort = 9153;
 const longestRetry = 30_000;
+const registry = new Registry();
 let sharedMetrics: DnsMetrics | undefined;
 
 /**
@@ -47,7 +48,7 @@ let sharedMetrics: DnsMetrics | undefined;
 export async function startDns(options: DnsOptions): Promise<Dns> {
   const { client, listen, logger } = options;
   const provideService = options.provideService ?? true;
-  sharedMetrics ??= createDnsMetrics(processMetrics);
+  sharedMetrics ??= createDnsMetrics(registry);
   const informers = options.informers ?? createSharedInformers(client, logger);
   const view = new InformedClusterView(informers);
   let ready = false;
@@ -89,7 +90,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     logger.info({ host: listen.host, port: listening.port }, 'cluster DNS answers');
     // The Service names this port.
     const metricsServer = provideService
-      ? await serveMetrics({ host: listen.host, port: metricsPort, registry: processMetrics, logger })
+      ? await serveMetrics({ host: listen.host, port: metricsPort, registry, logger })
       : undefined;
     return {
       port: listening.port,

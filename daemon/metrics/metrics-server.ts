@@ -1,10 +1,12 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
 import type { Logger } from '../log/logger.ts';
+import { processMetricsText } from './metrics.ts';
 
 export interface MetricsServerOptions {
   readonly host: string;
   readonly port: number;
+  /** The component's own: these ports ask for no credentials. */
   readonly registry: Registry;
   /** Further paths and the text they answer with. */
   readonly pages?: Readonly<Record<string, () => string>>;
@@ -20,10 +22,10 @@ export async function serveMetrics(options: MetricsServerOptions): Promise<{ clo
     if (page !== undefined) {
       response.end(page());
     } else if (path === '/metrics') {
-      registry.metrics().then(
-        (text) => {
+      Promise.all([processMetricsText(), registry.metrics()]).then(
+        (texts) => {
           response.setHeader('Content-Type', registry.contentType);
-          response.end(text);
+          response.end(texts.join(''));
         },
         (error: unknown) => {
           logger.error({ err: error }, 'metrics cannot be collected');

@@ -1,12 +1,13 @@
 import { createServer, type Server } from 'node:http';
+import { Registry } from 'prom-client';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../log/logger.ts';
-import { metrics as processMetrics } from '../metrics/metrics.ts';
 import { serveMetrics } from '../metrics/metrics-server.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../network/sysctls.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
@@ -14,6 +15,7 @@ import { HealthCheckServers, healthzListener, ProxyHealth } from './health-serve
 import { watchKernel } from './kernel-watch.ts';
 import { createProxyMetrics, type ProxyMetrics } from './metrics.ts';
 import { loadNetlink, type Netlink } from './netlink.ts';
+import type { Reserved } from './reserved-addresses.ts';
 import { ServiceRoutes } from './service-routes.ts';
 import { internalEndpoints, type RuleBackend, type ServiceRules } from './service-rules.ts';
 import { ServiceTable } from './service-table.ts';
@@ -29,6 +31,7 @@ export interface ProxyOptions {
   /** One CIDR, or two separated by a comma in a dual-stack cluster. */
   readonly clusterPodCidr: string;
   readonly backend: ProxyMode;
+  readonly reserved?: Reserved;
   /** Where `/healthz` and `/livez` are; null: nowhere. Default: port 10256 of all addresses. */
   readonly health?: { readonly host: string; readonly port: number } | null;
   /** Where `/metrics` and `/proxyMode` are; null: nowhere. Default: port 10249 of localhost. */
@@ -53,13 +56,14 @@ export interface Proxy {
 const changeTriggerAnnotation = 'endpoints.kubernetes.io/last-change-trigger-time';
 const excludeFromLoadBalancersTaint = 'ToBeDeletedByClusterAutoscaler';
 
+const registry = new Registry();
 let sharedMetrics: ProxyMetrics | undefined;
 
 /** The service proxy of this node, in the network namespace of this process. Its rules stay when it stops. */
 export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   const { client, logger, nodeName, nodeIps } = options;
   const netlink = options.netlink ?? loadNetlink();
-  sharedMetrics ??= createProxyMetrics(processMetrics);
+  sharedMetrics ??= createProxyMetrics(registry);
   const metrics = sharedMetrics;
   const backend = await selectBackend(options.backend, {
     netlink,
@@ -72,7 +76,11 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
 
   const health = new ProxyHealth();
   const healthChecks = new HealthCheckServers(logger, health);
-  const table = new ServiceTable({ nodeName, zone: '', nodeIps });
+  const recorder = createEventRecorder(client, { component: 'kube-proxy', host: nodeName, logger });
+  const onRefused = (service: Service, what: string): void =>
+    recorder.event(service, 'Warning', 'AddressReserved', `${what} is not served: the cluster itself needs it`);
+  const { reserved } = options;
+  const table = new ServiceTable({ nodeName, zone: '', nodeIps }, reserved && { reserved, onRefused });
   let programmed: ServiceRules = { ports: new Map() };
   let triggers: number[] = [];
   let nodeEligible = true;
@@ -208,7 +216,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
       ? undefined
       : await serveMetrics({
           ...(options.metricsServer ?? { host: '127.0.0.1', port: 10_249 }),
-          registry: processMetrics,
+          registry,
           pages: { '/proxyMode': () => backend.name, '/healthz': () => 'ok' },
           logger,
         });

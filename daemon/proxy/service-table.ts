@@ -1,7 +1,17 @@
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
+import { type Reserved, withoutReserved } from './reserved-addresses.ts';
 import { healthCheckOf, type NodeTopology, serviceNameLabel, serviceRules } from './service-port-rules.ts';
 import type { HealthCheck, ServicePortRule, ServiceRules } from './service-rules.ts';
+
+/** Its endpoints are the servers. */
+const apiService = 'default/kubernetes';
+
+/** Keeps Services off the cluster's own addresses and ports. */
+export interface Guard {
+  readonly reserved: Reserved;
+  onRefused(service: Service, what: string): void;
+}
 
 const zoneLabel = 'topology.kubernetes.io/zone';
 
@@ -19,7 +29,11 @@ export class ServiceTable {
   readonly #healthChecks = new Map<string, HealthCheck>();
   #ports: ReadonlyMap<string, ServicePortRule> = new Map();
 
-  constructor(topology: NodeTopology) {
+  readonly #guard: Guard | undefined;
+  #servers: readonly string[] = [];
+
+  constructor(topology: NodeTopology, guard?: Guard) {
+    this.#guard = guard;
     this.#topology = topology;
   }
 
@@ -78,6 +92,7 @@ export class ServiceTable {
   rules(): ServiceRules {
     if (this.#changed.size === 0) return { ports: this.#ports };
     const ports = new Map(this.#ports);
+    if (this.#changed.has(apiService)) this.#followServers();
     for (const key of this.#changed) {
       const before = this.#rulesOf.get(key) ?? [];
       const service = this.#services.get(key);
@@ -85,7 +100,7 @@ export class ServiceTable {
         service === undefined
           ? []
           : serviceRules(service, [...(this.#slices.get(key)?.values() ?? [])], this.#topology).map((rule) =>
-              unchanged(ports.get(rule.key), rule),
+              unchanged(ports.get(rule.key), this.#guarded(service, rule)),
             );
       for (const rule of before) ports.delete(rule.key);
       for (const rule of computed) ports.set(rule.key, rule);
@@ -103,6 +118,19 @@ export class ServiceTable {
   /** As of the last call of `rules`. */
   healthChecks(): readonly HealthCheck[] {
     return [...this.#healthChecks.values()];
+  }
+
+  #followServers(): void {
+    const slices = [...(this.#slices.get(apiService)?.values() ?? [])];
+    this.#servers = slices.flatMap(({ endpoints }) => endpoints?.flatMap(({ addresses }) => addresses) ?? []);
+    for (const [key, { spec }] of this.#services)
+      if (spec?.externalIPs !== undefined || spec?.type === 'LoadBalancer') this.#changed.add(key);
+  }
+
+  #guarded(service: Service, rule: ServicePortRule): ServicePortRule {
+    const guard = this.#guard;
+    if (guard === undefined) return rule;
+    return withoutReserved(rule, guard.reserved, this.#servers, (what) => guard.onRefused(service, what));
   }
 
   #removeSlice(service: string, slice: EndpointSlice): void {

@@ -32,10 +32,10 @@ function write(path: string, content: string | Buffer): void {
 }
 
 /** It ends with the node's namespace. */
-function startRegistry(name: string, http: object): void {
+function startRegistry(name: string, http: object, auth?: object): void {
   const storage = { filesystem: { rootdirectory: join(directory, 'registry') } };
   const config = join(directory, `${name}.yaml`);
-  write(config, JSON.stringify({ version: '0.1', storage, http }));
+  write(config, JSON.stringify({ version: '0.1', storage, http, auth }));
   spawn(...namespace.enter([registryProgram, 'serve', config]), { stdio: 'ignore' }).unref();
 }
 
@@ -59,8 +59,8 @@ async function push(name: string): Promise<void> {
 }
 
 /** Returns what a pod of `image` prints, or why the image was not pulled. */
-async function outcome(name: string, image: string): Promise<string> {
-  await node.kubectl(['run', name, `--image=${image}`, '--restart=Never']);
+async function outcome(name: string, image: string, ...flags: string[]): Promise<string> {
+  await node.kubectl(['run', name, `--image=${image}`, '--restart=Never', ...flags]);
   return eventually(`pod ${name} ends or cannot pull`, async () => {
     const { status } = JSON.parse(await node.kubectl(['get', 'pod', name, '-o', 'json']));
     const waiting = status.containerStatuses?.[0]?.state.waiting;
@@ -100,3 +100,27 @@ for (const { name, place, registry, hosts } of cases)
     write(join(place, registry, 'hosts.toml'), hosts);
     t.equal(await outcome(name, `${registry}/${name}:1`), `${name}\n`);
   });
+
+await t.test('a private image is given only to pods that could pull it, also after a restart', async (t) => {
+  const registry = `${namespace.address}:5001`;
+  const path = join(directory, 'htpasswd');
+  // The bcrypt hash of `secret`.
+  write(path, 'anna:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n');
+  startRegistry('private', { addr: registry }, { htpasswd: { realm: 'private', path } });
+  write(join(places.data, registry, 'hosts.toml'), `server = "http://${registry}"\n[host."http://${registry}"]\n`);
+  await push('private');
+  const image = `${registry}/private:1`;
+  const login = async (name: string, password: string): Promise<string> => {
+    const credentials = [`--docker-server=${registry}`, '--docker-username=anna', `--docker-password=${password}`];
+    await node.kubectl(['create', 'secret', 'docker-registry', name, ...credentials]);
+    return `--overrides={"spec":{"imagePullSecrets":[{"name":"${name}"}]}}`;
+  };
+  t.equal(await outcome('owner', image, await login('right', 'secret')), 'private\n');
+  await node.stop();
+  await node.start();
+  t.match(await outcome('guest', image), /401 Unauthorized|no basic auth credentials/);
+  t.match(await outcome('guesser', image, await login('wrong', 'guess')), /401|[Uu]nauthorized/);
+  const never = '--image-pull-policy=Never';
+  t.match(await outcome('guest-never', image, never), /not present with pull policy of Never/);
+  t.equal(await outcome('colleague', image, never, await login('same', 'secret')), 'private\n', 'without a pull');
+});

@@ -140,13 +140,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await t.test('metrics have the names dashboards know', async (t) => {
     t.same(await get('http://127.0.0.1:10249/proxyMode'), { status: 200, body: 'nftables' });
     const { body: text } = await get('http://127.0.0.1:10249/metrics');
-    t.match((await get(`http://${dnsIp}:9153/metrics`)).body, /^coredns_dns_requests_total/m);
+    const { body: ofDns } = await get(`http://${dnsIp}:9153/metrics`);
+    t.match(ofDns, /^coredns_dns_requests_total/m);
+    t.match(ofDns, /^coredns_dns_request_duration_seconds_count/m);
+    t.notMatch(ofDns, /^(?!coredns_|process_|#|$)/m, 'each port shows its own component');
+    t.notMatch(text, /^(?!kubeproxy_|process_|#|$)/m);
     for (const name of [
       'kubeproxy_sync_proxy_rules_duration_seconds_count',
       'kubeproxy_sync_proxy_rules_last_timestamp_seconds',
       'kubeproxy_network_programming_duration_seconds_count',
-      'coredns_dns_requests_total',
-      'coredns_dns_request_duration_seconds_count',
     ]) {
       t.match(text, new RegExp(`^${name}`, 'm'));
     }

@@ -1,0 +1,74 @@
+import { networkInterfaces } from 'node:os';
+import { formatIp, IpRange, parseIp } from '../apimachinery/ip-range.ts';
+import type { Config } from '../config/config.ts';
+import { vxlanPort } from '../network/routes.ts';
+import type { ServicePortRule } from './service-rules.ts';
+
+/** What the cluster itself needs, and no Service may capture. Ports are written as `6443/TCP`. */
+export interface Reserved {
+  /** Cluster IPs, the API's and the DNS's among them, are allocated, not chosen. */
+  readonly serviceRanges: readonly IpRange[];
+  /** Reserved at every address: any may be a node's. */
+  readonly nodePorts: readonly string[];
+  /** Reserved at the addresses of the servers and of this host. */
+  readonly serverPorts: readonly string[];
+  /** This node's, and the one that the servers share. */
+  readonly addresses: readonly string[];
+}
+
+function canonical(text: string): string {
+  const ip = parseIp(text);
+  return ip === undefined ? text : formatIp(ip);
+}
+
+const hostAddresses = (): string[] =>
+  Object.values(networkInterfaces()).flatMap((link) => link?.map(({ address }) => address) ?? []);
+
+/** Returns `rule` without what it may not capture, and tells `refuse` of each. `servers`: the API servers' addresses. */
+export function withoutReserved(
+  rule: ServicePortRule,
+  reserved: Reserved,
+  servers: readonly string[],
+  refuse: (what: string) => void,
+): ServicePortRule {
+  const port = `${rule.port}/${rule.protocol}`;
+  const isFree = (address: string, external: boolean): boolean => {
+    // The node that announces a load balancer's address has it among its own, and that is no conflict.
+    const others = (): string[] => (external ? hostAddresses() : []);
+    const ip = parseIp(address);
+    const taken =
+      reserved.nodePorts.includes(port) ||
+      (external && ip !== undefined && reserved.serviceRanges.some((range) => range.contains(ip))) ||
+      (reserved.serverPorts.includes(port) &&
+        [...reserved.addresses, ...servers, ...others()].map(canonical).includes(canonical(address)));
+    if (taken) refuse(`${address} port ${port}`);
+    return !taken;
+  };
+  const nodePort = `${rule.nodePort}/${rule.protocol}`;
+  const nodePortTaken =
+    rule.nodePort !== 0 && [reserved.nodePorts, reserved.serverPorts].some((ports) => ports.includes(nodePort));
+  if (nodePortTaken) refuse(`node port ${nodePort}`);
+  return {
+    ...rule,
+    externalIps: rule.externalIps.filter((address) => isFree(address, true)),
+    loadBalancerIps: rule.loadBalancerIps.filter((address) => isFree(address, false)),
+    nodePort: nodePortTaken ? 0 : rule.nodePort,
+  };
+}
+
+export function reservedBy(config: Config, nodeIps: readonly string[]): Reserved {
+  const tcp = (...ports: number[]): string[] => ports.map((port) => `${port}/TCP`);
+  return {
+    serviceRanges: config.serviceCidr.split(',').map((cidr) => new IpRange(cidr)),
+    nodePorts: [...tcp(config.kubeletPort, config.proxyHealthPort), `${vxlanPort}/UDP`],
+    serverPorts: tcp(
+      config.apiPort,
+      config.apiRelayPort,
+      config.storeClientPort,
+      config.storePeerPort,
+      config.controlPort,
+      config.joinPort,
+    ),
+    addresses: [nodeIps, config.apiAddress ?? []].flat(),
+  };
+}
