@@ -1,0 +1,12 @@
+import t from 'tap';
+import { runFuzzer, targets } from '../fuzz/fuzzer.ts';
+
+/** A few seconds for each parser; `npm run fuzz` goes on for longer. */
+t.setTimeout(900_000);
+
+for (const target of targets)
+  await t.test(`${target} survives the fuzzer`, async (t) => {
+    const { passed, output } = runFuzzer(target, ['-runs=10000', '-seed=1'], true);
+    t.ok(passed, 'no finding', passed ? {} : { output: output.slice(-3000) });
+    t.match(output, /new_units_added: +[1-9]/, 'coverage guides it');
+  });
