@@ -1,13 +1,15 @@
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
+import { resetCluster } from './cluster/backup/cluster-reset.ts';
+import { finishReplacement } from './cluster/backup/replace-state.ts';
 import { addCleanOptions, clean } from './cluster/clean.ts';
 import { leave } from './cluster/leave.ts';
-import { doNotRestart, LeftClusterError } from './cluster/left-cluster.ts';
+import { doNotRestart, LeftClusterError, rejoinAdvice } from './cluster/left-cluster.ts';
 import { waitForPlausibleClock } from './cluster/pki/plausible-clock.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
-import { addConfigOptions, ConfigError, loadConfig } from './config/config.ts';
+import { addConfigOptions, type Config, ConfigError, loadConfig } from './config/config.ts';
 import { startFollowingAddress } from './follow-address.ts';
-import { createLogger } from './log/logger.ts';
+import { createLogger, type Logger } from './log/logger.ts';
 import { startNode } from './node.ts';
 import { connectServiceManager } from './systemd/service-manager.ts';
 import { version } from './version.ts';
@@ -18,6 +20,12 @@ const stopTimeoutMs = 30_000;
 let flags: Record<string, unknown> = {};
 
 const command = addCleanOptions(addConfigOptions(new Command('balsad')))
+  .addOption(
+    new Option(
+      '--cluster-reset',
+      'after a majority of the servers is lost: save a snapshot, make this server the only one, then exit',
+    ).conflicts('clean'),
+  )
   .description('Runs one node of a Balsa cluster in the foreground.')
   .version(version)
   .helpCommand(false)
@@ -47,13 +55,27 @@ function fail(message: string, code = 1): never {
   process.exit(code);
 }
 
+async function reset(config: Config, logger: Logger): Promise<void> {
+  const { snapshot, keptIn, removed } = await resetCluster(config, logger);
+  const lines = [
+    `${config.nodeName} is now the only server of its cluster.`,
+    `A snapshot is in ${snapshot}, the store as it was in ${keptIn}.`,
+    'Start balsad without --cluster-reset.',
+    ...(removed.length === 0 ? [] : [`Removed: ${removed.join(', ')}. To use one, ${rejoinAdvice}.`]),
+  ];
+  process.stdout.write(`${lines.join('\n')}\n`);
+}
+
 async function run(): Promise<void> {
   command.parse();
-  const config = loadConfig(flags, process.env);
+  let config = loadConfig(flags, process.env);
   requirePrivileges(config, (['leave', 'clean'] as const).find((name) => flags[name] === true) ?? 'start');
   if (flags['leave'] === true) {
+    if (flags['clusterReset'] === true) throw new ConfigError('leave cannot be used with --cluster-reset');
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
-    process.stdout.write(`${config.nodeName} has left the cluster; balsad --clean removes what is left here\n`);
+    process.stdout.write(
+      `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state and leaves its volumes\n`,
+    );
     return;
   }
   const release = claimRunDir(config.runDir);
@@ -61,6 +83,15 @@ async function run(): Promise<void> {
   const manager = connectServiceManager(process.env, logger);
   if (flags['clean'] === true) {
     await clean(config, logger, flags);
+    release();
+    return;
+  }
+  if (finishReplacement(config.dataDir)) {
+    logger.warn('finished a restore or reset that was interrupted');
+    config = loadConfig(flags, process.env);
+  }
+  if (flags['clusterReset'] === true) {
+    await reset(config, logger);
     release();
     return;
   }

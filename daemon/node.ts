@@ -1,17 +1,22 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { collectDefaultMetrics } from 'prom-client';
 import { startAgent } from './agent.ts';
 import { clientTls, localAccess, type Role, remoteAccess, type Started, servingWith } from './agent-access.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from './api/api-server.ts';
+import { startStep } from './api/bootstrap/start-step.ts';
 import { raiseFence } from './api/registry/fence.ts';
 import { accessOf } from './api-access.ts';
 import { nodes } from './apimachinery/types/resources.ts';
 import type { ApiClient, Identity } from './client/api-client.ts';
 import { writeKubeconfig } from './client/kubeconfig.ts';
 import { createSharedInformers } from './client/shared-informers.ts';
+import { revokeFormerServers } from './cluster/backup/former-servers.ts';
 import { startSnapshotSchedule } from './cluster/backup/snapshot-schedule.ts';
-import { type ControlServerOptions, startControlServer } from './cluster/control/control-server.ts';
+import type { ControlServerOptions } from './cluster/control/control-server.ts';
+import { openControlEarly } from './cluster/control/early-control.ts';
+import type { NodeRemoval } from './cluster/control/node-removal.ts';
 import { labelServers } from './cluster/control-plane-label.ts';
 import { claimDataFormat } from './cluster/data-format.ts';
 import { httpsUrl } from './cluster/https-url.ts';
@@ -20,12 +25,13 @@ import { parseJoinAddress } from './cluster/join/join-call.ts';
 import { joinedCluster, ownClusterError } from './cluster/join/join-client.ts';
 import { startJoinServer } from './cluster/join/join-server.ts';
 import { startLocalApi } from './cluster/join/local-api.ts';
-import { changeMembership, type Membership } from './cluster/join/membership-file.ts';
+import { changeMembership, type Membership, withMembership } from './cluster/join/membership-file.ts';
 import { becomeVoter } from './cluster/join/promotion.ts';
 import { learnSecondFamily } from './cluster/join/second-family.ts';
 import { followServers } from './cluster/join/server-list.ts';
 import { showLeader } from './cluster/leader-lease.ts';
 import { endRemoved, refuseRemoved } from './cluster/left-cluster.ts';
+import { applyNewClusterDefaults, markIfNew } from './cluster/new-cluster.ts';
 import type { KeyPair } from './cluster/pki/certificate.ts';
 import { certifiedAddress } from './cluster/pki/certified-address.ts';
 import { type LivePki, openPki } from './cluster/pki/live-pki.ts';
@@ -58,6 +64,8 @@ const serviceAccount = (name: string): Identity => ({
   groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
 });
 const retryMs = 500;
+/** How long a start waits to hear from the other servers that this one was removed. */
+const membershipCheckTimeoutMs = 1500;
 
 /** Roles that run where the store's leader is: started when this member begins to lead, stopped when it no longer does. */
 function whileLeading(running: RunningStore, start: () => Promise<Role>, logger: Logger): Role & { restart(): void } {
@@ -178,15 +186,7 @@ export async function startNode(configured: Config, logger: Logger, startup: Sta
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);
   const membership = await joinedCluster(configured, logger.child({ component: 'join' }));
-  const config: Config =
-    membership === undefined
-      ? configured
-      : {
-          ...configured,
-          ...membership.settings,
-          role: membership.role,
-          apiAddress: configured.apiAddress ?? membership.apiAddress,
-        };
+  const config = withMembership(configured, membership);
   const roles: { name: string; role: Role }[] = [];
   const started: Started = (name, role) => {
     roles.push({ name, role });
@@ -347,7 +347,34 @@ async function startServer(
     if (startup.signal?.aborted === true) running.refuseRequests();
   });
   if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);
-  started(
+  /** Set once the API server has started. */
+  let removal: NodeRemoval | undefined;
+  const snapshots = started(
+    'snapshots',
+    startSnapshotSchedule({ client: () => removal?.client, store: running, config, logger: log('snapshots') }),
+  );
+  const control = started(
+    'control',
+    openControlEarly({
+      config,
+      snapshots,
+      listen: { host: config.bindAddress, port: config.controlPort },
+      tls: live<ControlServerOptions['tls']>({
+        cert: () => pki.leaves.control.cert,
+        key: () => pki.leaves.control.key,
+        clientCa: () => ca.cert,
+        renewals: () => renewals,
+      }),
+      api: { host: '127.0.0.1', port: config.apiPort, tls: clientWith(pki.leaves.admin) },
+      store: running,
+      isRevoked: removedNodes.isRevoked,
+      removal: () => removal,
+      joinAddress: `${config.nodeIp}:${config.joinPort}`,
+      version,
+      logger: log('control'),
+    }),
+  );
+  const belonging = started(
     'belonging',
     followBelonging({
       pair: pki.leaves.kubelet,
@@ -357,17 +384,23 @@ async function startServer(
           .filter(({ id }) => id !== running.memberId)
           .flatMap(({ peerUrls }) => peerUrls.slice(0, 1)),
       joinPort: config.joinPort,
-      onRemoved: () => endRemoved(config.dataDir),
+      clusterId: running.clusterId,
+      onRemoved: (why) => endRemoved(config.dataDir, why),
       onRanges: (ranges) => learnSecondFamily(config.dataDir, ranges, log('join')),
       logger: log('join'),
     }),
   );
+  const checked = Promise.race([belonging.checked, delay(membershipCheckTimeoutMs)]);
   // Once: who does not vote later was demoted.
   if (membership?.store !== undefined && membership.store.hasVoted !== true) {
     await becomeVoter(running, log('store'), startup.signal);
     changeMembership(config.dataDir, { store: { ...membership.store, hasVoted: true } });
   }
   await waitForQuorum(store, log('store'), startup);
+  // Servers that a reset has left behind may have a quorum among themselves: they must not serve the API or take its address.
+  await checked;
+  refuseRemoved(config.dataDir);
+  await markIfNew(store);
   const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
   const api = started(
     'api',
@@ -461,6 +494,8 @@ async function startServer(
     logger: log('certificates'),
   });
   await ownInformers.start();
+  await startStep(() => applyNewClusterDefaults(store, clientFor(administrator)), log('api'));
+  await startStep(() => revokeFormerServers(store, clientFor(administrator)), log('api'));
 
   const leaderRoles = started(
     'leader roles',
@@ -472,36 +507,15 @@ async function startServer(
     if (ca.cert !== authority) leaderRoles.restart();
     authority = ca.cert;
   });
-  const snapshots = started(
-    'snapshots',
-    startSnapshotSchedule({ client: clientFor(administrator), store: running, config, logger: log('snapshots') }),
-  );
-  started(
-    'control',
-    await startControlServer({
-      config,
-      snapshots,
-      listen: { host: config.bindAddress, port: config.controlPort },
-      tls: live<ControlServerOptions['tls']>({
-        cert: () => pki.leaves.control.cert,
-        key: () => pki.leaves.control.key,
-        clientCa: () => ca.cert,
-        renewals: () => renewals,
-      }),
-      api: { host: '127.0.0.1', port: config.apiPort, tls: clientWith(pki.leaves.admin) },
-      store: running,
-      isRevoked: removedNodes.isRevoked,
-      removal: {
-        client: clientFor(administrator),
-        store: running,
-        forgetServer: (address) => api.forgetServer(address),
-        ownName: config.nodeName,
-      },
-      joinAddress: `${config.nodeIp}:${config.joinPort}`,
-      version,
-      logger: log('control'),
-    }),
-  );
+  removal = {
+    client: clientFor(administrator),
+    store: running,
+    forgetServer: (address) => api.forgetServer(address),
+    ownName: config.nodeName,
+  };
+  // Listed again, so that both stop before the API server, which they use from here on.
+  started('snapshots', snapshots).look();
+  await started('control', control).open();
   started(
     'join',
     await startJoinServer({

@@ -1,9 +1,11 @@
-import { createWriteStream, existsSync, renameSync, rmSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
-import type { ClusterLabel } from '../../daemon/cluster/backup/label.ts';
+import { type ClusterLabel, parseLabel } from '../../daemon/cluster/backup/label.ts';
 import { restoreCluster } from '../../daemon/cluster/backup/restore-cluster.ts';
+import { writeSnapshot } from '../../daemon/cluster/backup/snapshot-directory.ts';
 import { loadConfig } from '../../daemon/config/config.ts';
 import { type SnapshotStatus, snapshotStatus } from '../../daemon/store/snapshot-file.ts';
 import type {
@@ -42,18 +44,11 @@ async function save(client: ControlClient, path: string, withoutKeys: boolean): 
     return pipeline(received(client, withoutKeys), process.stdout as Writable, { end: false });
   }
   if (existsSync(path)) throw new Error(`${path} is there already: choose another name`);
-  const draft = `${path}.part`;
-  try {
-    await pipeline(received(client, withoutKeys), createWriteStream(draft, { mode: 0o600, flush: true }));
-    renameSync(draft, path);
-  } catch (error) {
-    rmSync(draft, { force: true });
-    throw error;
-  }
+  const draft = `${path}.${randomBytes(4).toString('hex')}.part`;
+  await writeSnapshot({ path, draft }, received(client, withoutKeys));
 }
 
-const labelIn = ({ label }: SnapshotStatus): ClusterLabel | undefined =>
-  label === undefined ? undefined : (JSON.parse(label) as ClusterLabel);
+const labelIn = ({ label }: SnapshotStatus): ClusterLabel | undefined => parseLabel(label);
 
 function describe(path: string, summary: SnapshotStatus): string {
   const label = labelIn(summary);
@@ -84,10 +79,11 @@ interface RestoreFlags extends OutputFlags {
   readonly role?: string;
   readonly member: readonly string[];
   readonly clusterToken?: string;
+  readonly replace?: boolean;
 }
 
 async function restore(path: string, flags: RestoreFlags): Promise<void> {
-  const { member, clusterToken, output, ...own } = flags;
+  const { member, clusterToken, replace = false, output, ...own } = flags;
   const config = loadConfig(own, process.env);
   if (!config.role.includes('server')) throw new UsageError('--role: a snapshot is restored to a server');
   const named = member.map((text) => {
@@ -101,19 +97,25 @@ async function restore(path: string, flags: RestoreFlags): Promise<void> {
   if (servers.length > 1 && clusterToken === undefined)
     throw new UsageError('--cluster-token: any text, the same on each of the servers and new for each restore');
   const label = labelIn(await snapshotStatus(path));
-  const { revision } = await restoreCluster({
+  const { revision, keptIn, hints } = await restoreCluster({
     snapshot: path,
     label,
     config,
     servers,
+    replace,
     ...(clusterToken === undefined ? {} : { clusterToken }),
   });
-  tell({ output }, `${config.dataDir} restored at revision ${revision}`, { dataDir: config.dataDir, revision });
+  tell({ output }, `${config.dataDir} restored at revision ${revision}`, { dataDir: config.dataDir, revision, keptIn });
   const notes = [
+    keptIn === undefined ? undefined : `what was there before is kept in ${keptIn}`,
+    ...hints,
+    label !== undefined && !label.servers.includes(config.nodeName)
+      ? `${config.nodeName} was no server of that cluster (${label.servers.join(', ')}): local volumes belong to a node by its name`
+      : undefined,
     label === undefined || label.keys.length === 0
       ? 'the snapshot holds no cluster keys: kubeconfigs, tokens and agents of the old cluster will not be known to the new one'
       : undefined,
-    label?.encrypted === true
+    label?.encrypted === true && label.options === undefined
       ? 'Secrets are encrypted: start balsad with the same --encryption-provider-config as before'
       : undefined,
     `start balsad here${servers.length > 1 ? ' when every server is restored' : ', then let other servers join: balsactl token create --role server'}`,
@@ -124,7 +126,7 @@ async function restore(path: string, flags: RestoreFlags): Promise<void> {
 const scheduleText = (schedule: SnapshotSchedule | undefined): string =>
   schedule === undefined || schedule.everySeconds === 0n
     ? 'no schedule'
-    : `every ${formatAge(Number(schedule.everySeconds))}, the last ${schedule.keep} are kept on each server`;
+    : `every ${formatAge(Number(schedule.everySeconds))}, ${schedule.keep === 0 ? 'all' : `the last ${schedule.keep}`} are kept on each server`;
 
 /** `balsactl snapshot save | status | restore | schedule | list`. */
 export function addSnapshot(program: Command): void {
@@ -158,6 +160,7 @@ export function addSnapshot(program: Command): void {
     .option('--role <roles>', "balsad's --role (default: server,agent)")
     .option('--member <name=address...>', 'every server that is restored from this file (default: this one alone)', [])
     .option('--cluster-token <text>', 'with several members: the same on each, new for each restore')
+    .option('--replace', 'move the store, keys and settings that are there to replaced-<time> in the data directory')
     .addOption(jsonOption())
     .action(restore);
   snapshot
@@ -193,6 +196,7 @@ export function addSnapshot(program: Command): void {
         ]);
         if (rows.length > 0) process.stdout.write(formatColumns(['file', 'size', 'age'], rows));
         process.stderr.write(`${scheduleText(reply.schedule)}\n`);
+        if (reply.failure !== '') process.stderr.write(`warning: the last attempt failed: ${reply.failure}\n`);
       });
     });
 }

@@ -1,6 +1,6 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { Command } from 'commander';
-import type { StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { FailingCheck, StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../call.ts';
 import { formatAge, formatBytes, formatColumns } from '../columns.ts';
 import { atHost, type ConnectionFlags, connect } from '../connection.ts';
@@ -11,20 +11,17 @@ import { roleOf } from './member.ts';
 /** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
 const patience = 3000;
 
-/** What each member that answers says of its own store, by the member's id. */
-async function askMembers(
-  flags: ConnectionFlags,
-  { store, members }: StatusResponse,
-): Promise<ReadonlyMap<bigint, StoreStatus>> {
+/** What each member that answers says of itself, by the member's id. */
+async function askMembers(flags: ConnectionFlags, reply: StatusResponse): Promise<ReadonlyMap<bigint, StatusResponse>> {
   const answers = await Promise.all(
-    members.map(async (member) => {
-      if (store !== undefined && member.id === store.memberId) return store;
+    reply.members.map(async (member) => {
+      if (member.id === reply.store?.memberId) return reply;
       const host = member.clientUrls[0] === undefined ? undefined : new URL(member.clientUrls[0]).hostname;
       if (host === undefined) return undefined;
       const client = connect(atHost(flags, host));
       try {
         const deadline = Date.now() + patience;
-        return (await call<StatusResponse>((done) => client.status({}, new Metadata(), { deadline }, done))).store;
+        return await call<StatusResponse>((done) => client.status({}, new Metadata(), { deadline }, done));
       } catch {
         return undefined; // Shown as a member that does not answer.
       } finally {
@@ -32,8 +29,23 @@ async function askMembers(
       }
     }),
   );
-  return new Map(answers.filter((each) => each !== undefined).map((each) => [each.memberId, each]));
+  return new Map(answers.flatMap((each) => (each?.store === undefined ? [] : [[each.store.memberId, each]])));
 }
+
+interface ServerCheck extends FailingCheck {
+  readonly server: string;
+}
+
+/** The failing `/readyz` checks of every server that answers. */
+function failingChecksOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): ServerCheck[] {
+  return [...new Set([reply, ...answers.values()])].flatMap(({ store, failingChecks }) => {
+    const server = reply.members.find(({ id }) => id === store?.memberId)?.name || '-';
+    return failingChecks.map((check) => ({ server, ...check }));
+  });
+}
+
+const noQuorumHint =
+  'start the other servers; if a majority is lost for good, stop balsad on this one and run balsad --cluster-reset';
 
 /** How many entries of the log a member has not applied, and the space it takes. */
 const storeCells = (store: StoreStatus | undefined, newest: bigint): string[] =>
@@ -41,7 +53,12 @@ const storeCells = (store: StoreStatus | undefined, newest: bigint): string[] =>
     ? ['does not answer', '-']
     : [String(newest - store.raftAppliedIndex), formatBytes(Number(store.diskSize))];
 
-function print(reply: StatusResponse, stores: ReadonlyMap<bigint, StoreStatus>, now: number): string {
+function print(
+  reply: StatusResponse,
+  stores: ReadonlyMap<bigint, StoreStatus>,
+  checks: readonly ServerCheck[],
+  now: number,
+): string {
   const newest = [...stores.values()].reduce((most, { raftIndex }) => (raftIndex > most ? raftIndex : most), 0n);
   const store = reply.store;
   const parts: string[] = [`Balsa ${reply.version}\n`];
@@ -66,6 +83,11 @@ function print(reply: StatusResponse, stores: ReadonlyMap<bigint, StoreStatus>, 
       ),
     );
   }
+  if (checks.length > 0) {
+    const rows = checks.map(({ server, name, reason }) => [server, name, reason]);
+    parts.push('\nAPI: not ready\n', formatColumns(['server', 'check', 'reason'], rows));
+  }
+  if (reply.apiError !== '') return `${parts.join('')}\nNodes and pods: unknown: ${reply.apiError}\n`;
   const nodeStatus = (node: StatusResponse['nodes'][number]): string =>
     `${node.ready ? 'Ready' : 'NotReady'}${node.unschedulable ? ',SchedulingDisabled' : ''}`;
   parts.push(
@@ -95,22 +117,27 @@ function print(reply: StatusResponse, stores: ReadonlyMap<bigint, StoreStatus>, 
   return parts.join('');
 }
 
-/** `balsactl status`: exit code 0 when the store, every node and every pod are well, else 1. */
+/** `balsactl status`: exit code 0 when the store, the API, every node and every pod are well, else 1. */
 export function addStatus(program: Command): void {
   program
     .command('status')
-    .description('the cluster at a glance: store, members, nodes, pods that are not well')
+    .description('the cluster at a glance: store, members, failing API checks, nodes, pods that are not well')
     .addOption(jsonOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {
         const reply = await call<StatusResponse>((done) => client.status({}, done));
-        const stores = await askMembers(program.opts<ConnectionFlags>(), reply);
+        const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
+        const stores = new Map([...answers].map(([id, { store }]) => [id, store!]));
+        const failingChecks = failingChecksOf(reply, answers);
         process.stdout.write(
           flags.output === 'json'
-            ? toJson({ ...reply, stores: [...stores.values()] })
-            : print(reply, stores, Date.now()),
+            ? toJson({ ...reply, failingChecks, stores: [...stores.values()] })
+            : print(reply, stores, failingChecks, Date.now()),
         );
+        if (reply.store?.leaderId === 0n && reply.members.length > 1) process.stderr.write(`hint: ${noQuorumHint}\n`);
         const well =
+          failingChecks.length === 0 &&
+          reply.apiError === '' &&
           (reply.store?.errors.length ?? 0) === 0 &&
           reply.members.every(({ id }) => stores.has(id)) &&
           reply.nodes.every((node) => node.ready) &&

@@ -83,7 +83,9 @@ export async function leave(config: Config, say: (text: string) => void): Promis
   const ca = readAuthority(directory, 'ca');
   const servers = await otherServers(config, { ca, ...asking });
   if (servers.length === 0)
-    throw new Error('this is the only server: the cluster would end with it. If that is meant, run balsad --clean');
+    throw new Error(
+      'this is the only server: the cluster would end with it. To stop it, stop balsad; to give it up, save a snapshot and run balsad --clean --keep-volumes',
+    );
   const channel = credentials.createSsl(Buffer.from(ca), Buffer.from(pair.key), Buffer.from(pair.cert));
   let isRemoved = false;
   for (const server of servers) isRemoved ||= await removedBy(server, config, channel, say);

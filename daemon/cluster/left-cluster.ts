@@ -13,23 +13,34 @@ export class LeftClusterError extends Error {
   override readonly name = 'LeftClusterError';
 }
 
+/** The way back for a node whose identity is of no use any more. */
+export const rejoinAdvice = 'run balsad --clean --keep-volumes on the node and join again';
+
+/** Its first line is the time; a second one may say why. */
 const fileOf = (dataDir: string): string => join(dataDir, 'removed');
 
 /** Marks the data of a node that belongs to no cluster any more, so that it is not started by mistake. */
-export function markRemoved(dataDir: string): void {
-  if (!existsSync(fileOf(dataDir))) writeSecretFile(fileOf(dataDir), `${new Date().toISOString()}\n`);
+export function markRemoved(dataDir: string, why = ''): void {
+  if (!existsSync(fileOf(dataDir)))
+    writeSecretFile(fileOf(dataDir), `${new Date().toISOString()}\n${why && `${why}\n`}`);
 }
 
+const inParentheses = (why: string): string => (why === '' ? '' : ` (${why})`);
+
 /** Ends the daemon of a node that was removed: it can do nothing here any more. */
-export function endRemoved(dataDir: string): void {
-  markRemoved(dataDir);
-  process.stderr.write('balsad: this node was removed from its cluster\n');
+export function endRemoved(dataDir: string, why = ''): void {
+  markRemoved(dataDir, why);
+  process.stderr.write(
+    `balsad: this node was removed from its cluster${inParentheses(why)}: to use it, ${rejoinAdvice}\n`,
+  );
   process.kill(process.pid, 'SIGTERM');
 }
 
 /** Throws when this node was removed from its cluster. */
 export function refuseRemoved(dataDir: string): void {
   if (!existsSync(fileOf(dataDir))) return;
-  const since = readFileSync(fileOf(dataDir), 'utf8').trim();
-  throw new LeftClusterError(`this node left its cluster on ${since}: run balsad --clean before it joins one again`);
+  const [since, why = ''] = readFileSync(fileOf(dataDir), 'utf8').trim().split('\n');
+  throw new LeftClusterError(
+    `this node left its cluster on ${since}${inParentheses(why)}: run balsad --clean --keep-volumes before it joins one again`,
+  );
 }

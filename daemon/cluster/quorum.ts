@@ -7,7 +7,8 @@ const notYet: readonly StoreErrorCode[] = ['timeout', 'no_leader', 'leader_chang
 
 const waiting =
   'waiting for a majority of the servers: are they up, and were the CAs not rotated without this one? ' +
-  'If their addresses have changed, start balsad with --join <new address of another server>';
+  'If their addresses have changed, start balsad with --join <new address of another server>. ' +
+  'If they are lost for good, stop balsad and run balsad --cluster-reset';
 
 /** Resolves once the store answers: a server that is started before the others waits for them, however long that takes. */
 export async function waitForQuorum(

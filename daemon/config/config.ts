@@ -8,6 +8,7 @@ import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir, nthAddress } from './host-facts.ts';
 import { type Config, environmentName, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
+import { readRestoredOptions, restoredOptionsName, type WrittenOptions } from './restored-options.ts';
 
 export type { Config } from './options.ts';
 export { ConfigError } from './parse.ts';
@@ -41,20 +42,25 @@ function readFile(path: string): Record<string, unknown> {
 }
 
 /**
- * The configuration of this node from flags, environment and file, in that order of precedence.
+ * The configuration of this node from flags, environment, file and what a restore has left, in that order of precedence.
  * Throws ConfigError, which names the source and the rule that is broken.
  */
 export function loadConfig(flags: Record<string, unknown>, environment: NodeJS.ProcessEnv): Config {
   const file = flags['config'] ?? environment['BALSA_CONFIG'];
   const fromFile = file === undefined ? {} : readFile(String(file));
   const values: Record<string, unknown> = {};
+  let restored: WrittenOptions = {};
   for (const row of rows) {
     const variable = environmentName(row.name);
     if (flags[row.name] !== undefined) values[row.name] = parseOption(row, `--${kebab(row.name)}`, flags[row.name]);
     else if (environment[variable] !== undefined) values[row.name] = parseOption(row, variable, environment[variable]);
     else if (fromFile[row.name] !== undefined)
       values[row.name] = parseOption(row, `${file}: ${row.name}`, fromFile[row.name]);
+    else if (restored[row.name] !== undefined)
+      values[row.name] = parseOption(row, `${restoredOptionsName}: ${row.name}`, restored[row.name]);
     else if (row.fallback !== undefined) values[row.name] = parseOption(row, 'default', row.fallback);
+    // The first row.
+    if (row.name === 'dataDir') restored = readRestoredOptions(String(values['dataDir']));
   }
   // A joining node defaults to agent; the server role must be explicit. A node that has a store is a server already.
   const saysRole = [flags['role'], environment[environmentName('role')], fromFile['role']].some(

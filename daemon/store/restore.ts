@@ -2,12 +2,12 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigState } from '../raft/message.ts';
 import { configKey } from '../raft/replica-disk.ts';
-import { encodeDeleteRange, encodeInteger } from './etcd-messages.ts';
+import { encodeDeleteRange, encodeInteger, encodePut } from './etcd-messages.ts';
 import { deriveClusterId, deriveMemberId, randomToken, saveIdentity } from './identity.ts';
 import { encodeCommand, openStore } from './native.ts';
 import { type MemberRecord, memberKeyPrefix } from './raft-thread-protocol.ts';
 import { readSnapshotFile } from './snapshot-file.ts';
-import type { DeleteRangeRequest } from './store.ts';
+import type { DeleteRangeRequest, PutRequest } from './store.ts';
 
 export interface RestoreOptions {
   /** The file: what `Store.snapshot()` streams and `etcdctl snapshot save` writes. */
@@ -25,6 +25,23 @@ export interface RestoreOptions {
   readonly skipRevisions?: number;
   /** Keys that the new cluster begins without. */
   readonly without?: readonly DeleteRangeRequest[];
+  /** Keys that it begins with, besides the snapshot's. */
+  readonly with?: readonly PutRequest[];
+}
+
+/**
+ * Marks every entry in the log of a closed store as committed, and returns the last index. A follower learns of a commit after the
+ * client does, so its last entries may be acknowledged writes. Only for a copy that never speaks to its cluster again.
+ */
+export async function commitWholeLog(dataDir: string): Promise<number> {
+  const store = openStore(join(dataDir, 'db'));
+  try {
+    const { lastIndex, hardState } = store.logState();
+    await store.appendLog([], { ...hardState, commit: lastIndex });
+    return lastIndex;
+  } finally {
+    store.close();
+  }
 }
 
 /**
@@ -89,6 +106,7 @@ export async function restoreStore(options: RestoreOptions): Promise<{ readonly 
     const commands = [
       ...(skipRevisions > 0 ? [encodeCommand('compaction', encodeInteger(1, BigInt(revision)))] : []),
       ...(options.without ?? []).map((keys) => encodeCommand('deleteRange', encodeDeleteRange(keys))),
+      ...(options.with ?? []).map((put) => encodeCommand('put', encodePut(put))),
     ];
     const entries = commands.map((data, i) => ({ index: appliedIndex + 1 + i, term: appliedTerm, type: 0, data }));
     await store.appendLog(entries, { term: appliedTerm, vote: 0n, commit: appliedIndex + entries.length });

@@ -119,6 +119,11 @@ export function readSnapshotFile(path: string, take: (piece: Buffer) => Promise<
   });
 }
 
+/** Verifies a snapshot file's checksum and returns its label. Throws SnapshotFileError. */
+export function snapshotLabel(path: string): Promise<string | undefined> {
+  return withSnapshotFile(path, async (reader) => (await reader.last(labelBucket))?.value.toString('utf8'));
+}
+
 /** Checks a snapshot file and says what is in it, as `etcdctl snapshot status` does. Throws SnapshotFileError. */
 export function snapshotStatus(path: string): Promise<SnapshotStatus> {
   return withSnapshotFile(path, async (reader, totalSize) => {

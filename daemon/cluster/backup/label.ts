@@ -1,19 +1,29 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { clusterOptionsOf, type WrittenOptions } from '../../config/restored-options.ts';
+import { SnapshotFileError } from '../../store/snapshot-file.ts';
 import { version } from '../../version.ts';
 import type { ClusterConfig } from '../join/membership-file.ts';
 import { leafRows } from '../pki/layout.ts';
 
 /** What a snapshot says of its cluster besides the store's content: with it, one file is enough to begin anew. */
 export interface ClusterLabel {
+  /** Absent in labels without `clusterId`, `options` and `schedule`. */
+  readonly format?: number;
   readonly version: string;
   readonly takenAt: string;
   /** The server that took it, and all servers there were. */
   readonly server: string;
   readonly servers: readonly string[];
+  /** Of the store, in decimal. */
+  readonly clusterId?: string;
+  /** The uid of the schedule's ConfigMap; absent when somebody asked for the snapshot. */
+  readonly schedule?: string | undefined;
   readonly settings: ClusterConfig;
-  /** Whether Secrets are encrypted in the store: their keys are in a file that is not part of this. */
+  /** The cluster's other options, where they differ from the defaults. */
+  readonly options?: WrittenOptions;
+  /** Whether `--encryption-provider-config` was given: its keys are not part of this. */
   readonly encrypted: boolean;
   /** The authorities and the token keys, below the PKI directory; none when they were left out. */
   readonly keys: readonly { readonly path: string; readonly text: string }[];
@@ -29,18 +39,39 @@ function sharedKeys(directory: string): ClusterLabel['keys'] {
     .map((path) => ({ path, text: readFileSync(join(directory, path), 'utf8') }));
 }
 
+export interface LabelOptions extends Pick<ClusterLabel, 'schedule'> {
+  readonly withoutKeys: boolean;
+  readonly now: Date;
+}
+
+const currentFormat = 1;
+
+/** Throws SnapshotFileError for a label that this version would misread. */
+export function parseLabel(text: string | undefined): ClusterLabel | undefined {
+  if (text === undefined) return undefined;
+  const label = JSON.parse(text) as ClusterLabel;
+  if ((label.format ?? 0) > currentFormat)
+    throw new SnapshotFileError(
+      `the snapshot is of balsad ${label.version}, in format ${label.format}: use that version`,
+    );
+  return label;
+}
+
 export function clusterLabel(
   config: Config,
-  servers: readonly string[],
-  options: { readonly withoutKeys: boolean; readonly now: Date },
+  store: { readonly servers: readonly string[]; readonly clusterId: string },
+  options: LabelOptions,
 ): ClusterLabel {
   const { podCidr, nodeCidrMaskSize, serviceCidr, nodePortRange, clusterDomain, clusterDns } = config;
   return {
+    format: currentFormat,
     version,
     takenAt: options.now.toISOString(),
     server: config.nodeName,
-    servers,
+    ...store,
+    schedule: options.schedule,
     settings: { podCidr, nodeCidrMaskSize, serviceCidr, nodePortRange, clusterDomain, clusterDns },
+    options: clusterOptionsOf(config),
     encrypted: config.encryptionProviderConfig !== '',
     keys: options.withoutKeys ? [] : sharedKeys(join(config.dataDir, 'pki')),
   };

@@ -1,45 +1,75 @@
-import { readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import t from 'tap';
-import { addSnapshot, snapshotsIn } from './snapshot-directory.ts';
+import { createLogger } from '../../log/logger.ts';
+import { startEmbeddedStore } from '../../store/embedded.ts';
+import type { ClusterLabel } from './label.ts';
+import { isTakenBy, scheduleOf } from './schedule-config.ts';
+import { draftIn, pruneSnapshots, scheduledPath, snapshotsIn, writeSnapshot } from './snapshot-directory.ts';
 
-async function* content(text: string, fail = false): AsyncGenerator<Buffer> {
-  yield Buffer.from(text);
-  if (fail) throw new Error('the store has gone');
+t.setTimeout(180_000);
+const logger = createLogger('test', 'fatal');
+const dataDir = mkdtempSync(join(tmpdir(), 'balsa-snapshots-'));
+const running = await startEmbeddedStore({ dataDir, nodeName: 'n1', logger });
+t.teardown(async () => {
+  await running.stop();
+  rmSync(dataDir, { recursive: true });
+});
+
+const day = (number: number): Date => new Date(Date.UTC(2026, 0, number));
+const schedule = { metadata: { uid: 'ours', creationTimestamp: day(3).toISOString() } };
+const isOwn = (label: ClusterLabel) => isTakenBy(schedule, 'n1', label);
+const daysIn = (directory: string) => snapshotsIn(directory).map(({ takenAt }) => takenAt.getUTCDate());
+
+async function add(directory: string, on: number, differing: object = {}): Promise<string> {
+  const label = { format: 1, server: 'n1', schedule: 'ours', takenAt: day(on).toISOString(), ...differing };
+  const path = scheduledPath(directory, day(on));
+  const { bytes } = await running.labelledSnapshot(JSON.stringify(label));
+  await writeSnapshot({ path, draft: draftIn(directory, 'n1') }, bytes);
+  return path;
 }
 
-t.test('the newest are kept, and nothing else is touched', async (t) => {
-  const directory = join(t.testdir(), 'snapshots');
-  t.same(snapshotsIn(directory), []);
-  for (const hour of [1, 2, 3, 4]) {
-    const now = new Date(Date.UTC(2026, 0, 1, hour));
-    await addSnapshot(directory, content('x'.repeat(hour)), { keep: 2, now });
-    if (hour === 1) writeFileSync(join(directory, 'mine.snapshot'), 'somebody put this here');
-  }
-  t.same(
-    snapshotsIn(directory).map(({ size, takenAt }) => [size, takenAt.toISOString()]),
-    [
-      [3, '2026-01-01T03:00:00.000Z'],
-      [4, '2026-01-01T04:00:00.000Z'],
-    ],
-  );
-  t.equal(readdirSync(directory).length, 3);
+t.test("only this schedule's own whole snapshots are counted and removed", async (t) => {
+  const directory = t.testdir({ 'mine.snapshot': 'somebody put this here' });
+  const released = { format: undefined, schedule: undefined };
+  await add(directory, 2, released); // Older than the schedule.
+  await add(directory, 4, released);
+  await add(directory, 5, { schedule: undefined }); // Saved by a user under such a name.
+  await add(directory, 6, { schedule: 'of a cluster that was lost' });
+  await add(directory, 7, { server: 'n2' });
+  for (const on of [8, 9, 11]) await add(directory, on);
+  const damaged = await add(directory, 10);
+  writeFileSync(damaged, readFileSync(damaged).fill(7, 5000, 5010));
+  t.same(await pruneSnapshots(directory, { keep: 0, now: day(12), isOwn }), []);
+  await pruneSnapshots(directory, { keep: 2, now: day(12), isOwn });
+  t.same(daysIn(directory), [2, 5, 6, 7, 9, 10, 11]);
+  t.equal(readdirSync(directory).length, 8);
 });
 
 t.test('one taken after the clock was set back is the newest', async (t) => {
   const directory = t.testdir();
-  const days = [20, 21, 5, 6];
-  for (const day of days)
-    await addSnapshot(directory, content('x'), { keep: 2, now: new Date(Date.UTC(2026, 0, day)) });
-  t.same(
-    snapshotsIn(directory).map(({ takenAt }) => takenAt.getUTCDate()),
-    [5, 6],
-  );
+  for (const on of [20, 21, 5, 6]) {
+    await add(directory, on);
+    await pruneSnapshots(directory, { keep: 2, now: day(on), isOwn });
+  }
+  t.same(daysIn(directory), [5, 6]);
 });
 
-t.test('half a snapshot is none', async (t) => {
+t.test('half a snapshot is none, and none is overwritten', async (t) => {
   const directory = t.testdir();
-  const now = new Date();
-  await t.rejects(addSnapshot(directory, content('x', true), { keep: 1, now }), /the store has gone/);
-  t.same(readdirSync(directory), []);
+  const files = { path: join(directory, 'a.snapshot'), draft: draftIn(directory, 'n1') };
+  async function* half(failure?: Error): AsyncGenerator<Buffer> {
+    yield Buffer.from('x');
+    if (failure !== undefined) throw failure;
+  }
+  await t.rejects(writeSnapshot(files, half(new Error('the store has gone'))), /the store has gone/);
+  await t.rejects(writeSnapshot(files, half()), /no whole snapshot/);
+  const path = await add(directory, 1);
+  await t.rejects(add(directory, 1), /is there already/);
+  t.same(readdirSync(directory), [basename(path)]);
+});
+
+t.test('a mistyped schedule removes nothing', async (t) => {
+  for (const keep of ['ten', '', '-1', '1.5', '0x1']) t.equal(scheduleOf({ metadata: {}, data: { keep } }).keep, 0);
 });

@@ -1,7 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { SnapshotFileError, snapshotLabel } from '../../store/snapshot-file.ts';
+import { syncDirectory } from '../state-file.ts';
+import { type ClusterLabel, parseLabel } from './label.ts';
 
 export interface SnapshotFile {
   readonly path: string;
@@ -10,17 +13,18 @@ export interface SnapshotFile {
   readonly takenAt: Date;
 }
 
-const suffix = '.snapshot';
+/** `2026-01-31T12-00-00.000Z`: sorts by time, and needs no quoting in a shell. */
+export const timeInName = (time: Date): string => time.toISOString().replaceAll(':', '-');
 
-/** `2026-01-31T12-00-00.000Z.snapshot`: sorts by time, and needs no quoting in a shell. */
-const nameOf = (time: Date): string => `${time.toISOString().replaceAll(':', '-')}${suffix}`;
+/** Where the scheduled snapshot of that time goes. */
+export const scheduledPath = (directory: string, time: Date): string => join(directory, `${timeInName(time)}.snapshot`);
 
 function timeOf(name: string): Date | undefined {
   const [, day, hours, minutes, rest] = /^(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-([\d.]+Z)\.snapshot$/.exec(name) ?? [];
   return day === undefined ? undefined : new Date(`${day}${hours}:${minutes}:${rest}`);
 }
 
-/** The snapshots in a directory, oldest first; other files are not looked at. */
+/** The files in a directory that are named as scheduled snapshots are, oldest first. */
 export function snapshotsIn(directory: string): readonly SnapshotFile[] {
   if (!existsSync(directory)) return [];
   return readdirSync(directory)
@@ -28,7 +32,9 @@ export function snapshotsIn(directory: string): readonly SnapshotFile[] {
     .flatMap((name) => {
       const takenAt = timeOf(name);
       const path = join(directory, name);
-      return takenAt === undefined ? [] : [{ path, size: statSync(path).size, takenAt }];
+      // Another server that shares the directory may have removed it meanwhile.
+      const stats = takenAt && statSync(path, { throwIfNoEntry: false });
+      return takenAt !== undefined && stats?.isFile() ? [{ path, size: stats.size, takenAt }] : [];
     });
 }
 
@@ -38,29 +44,61 @@ export function byAge(snapshots: readonly SnapshotFile[], now: Date): readonly S
   return [...snapshots.filter(isOfLater), ...snapshots.filter((each) => !isOfLater(each))];
 }
 
-/** Writes a snapshot beside the others, whole or not at all, and removes the oldest beyond `keep`. */
-export async function addSnapshot(
-  directory: string,
+/**
+ * Writes a snapshot to `draft`, reads it back, and only then names it `path`: what has that name is whole and on disk. `draft` is
+ * overwritten, so it must be the caller's own; `path` never is.
+ */
+export async function writeSnapshot(
+  { path, draft }: { readonly path: string; readonly draft: string },
   content: AsyncIterable<Buffer>,
-  options: { readonly keep: number; readonly now: Date; readonly signal?: AbortSignal },
-): Promise<string> {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const path = join(directory, nameOf(options.now));
-  const draft = `${path}.part`;
+  signal?: AbortSignal,
+): Promise<void> {
+  // Opened before anything can fail: a stream that opens its file itself may still do so after the draft was removed.
+  const file = await open(draft, 'w', 0o600);
   try {
-    // Opened before anything can fail: a stream that opens its file itself may still do so after the draft was removed.
-    const file = await open(draft, 'w', 0o600);
-    await pipeline(
-      content,
-      file.createWriteStream({ flush: true }),
-      options.signal === undefined ? {} : { signal: options.signal },
-    );
+    await pipeline(content, file.createWriteStream({ flush: true }), signal === undefined ? {} : { signal });
+    await snapshotLabel(draft);
+    if (existsSync(path)) throw new Error(`${path} is there already: choose another name`);
     renameSync(draft, path);
   } catch (error) {
     rmSync(draft, { force: true });
     throw error;
   }
-  const all = byAge(snapshotsIn(directory), options.now);
-  for (const old of all.slice(0, Math.max(0, all.length - options.keep))) rmSync(old.path);
-  return path;
+  syncDirectory(dirname(path));
+}
+
+/** Makes the directory, and returns the draft of a server in it: always the same, so that crashes leave one at most. */
+export function draftIn(directory: string, server: string): string {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  return join(directory, `.${server.slice(0, 200)}.part`);
+}
+
+/** Undefined for a file that is damaged, gone, or not labelled by Balsa. */
+async function labelOf(path: string): Promise<ClusterLabel | undefined> {
+  try {
+    return parseLabel(await snapshotLabel(path));
+  } catch (error) {
+    if (error instanceof SnapshotFileError || (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Removes the oldest snapshots beyond `keep`, and returns their paths. Only whole files whose label `isOwn` accepts are counted or
+ * removed: a name alone does not say whose a file is.
+ */
+export async function pruneSnapshots(
+  directory: string,
+  { keep, now, isOwn }: { readonly keep: number; readonly now: Date; isOwn(label: ClusterLabel): boolean },
+): Promise<readonly string[]> {
+  const named = byAge(snapshotsIn(directory), now);
+  if (keep < 1 || named.length <= keep) return [];
+  const own: string[] = [];
+  for (const { path } of named) {
+    const label = await labelOf(path);
+    if (label !== undefined && isOwn(label)) own.push(path);
+  }
+  const surplus = own.slice(0, -keep);
+  for (const path of surplus) rmSync(path);
+  return surplus;
 }

@@ -1,89 +1,105 @@
+import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isApiError } from '../../apimachinery/api-error.ts';
-import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/options.ts';
 import type { Logger } from '../../log/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
-import { clusterLabel } from './label.ts';
-import { addSnapshot, byAge, type SnapshotFile, snapshotsIn } from './snapshot-directory.ts';
+import {
+  isTakenBy,
+  localScheduleConfig,
+  readScheduleConfig,
+  type SnapshotSchedule,
+  scheduleOf,
+} from './schedule-config.ts';
+import {
+  byAge,
+  draftIn,
+  pruneSnapshots,
+  type SnapshotFile,
+  scheduledPath,
+  snapshotsIn,
+  writeSnapshot,
+} from './snapshot-directory.ts';
+import { takeSnapshot } from './take-snapshot.ts';
 
-/** The ConfigMap in kube-system that every server follows. */
-export const scheduleName = 'balsa-snapshot-schedule';
-/** Milliseconds between two looks at it. */
-const lookInterval = 30_000;
-
-export interface SnapshotSchedule {
-  /** 0: never. */
-  readonly everySeconds: number;
-  readonly keep: number;
-  /** Empty: `snapshots` in the data directory. */
-  readonly directory: string;
-}
-
-export const noSchedule: SnapshotSchedule = { everySeconds: 0, keep: 0, directory: '' };
-
-export const scheduleData = ({ everySeconds, keep, directory }: SnapshotSchedule): Record<string, string> => ({
-  everySeconds: String(everySeconds),
-  keep: String(keep),
-  directory,
-});
+const pollIntervalMs = 30_000;
+/** What a snapshot leaves free on its disk, so that it is not what fills it. */
+const spareBytes = 64 * 1024 * 1024;
 
 export interface RunningSchedule {
-  /** What this server has taken. */
-  list(): Promise<{ readonly schedule: SnapshotSchedule; readonly snapshots: readonly SnapshotFile[] }>;
-  /** Looks at the schedule now instead of soon. */
+  /** What this server has taken, and why its last attempt failed. Needs no quorum. */
+  list(): Promise<{
+    readonly schedule: SnapshotSchedule;
+    readonly snapshots: readonly SnapshotFile[];
+    readonly failure: string;
+  }>;
+  /** Checks the schedule now instead of soon. */
   look(): void;
   stop(): Promise<void>;
 }
 
-async function readSchedule(client: ApiClient): Promise<SnapshotSchedule> {
-  try {
-    const { data } = await client.get(configmaps, { namespace: 'kube-system', name: scheduleName });
-    // Anybody with the right may edit it: what is no number counts as 0, never as often.
-    const number = (key: string): number => Math.max(0, Math.floor(Number(data?.[key]) || 0));
-    return {
-      everySeconds: number('everySeconds'),
-      keep: Math.max(1, number('keep')),
-      directory: data?.['directory'] ?? '',
-    };
-  } catch (error) {
-    if (isApiError(error) && error.code === 404) return noSchedule;
-    throw error;
-  }
+export const defaultSnapshotDirectory = (dataDir: string): string => join(dataDir, 'snapshots');
+
+/** Throws unless there is room for a snapshot, and for the temporary file that it is made in. */
+function requireRoom(directory: string, storeBytes: number): void {
+  const { bavail, bsize, blocks } = statfsSync(directory);
+  const needed = 2 * storeBytes + spareBytes;
+  // Some network file systems report no size at all.
+  if (blocks === 0 || bavail * bsize >= needed) return;
+  throw new Error(
+    `${directory} has less than ${Math.ceil(needed / 2 ** 20)} MiB free: make room, or choose another with balsactl snapshot schedule --directory`,
+  );
 }
 
 /** Takes snapshots of this server's store as the cluster's schedule says. After a restart it goes on from the newest file. */
 export function startSnapshotSchedule(options: {
-  readonly client: ApiClient;
+  /** Undefined until the API server has started. */
+  readonly client: () => ApiClient | undefined;
   readonly store: RunningStore;
   readonly config: Config;
   readonly logger: Logger;
   readonly now?: () => Date;
 }): RunningSchedule {
-  const { client, store, config, logger } = options;
+  const { store, config, logger } = options;
   const now = options.now ?? (() => new Date());
-  const directoryOf = (schedule: SnapshotSchedule): string => schedule.directory || join(config.dataDir, 'snapshots');
+  const directoryOf = ({ directory }: SnapshotSchedule): string =>
+    directory || defaultSnapshotDirectory(config.dataDir);
   const stopping = new AbortController();
   let again = false;
   let working: Promise<void> | undefined;
+  let failure = '';
+
+  /** By the schedule as it is now: a snapshot takes time, and `keep` may have been raised meanwhile. */
+  async function prune(client: ApiClient, directory: string): Promise<void> {
+    const configMap = await readScheduleConfig(client);
+    const schedule = scheduleOf(configMap);
+    if (configMap === undefined || schedule.everySeconds === 0 || directoryOf(schedule) !== directory) return;
+    const removed = await pruneSnapshots(directory, {
+      keep: schedule.keep,
+      now: now(),
+      isOwn: (label) => isTakenBy(configMap, config.nodeName, label),
+    });
+    if (removed.length > 0) logger.info({ removed }, 'old snapshots removed');
+  }
 
   async function takeIfDue(): Promise<void> {
-    const schedule = await readSchedule(client);
+    const client = options.client();
+    if (client === undefined) return;
+    const configMap = await readScheduleConfig(client);
+    const schedule = scheduleOf(configMap);
     if (schedule.everySeconds === 0) return;
     const directory = directoryOf(schedule);
     const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime() ?? Number.NEGATIVE_INFINITY;
     const age = now().getTime() - newest;
     if (age >= 0 && age < schedule.everySeconds * 1000) return;
-    const servers = (await store.store.members()).map(({ name }) => name);
-    const label = clusterLabel(config, servers, { withoutKeys: false, now: now() });
-    const { bytes } = await store.labelledSnapshot(JSON.stringify(label));
-    const path = await addSnapshot(directory, bytes, {
-      keep: schedule.keep,
-      now: now(),
-      signal: stopping.signal,
-    });
+    const draft = draftIn(directory, config.nodeName);
+    requireRoom(directory, (await store.store.status()).dbSizeInUse);
+    const label = { withoutKeys: false, now: now(), schedule: configMap?.metadata.uid };
+    const { bytes } = await takeSnapshot(store, config, label);
+    const path = scheduledPath(directory, now());
+    await writeSnapshot({ path, draft }, bytes, stopping.signal);
     logger.info({ path }, 'snapshot taken');
+    await prune(client, directory);
   }
 
   function look(): void {
@@ -93,9 +109,13 @@ export function startSnapshotSchedule(options: {
       return;
     }
     working = takeIfDue()
-      // Tried again at the next look: a full disk may have room by then.
+      .then(() => {
+        failure = '';
+      })
+      // Tried again at the next poll: a full disk may have room by then.
       .catch((error: unknown) => {
-        if (!stopping.signal.aborted) logger.error({ err: error }, 'no snapshot was taken');
+        failure = (error as Error).message;
+        if (!stopping.signal.aborted) logger.error({ err: error }, 'the scheduled snapshot failed');
       })
       .finally(() => {
         working = undefined;
@@ -105,12 +125,13 @@ export function startSnapshotSchedule(options: {
       });
   }
 
-  const timer = setInterval(look, lookInterval).unref();
+  const timer = setInterval(look, pollIntervalMs).unref();
   look();
   return {
     async list() {
-      const schedule = await readSchedule(client);
-      return { schedule, snapshots: snapshotsIn(directoryOf(schedule)) };
+      const client = (await store.store.status()).leader === 0n ? undefined : options.client();
+      const schedule = scheduleOf(await (client ? readScheduleConfig(client) : localScheduleConfig(store.store)));
+      return { schedule, snapshots: snapshotsIn(directoryOf(schedule)), failure };
     },
     look,
     async stop() {

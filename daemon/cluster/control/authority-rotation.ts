@@ -43,14 +43,18 @@ async function found<T>(get: Promise<T>): Promise<T | undefined> {
   }
 }
 
-async function begin(client: ApiClient): Promise<Secret> {
+async function begin(client: ApiClient, finished: Secret | undefined): Promise<Secret> {
   const made = rotated.map(async (name) => {
     const { commonName } = authorityRows.find((row) => row.name === name)!;
     return [name, await createAuthority(commonName, new Date())] as const;
   });
   const next = Object.fromEntries(await Promise.all(made)) as Rotation['next'];
   const data = writeRotation({ id: Date.now().toString(36), phase: 'trust', next });
-  await found(client.delete(secrets, rotationKey));
+  if (finished !== undefined) {
+    // Only the one that was read: a rotation that another caller has begun meanwhile holds keys that servers trust already.
+    const { uid = '', resourceVersion = '' } = finished.metadata;
+    await found(client.delete(secrets, rotationKey, { preconditions: { uid, resourceVersion } }));
+  }
   return client.create(secrets, { metadata: { ...rotationKey }, type: 'balsa.local/authorities', data });
 }
 
@@ -73,7 +77,7 @@ export async function* rotateAuthorities(
 ): AsyncGenerator<RotateAuthoritiesStep> {
   const before = await found(client.get(secrets, rotationKey));
   const isOver = before === undefined || readRotation(before).phase === 'forget';
-  let secret = isOver ? await begin(client) : before;
+  let secret = isOver ? await begin(client, before) : before;
   /** Those that did not answer once are not waited for again. */
   const givenUp = new Set<string>();
   for (const phase of phases.slice(phases.indexOf(readRotation(secret).phase))) {

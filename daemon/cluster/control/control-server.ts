@@ -58,7 +58,8 @@ export interface ControlServerOptions {
   readonly store: RunningStore;
   readonly snapshots: RunningSchedule;
   readonly config: Config;
-  readonly removal: NodeRemoval;
+  /** Undefined until the API server has started. */
+  readonly removal: () => NodeRemoval | undefined;
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -137,6 +138,12 @@ export async function startControlServer(
   const { logger, store, version } = options;
   const callers = createRestCallers(options.api);
   const callerOf = (call: unknown): Identity => callerIdentity(call as AuthenticatedCall, options.isRevoked);
+  const removal = (): NodeRemoval => {
+    const started = options.removal();
+    if (started === undefined)
+      throw apiError('ServiceUnavailable', 'this server is starting, or waits for a quorum: see balsactl status');
+    return started;
+  };
   const hash = (): string => authorityHash(new X509Certificate(options.tls.clientCa));
 
   const unary =
@@ -217,7 +224,7 @@ export async function startControlServer(
       await deleteToken(caller, id);
       return {};
     }),
-    removeMember: administrative(changeMembers, ({ member }) => removeMember(options.removal, member)),
+    removeMember: administrative(changeMembers, ({ member }) => removeMember(removal(), member)),
     promoteMember: administrative(changeMembers, ({ member }) => promoteMember(store, member)),
     demoteMember: administrative(changeMembers, ({ member }) => demoteMember(store, member)),
     transferLeader: administrative(changeMembers, ({ member }) => transferLeader(store, member)),
@@ -254,11 +261,11 @@ export async function startControlServer(
   server.addService(ControlService, handlers);
   const nodes: NodesServer = {
     remove: (call) =>
-      streaming<RemoveNodeRequest, RemoveNodeStep>((_, request) =>
-        removeNode(options.removal, callerOf(call), request),
-      )(call),
+      streaming<RemoveNodeRequest, RemoveNodeStep>((_, request) => removeNode(removal(), callerOf(call), request))(
+        call,
+      ),
     drain: administrative('drain nodes', async ({ node, seconds }: DrainNodeRequest) => ({
-      left: [...(await drain(options.removal.client, node, seconds))],
+      left: [...(await drain(removal().client, node, seconds))],
     })),
   };
   server.addService(NodesService, nodes);
@@ -266,7 +273,7 @@ export async function startControlServer(
     rotate: (call) =>
       streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>((_, request, signal) => {
         requireAdministrator(callerOf(call), 'replace the authorities');
-        return rotateAuthorities(options.removal.client, store, request, signal);
+        return rotateAuthorities(removal().client, store, request, signal);
       })(call),
   };
   server.addService(AuthoritiesService, authorities);

@@ -142,20 +142,24 @@ export async function patchObject(caller: RestCaller, request: PatchRequest): Pr
 export async function deleteObjects(caller: RestCaller, request: DeleteRequest): Promise<string[]> {
   const resource = await lookupResource(caller, request.resource);
   const collection = collectionPath(resource, request.namespace || 'default');
-  let names = [request.name];
+  let targets: { name: string; uid?: string | undefined }[] = [{ name: request.name }];
   if (request.name === '') {
-    if (request.labelSelector === '') throw apiError('BadRequest', 'name an object, or select with a label selector');
+    if (request.labelSelector.trim() === '')
+      throw apiError('BadRequest', 'name an object, or select with a label selector');
     const { value } = await caller.json<ObjectList<KubernetesObject>>({
       method: 'GET',
       path: collection,
       query: { labelSelector: request.labelSelector },
     });
-    names = value.items.map((object) => object.metadata?.name ?? '');
+    targets = value.items.map(({ metadata }) => ({ name: metadata?.name ?? '', uid: metadata?.uid }));
   }
   const grace =
     request.gracePeriodSeconds === undefined ? {} : { gracePeriodSeconds: Number(request.gracePeriodSeconds) };
-  const body = JSON.stringify({ kind: 'DeleteOptions', apiVersion: 'v1', propagationPolicy: 'Background', ...grace });
-  for (const name of names)
+  const options = { kind: 'DeleteOptions', apiVersion: 'v1', propagationPolicy: 'Background', ...grace };
+  for (const { name, uid } of targets) {
+    // The selector chose this object, not a later one of its name.
+    const body = JSON.stringify({ ...options, ...(uid === undefined ? {} : { preconditions: { uid } }) });
     await caller.json({ method: 'DELETE', path: `${collection}/${encodeURIComponent(name)}`, body });
-  return names.map((name) => objectName(resource, name));
+  }
+  return targets.map(({ name }) => objectName(resource, name));
 }

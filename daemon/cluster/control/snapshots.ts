@@ -7,23 +7,17 @@ import type {
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { RunningStore } from '../../store/embedded.ts';
-import { clusterLabel } from '../backup/label.ts';
-import {
-  type RunningSchedule,
-  type SnapshotSchedule,
-  scheduleData,
-  scheduleName,
-} from '../backup/snapshot-schedule.ts';
+import { type SnapshotSchedule, scheduleData, scheduleName } from '../backup/schedule-config.ts';
+import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
+import { takeSnapshot } from '../backup/take-snapshot.ts';
 import type { RestCaller } from './rest-caller.ts';
 
 export async function* saveSnapshot(
-  { store, labelledSnapshot }: RunningStore,
+  store: RunningStore,
   config: Config,
   { withoutKeys }: SaveSnapshotRequest,
 ): AsyncIterable<SaveSnapshotResponse> {
-  const servers = (await store.members()).map(({ name }) => name);
-  const label = JSON.stringify(clusterLabel(config, servers, { withoutKeys, now: new Date() }));
-  const { size, bytes } = await labelledSnapshot(label);
+  const { size, bytes } = await takeSnapshot(store, config, { withoutKeys, now: new Date() });
   for await (const chunk of bytes) yield { chunk, size: BigInt(size) };
 }
 
@@ -33,9 +27,10 @@ const toMessage = (schedule: SnapshotSchedule): ScheduleMessage => ({
 });
 
 export async function listSnapshots(running: RunningSchedule): Promise<ListSnapshotsResponse> {
-  const { schedule, snapshots } = await running.list();
+  const { schedule, snapshots, failure } = await running.list();
   return {
     schedule: toMessage(schedule),
+    failure,
     snapshots: snapshots.map(({ path, size, takenAt }) => ({
       path,
       size: BigInt(size),
@@ -54,6 +49,7 @@ export async function scheduleSnapshots(
   const everySeconds = Number(wanted.everySeconds);
   if (everySeconds > 0 && everySeconds < 60) throw apiError('BadRequest', 'every: at least a minute');
   if (everySeconds > 0 && keep < 1) throw apiError('BadRequest', 'keep: at least 1');
+  if (everySeconds >= 1e9 || keep >= 1e9) throw apiError('BadRequest', 'every, keep: less than 1000000000');
   if (directory !== '' && !directory.startsWith('/')) throw apiError('BadRequest', 'directory: an absolute path');
   await caller.json({
     method: 'PATCH',

@@ -4,9 +4,11 @@ import type {
   StatusResponse,
   UnhealthyPod,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Store } from '../../store/store.ts';
+import { failingChecks } from './readiness.ts';
 import type { RestCaller } from './rest-caller.ts';
 
 /** The answer names this many unhealthy pods, then counts. */
@@ -106,17 +108,36 @@ async function storeStatus(store: Store): Promise<Pick<StatusResponse, 'store' |
   };
 }
 
-/** The cluster at a glance, as far as the caller may see it. Throws ApiError when the caller may not list nodes or pods. */
+/** Nodes and pods, or why the API does not list them. */
+async function workloads(caller: RestCaller): Promise<{ nodes: readonly Node[]; pods: readonly Pod[] } | ApiError> {
+  try {
+    const [nodes, pods] = await Promise.all([list<Node>(caller, '/api/v1/nodes'), list<Pod>(caller, '/api/v1/pods')]);
+    return { nodes, pods };
+  } catch (error) {
+    if (isApiError(error) && error.code !== 401 && error.code !== 403) return error;
+    throw error;
+  }
+}
+
+/**
+ * The cluster at a glance, as far as the caller may see it. Throws ApiError when the caller may not list nodes or pods. While the API
+ * cannot say who may, only system:masters get an answer.
+ */
 export async function clusterStatus(caller: RestCaller, store: Store, version: string): Promise<StatusResponse> {
-  const [ofStore, nodes, pods] = await Promise.all([
-    storeStatus(store),
-    list<Node>(caller, '/api/v1/nodes'),
-    list<Pod>(caller, '/api/v1/pods'),
+  const ofStore = await storeStatus(store);
+  const [listed, checks] = await Promise.all([
+    // Without a leader a list would only time out.
+    ofStore.store?.leaderId === 0n ? apiError('ServiceUnavailable', 'the store has no leader') : workloads(caller),
+    failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
   ]);
+  if (isApiError(listed) && !caller.identity.groups.includes('system:masters')) throw listed;
+  const { nodes, pods } = isApiError(listed) ? { nodes: [], pods: [] } : listed;
   const unhealthy = pods.map((pod) => trouble(pod, Date.now())).filter((pod) => pod !== undefined);
   return {
     version,
     ...ofStore,
+    failingChecks: checks,
+    apiError: isApiError(listed) ? listed.message : '',
     nodes: nodes.map(nodeReply),
     unhealthyPods: unhealthy.slice(0, unhealthyPodsShown),
     unhealthyPodsLeftOut: Math.max(0, unhealthy.length - unhealthyPodsShown),

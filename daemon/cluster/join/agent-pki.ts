@@ -7,6 +7,7 @@ import { lookRegularly } from '../../client/regular-look.ts';
 import type { Logger } from '../../log/logger.ts';
 import { certificatesOf, isValidAt } from '../../tls/bundle.ts';
 import type { Renewals } from '../../tls/renewals.ts';
+import { rejoinAdvice } from '../left-cluster.ts';
 import type { KeyPair } from '../pki/certificate.ts';
 import { type AgentLeafName, agentLeafRows } from '../pki/layout.ts';
 import { livePair, lookEveryMs, RenewalNews } from '../pki/live-pki.ts';
@@ -50,7 +51,7 @@ function read(directory: string): Held {
   const pairs = agentLeafRows.map(({ name }) => {
     const pair = readPair(directory, name);
     if (pair === undefined)
-      throw new Error(`${join(directory, name)}.crt or .key is missing: run balsad --clean and join again`);
+      throw new Error(`${join(directory, name)}.crt or .key is missing: put it back from a backup, or ${rejoinAdvice}`);
     return [name, pair];
   });
   return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readAuthority(directory, 'ca') };

@@ -17,8 +17,10 @@ export interface BelongingOptions {
   readonly join?: JoinAddress | undefined;
   /** Told the addresses of the Kubernetes API when the server that answered is at none of the known ones. */
   readonly onServers?: (servers: readonly string[]) => void;
-  /** Called once. */
-  readonly onRemoved: () => void;
+  /** Of a server: its store's. A server asks all others, as those that a reset has left behind vouch for each other. */
+  readonly clusterId?: bigint;
+  /** Called once, with the reason if a server gave one. */
+  readonly onRemoved: (why: string) => void;
   /** Told each time which addresses the server that answered gives to pods and Services. */
   readonly onRanges?: (ranges: { readonly podCidr: string; readonly serviceCidr: string }) => void;
   readonly everyMs?: number;
@@ -31,18 +33,20 @@ const defaultEveryMs = 15_000;
  * Asks the servers now and then whether this node still belongs to the cluster: to one that was removed while it was cut off or
  * stopped nobody speaks any more, and it would try to come back for ever.
  */
-export function followBelonging(options: BelongingOptions): { stop(): Promise<void> } {
-  const { pair, logger } = options;
+export function followBelonging(options: BelongingOptions): {
+  /** Resolves when the first check is over, whatever came of it. */
+  readonly checked: Promise<void>;
+  stop(): Promise<void>;
+} {
+  const { pair, clusterId = 0n, logger } = options;
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   let wasAnswered = false;
-  const ask = async (): Promise<void> => {
-    const servers = await options.servers();
-    if (servers.length === 0) return;
-    const request = { certificate: pair.cert, signature: proveHolder(pair.cert, pair.key) };
+  const askAnyOf = async (servers: readonly string[]): Promise<void> => {
+    const request = { certificate: pair.cert, signature: proveHolder(pair.cert, pair.key), clusterId };
     const known = { servers, joinPort: options.joinPort, join: wasAnswered ? undefined : options.join };
     wasAnswered = false;
-    const { removed, settings } = await askServers(known, options.ca(), (call) =>
+    const { removed, reason, settings } = await askServers(known, options.ca(), (call) =>
       call<BelongResponse>((client, callOptions, done) => client.belong(request, new Metadata(), callOptions, done)),
     );
     wasAnswered = true;
@@ -52,7 +56,15 @@ export function followBelonging(options: BelongingOptions): { stop(): Promise<vo
     if (answering !== undefined && !servers.includes(answering)) options.onServers?.(settings?.apiServers ?? []);
     if (!removed) return;
     stopped = true;
-    options.onRemoved();
+    options.onRemoved(reason);
+  };
+  const ask = async (): Promise<void> => {
+    const servers = await options.servers();
+    if (servers.length === 0) return;
+    if (clusterId === 0n) return askAnyOf(servers);
+    const answers = await Promise.allSettled(servers.map((server) => askAnyOf([server])));
+    const failures = answers.filter((answer) => answer.status === 'rejected');
+    if (failures.length === answers.length) throw failures[0]?.reason;
   };
   const look = async (): Promise<void> => {
     await ask().catch((error: Error) => {
@@ -60,8 +72,8 @@ export function followBelonging(options: BelongingOptions): { stop(): Promise<vo
     });
     if (!stopped) timer = setTimeout(() => void look(), options.everyMs ?? defaultEveryMs).unref();
   };
-  void look();
   return {
+    checked: look(),
     async stop() {
       stopped = true;
       clearTimeout(timer);

@@ -13,6 +13,7 @@ import { parseOption } from '../../config/parse.ts';
 import type { Logger } from '../../log/logger.ts';
 import { version } from '../../version.ts';
 import { httpsUrl } from '../https-url.ts';
+import { rejoinAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
@@ -127,7 +128,7 @@ function atCurrentAddress(known: Membership, { nodeIp, storePeerPort }: Config):
 
 export const ownClusterError = ({ dataDir }: Config): Error =>
   new Error(
-    `${dataDir} holds a cluster of its own: start without --join to keep it. To join another, run balsad --clean first, or choose another --data-dir`,
+    `${dataDir} holds a cluster of its own: start without --join to keep it. To join another, choose another --data-dir, or save a snapshot and give this one up with balsad --clean --keep-volumes`,
   );
 
 /**
@@ -139,7 +140,7 @@ export async function joinedCluster(config: Config, logger: Logger): Promise<Mem
   if (known !== undefined) {
     if (known.nodeName !== config.nodeName)
       throw new Error(
-        `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}, or run balsad --clean and join again`,
+        `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}. To rename it, ${rejoinAdvice}`,
       );
     const current = { ...atCurrentAddress(known, config), settings: withSecondFamily(known.settings, config) };
     if (known.nodeIp !== config.nodeIp)

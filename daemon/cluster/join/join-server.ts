@@ -29,7 +29,9 @@ import { live } from '../../tls/live.ts';
 import type { Renewals } from '../../tls/renewals.ts';
 import { version } from '../../version.ts';
 import { skewProblem } from '../../version-skew.ts';
+import { succeeds } from '../backup/former-servers.ts';
 import { hostOf, httpsUrl } from '../https-url.ts';
+import { rejoinAdvice } from '../left-cluster.ts';
 import { backdateMs } from '../pki/certificate.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { authorityRows } from '../pki/layout.ts';
@@ -80,8 +82,7 @@ export function clockProblem(theirSeconds: bigint, nowMs: number): string | unde
   return `the node's clock is ${far} ${way} this server's: set it (see timedatectl), then join again`;
 }
 
-const joinAnew = (why: string): Refusal =>
-  new Refusal(status.UNAUTHENTICATED, `${why}: run balsad --clean on the node and join again`);
+const joinAnew = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
 
 class Joins {
   readonly #options: JoinServerOptions;
@@ -152,9 +153,12 @@ class Joins {
     return {};
   }
 
-  async belonging({ certificate, signature }: BelongRequest): Promise<BelongResponse> {
+  async belonging({ certificate, signature, clusterId }: BelongRequest): Promise<BelongResponse> {
     const { held } = this.#identified(certificate, certificate, signature);
-    return { removed: this.#isRemoved(held), settings: await this.#settings() };
+    const { store, config } = this.#options;
+    if (await succeeds(store, clusterId))
+      return { removed: true, reason: `the cluster was reset or restored on ${config.nodeName}`, settings: undefined };
+    return { removed: this.#isRemoved(held), reason: '', settings: await this.#settings() };
   }
 
   #requireStep(step: string): void {

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { rejoinAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 
 /** Settings that are the cluster's, not the node's: a node that joins takes them over. */
@@ -40,8 +41,15 @@ export function readMembership(dataDir: string): Membership | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8')) as Membership;
   } catch (error) {
-    throw new Error(`${file} is damaged (${(error as Error).message}): run balsad --clean and join again`);
+    throw new Error(`${file} is damaged (${(error as Error).message}): repair it, or ${rejoinAdvice}`);
   }
+}
+
+/** The configuration of a node that has joined: the cluster's settings and its role are those it joined with. */
+export function withMembership(config: Config, membership: Membership | undefined): Config {
+  if (membership === undefined) return config;
+  const { settings, role, apiAddress } = membership;
+  return { ...config, ...settings, role, apiAddress: config.apiAddress ?? (apiAddress as string) };
 }
 
 /** Changes what is known of the cluster, and leaves the rest as it is on disk. */

@@ -1,0 +1,66 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { configFromArguments } from '../../config/config.ts';
+import { createLogger } from '../../log/logger.ts';
+import { startEmbeddedStore } from '../../store/embedded.ts';
+import { encodePut } from '../../store/etcd-messages.ts';
+import { encodeCommand, openStore } from '../../store/native.ts';
+import { snapshotStatus } from '../../store/snapshot-file.ts';
+import { loadOrCreatePki } from '../pki/pki.ts';
+import { resetCluster } from './cluster-reset.ts';
+import { succeeds } from './former-servers.ts';
+import { parseLabel } from './label.ts';
+import { restoreCluster } from './restore-cluster.ts';
+
+t.setTimeout(300_000);
+const logger = createLogger('test', 'fatal');
+const key = Buffer.from('/registry/configmaps/default/last');
+const configOf = (dataDir: string, ...flags: string[]) =>
+  configFromArguments([`--data-dir=${dataDir}`, '--node-name=n1', '--node-ip=127.0.0.1', ...flags]);
+const open = (dataDir: string) => startEmbeddedStore({ dataDir: join(dataDir, 'store'), nodeName: 'n1', logger });
+
+t.test('a reset, and a restore of its snapshot', async (t) => {
+  const directory = t.testdir({ 'tokens.csv': '' });
+  const dataDir = join(directory, 'survivor');
+  const flags = ['--api-address=10.9.8.7', '--tls-san=a.example,b.example', '--anonymous-auth=false'];
+  flags.push('--certificate-lifetime=720h', `--token-auth-file=${join(directory, 'tokens.csv')}`);
+  const config = configOf(dataDir, ...flags, `--audit-policy-file=${join(directory, 'lost.yaml')}`);
+  await t.rejects(resetCluster(config, logger), /holds no store/);
+  await loadOrCreatePki(config);
+  // Port 1 of this host: nothing answers there.
+  const initialMembers = ['n1', 'n2', 'n3'].map((name) => ({ name, peerUrls: ['https://127.0.0.1:1'] }));
+  const store = { dataDir: join(dataDir, 'store'), nodeName: 'n1', initialMembers, clusterToken: 'x', logger };
+  const old = await startEmbeddedStore(store);
+  const survivor = { ...config, controlPort: 1 };
+  await t.rejects(resetCluster(survivor, logger), /balsad is running with/);
+  await old.stop();
+  await t.rejects(resetCluster(survivor, logger), /has not received the cluster's data/);
+
+  // The leader has acknowledged this write, and died before it could tell this follower so.
+  const native = openStore(join(dataDir, 'store/db'));
+  const { lastIndex, hardState } = native.logState();
+  const data = encodeCommand('put', encodePut({ key, value: Buffer.from('acknowledged') }));
+  await native.appendLog([{ index: lastIndex + 1, term: hardState.term, type: 0, data }]);
+  native.close();
+  await t.rejects(resetCluster({ ...survivor, nodeName: 'n2' }, logger), /say --node-name n1/);
+  const identity = readFileSync(join(dataDir, 'store/member.json'), 'utf8');
+  const { snapshot, keptIn, removed } = await resetCluster(survivor, logger);
+  t.same([...removed].sort(), ['n2', 'n3']);
+  t.equal(readFileSync(join(keptIn!, 'store/member.json'), 'utf8'), identity);
+  const reset = await open(dataDir);
+  t.equal((await reset.store.range({ key })).kvs[0]?.value.toString(), 'acknowledged');
+  t.equal((await reset.store.members()).length, 1);
+  t.ok(await succeeds(reset, old.clusterId));
+  t.notOk(await succeeds(reset, reset.clusterId));
+  await reset.stop();
+
+  const elsewhere = join(directory, 'new');
+  const label = parseLabel((await snapshotStatus(snapshot)).label);
+  const servers = [{ name: 'n1', address: '127.0.0.1' }];
+  const { hints } = await restoreCluster({ snapshot, label, config: configOf(elsewhere), servers });
+  t.same(configOf(elsewhere), configOf(elsewhere, ...flags), 'the options are back without being given');
+  t.match(configOf(elsewhere), { anonymousAuth: false, apiAddress: '10.9.8.7', auditPolicyFile: /^$/ });
+  t.match(hints.join('\n'), /--audit-policy-file is not restored, as \S+lost.yaml is not here/);
+  t.same(configOf(elsewhere, '--tls-san=c.example').tlsSan, ['c.example'], 'a flag wins');
+});

@@ -1,0 +1,136 @@
+import { cpSync, existsSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Metadata } from '@grpc/grpc-js';
+import { ControlClient, type StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { Config } from '../../config/options.ts';
+import type { Logger } from '../../log/logger.ts';
+import { type RunningStore, startEmbeddedStore } from '../../store/embedded.ts';
+import { commitWholeLog } from '../../store/restore.ts';
+import { snapshotLabel } from '../../store/snapshot-file.ts';
+import type { Member } from '../../store/store.ts';
+import { callPeer } from '../control/peer-control.ts';
+import { claimDataFormat } from '../data-format.ts';
+import { httpsUrl } from '../https-url.ts';
+import { readMembership, withMembership, writeMembership } from '../join/membership-file.ts';
+import { refuseRemoved } from '../left-cluster.ts';
+import { isEmptyStore } from '../new-cluster.ts';
+import { readAuthority, readPair } from '../pki/pki.ts';
+import { parseLabel } from './label.ts';
+import { replaceState } from './replace-state.ts';
+import { draftStore, serversLeftOut } from './restore-cluster.ts';
+import { draftIn, timeInName, writeSnapshot } from './snapshot-directory.ts';
+import { defaultSnapshotDirectory } from './snapshot-schedule.ts';
+import { requireStoreClosed } from './store-holder.ts';
+import { takeSnapshot } from './take-snapshot.ts';
+
+const peerTimeoutMs = 5000;
+
+export interface ClusterReset {
+  readonly snapshot: string;
+  /** Where the store is as it was before. */
+  readonly keptIn: string | undefined;
+  /** The servers that are no members any more. */
+  readonly removed: readonly string[];
+}
+
+/** Throws when another server has a leader, or newer data: a reset here would end it, and lose what it has. */
+async function requireBestSurvivor(config: Config, others: readonly Member[], revision: number): Promise<void> {
+  const directory = join(config.dataDir, 'pki');
+  const admin = readPair(directory, 'admin');
+  if (admin === undefined)
+    throw new Error(`${directory} has no admin.crt and admin.key: start balsad once, then stop it`);
+  const access = { port: config.controlPort, tls: { ca: readAuthority(directory, 'ca'), ...admin } };
+  const deadline = Date.now() + peerTimeoutMs;
+  const answers = await Promise.allSettled(
+    others.map((member) =>
+      callPeer<ControlClient, StatusResponse>(member, access, ControlClient, (client, done) =>
+        client.status({}, new Metadata(), { deadline }, done),
+      ),
+    ),
+  );
+  for (const [index, answer] of answers.entries()) {
+    // Servers that do not answer are what a reset is for.
+    const store = answer.status === 'fulfilled' ? answer.value.store : undefined;
+    if (store === undefined) continue;
+    const { name } = others[index]!;
+    if (store.leaderId !== 0n)
+      throw new Error(`${name} is in a cluster that has a quorum: start balsad here without --cluster-reset`);
+    if (store.revision > revision)
+      throw new Error(`${name} has newer data than this server: reset that one, or stop it to give its data up`);
+  }
+}
+
+/** Opens a copy of the store, cut off from the other members, with everything applied that its log holds. */
+async function withStoreCopy<T>(
+  config: Config,
+  copy: string,
+  logger: Logger,
+  use: (running: RunningStore) => Promise<T>,
+): Promise<T> {
+  cpSync(realpathSync(join(config.dataDir, 'store')), copy, { recursive: true, dereference: true });
+  const lastIndex = await commitWholeLog(copy);
+  let failure: Error | undefined;
+  const running = await startEmbeddedStore({
+    dataDir: copy,
+    nodeName: config.nodeName,
+    autoCompaction: 0,
+    logger,
+    onFatal(error) {
+      failure = error;
+    },
+  });
+  try {
+    while (failure === undefined && (await running.store.status()).raftAppliedIndex < lastIndex) await delay(50);
+    if (failure !== undefined) throw failure;
+    return await use(running);
+  } finally {
+    await running.stop();
+  }
+}
+
+/** Returns the path of a snapshot of all that this server has. */
+async function saveSurvivor(config: Config, running: RunningStore): Promise<string> {
+  const { store, memberId } = running;
+  const members = await store.members();
+  const name = members.find(({ id }) => id === memberId)?.name;
+  if (name && name !== config.nodeName) throw new Error(`this is the store of ${name}: say --node-name ${name}`);
+  if (await isEmptyStore(store))
+    throw new Error("this server has not received the cluster's data: reset another one, or restore a snapshot");
+  const others = members.filter(({ id }) => id !== memberId);
+  await requireBestSurvivor(config, others, (await store.status()).revision);
+  const now = new Date();
+  const directory = defaultSnapshotDirectory(config.dataDir);
+  const path = join(directory, `before-reset-${timeInName(now)}.snapshot`);
+  const draft = draftIn(directory, config.nodeName);
+  await writeSnapshot({ path, draft }, (await takeSnapshot(running, config, { withoutKeys: false, now })).bytes);
+  return path;
+}
+
+/**
+ * `balsad --cluster-reset`: makes this stopped server the only member of its store, by saving a snapshot and restoring it. Keys,
+ * settings and volumes stay as they are. When it throws, so does the store.
+ */
+export async function resetCluster(configured: Config, logger: Logger): Promise<ClusterReset> {
+  const { dataDir } = configured;
+  if (!existsSync(join(dataDir, 'store/member.json')))
+    throw new Error(`${dataDir} holds no store: --cluster-reset is for a server; see also balsactl snapshot restore`);
+  refuseRemoved(dataDir);
+  claimDataFormat(dataDir);
+  requireStoreClosed(dataDir);
+  const membership = readMembership(dataDir);
+  const config = withMembership(configured, membership);
+  const names = membership === undefined ? ['store'] : ['store', 'cluster.json'];
+  const { result, keptIn } = await replaceState(dataDir, names, async (draft) => {
+    const snapshot = await withStoreCopy(config, join(draft, 'copy'), logger, (copy) => saveSurvivor(config, copy));
+    const servers = [{ name: config.nodeName, address: config.nodeIp }];
+    const options = { snapshot, label: parseLabel(await snapshotLabel(snapshot)), config, servers };
+    await draftStore(draft, options);
+    if (membership !== undefined) {
+      const { store: _, ...kept } = membership;
+      writeMembership(draft, { ...kept, apiServers: [httpsUrl(config.nodeIp, config.apiPort)] });
+    }
+    return { snapshot, removed: serversLeftOut(options) };
+  });
+  return { ...result, keptIn };
+}

@@ -1,0 +1,40 @@
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import t from 'tap';
+import { finishReplacement, replaceState } from './replace-state.ts';
+
+const filesIn = (directory: string) =>
+  Object.fromEntries(
+    readdirSync(directory, { recursive: true, encoding: 'utf8' })
+      .filter((path) => statSync(join(directory, path)).isFile())
+      .map((path) => [path, readFileSync(join(directory, path), 'utf8')]),
+  );
+const after = (kept: string) => ({ store: 'new', volume: 'data', [`${kept}/store`]: 'old', [`${kept}/removed`]: 'x' });
+
+t.test('what is replaced is kept, and a failure changes nothing', async (t) => {
+  const before = { store: 'old', removed: 'x', volume: 'data' };
+  const dataDir = t.testdir(before);
+  const prepare = async (draft: string) => writeFileSync(join(draft, 'store'), 'new');
+  const failing = (draft: string) => prepare(draft).then(() => Promise.reject(new Error('disk full')));
+  await t.rejects(replaceState(dataDir, ['store', 'removed'], failing), /disk full/);
+  t.strictSame(filesIn(dataDir), before);
+  const { keptIn } = await replaceState(dataDir, ['store', 'removed'], prepare);
+  t.strictSame(filesIn(dataDir), after(basename(keptIn!)));
+});
+
+t.test('a crash after any step is finished', async (t) => {
+  const plan = { 'plan.json': JSON.stringify({ format: 1, keptIn: 'kept', replace: ['store'], retire: ['removed'] }) };
+  const crashes: Record<string, string | Record<string, string>>[] = [
+    { store: 'old', removed: 'x', restoring: { ...plan, store: 'new' } },
+    { store: 'old', kept: { removed: 'x' }, restoring: { ...plan, store: 'new' } },
+    { kept: { removed: 'x', store: 'old' }, restoring: { ...plan, store: 'new' } },
+    { store: 'new', kept: { removed: 'x', store: 'old' }, restoring: plan },
+  ];
+  for (const [step, files] of crashes.entries())
+    await t.test(`step ${step}`, async (t) => {
+      const dataDir = t.testdir({ ...files, volume: 'data' });
+      t.ok(finishReplacement(dataDir));
+      t.strictSame(filesIn(dataDir), after('kept'));
+    });
+  t.notOk(finishReplacement(t.testdir({ store: 'old', restoring: { store: 'half' } })), 'but not an incomplete draft');
+});
