@@ -20,6 +20,7 @@ import { addPortForward } from './commands/port-forward.ts';
 import { addRollout } from './commands/rollout.ts';
 import { addRun } from './commands/run.ts';
 import { addScale } from './commands/scale.ts';
+import { addSecretsEncrypt } from './commands/secrets-encrypt.ts';
 import { addServer } from './commands/server.ts';
 import { addSnapshot } from './commands/snapshot.ts';
 import { addStatus } from './commands/status.ts';
@@ -50,6 +51,7 @@ for (const add of [
   addNode,
   addVolume,
   addCa,
+  addSecretsEncrypt,
   addDoctor,
   addDescribe,
   addEvents,

@@ -6,6 +6,7 @@ import { startAgent } from './agent.ts';
 import { clientTls, localAccess, type Role, remoteAccess, type Started, servingWith } from './agent-access.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from './api/api-server.ts';
 import { startStep } from './api/bootstrap/start-step.ts';
+import { encryptedStore } from './api/encryption/encrypted-store.ts';
 import { raiseFence } from './api/registry/fence.ts';
 import { accessOf } from './api-access.ts';
 import { nodes } from './apimachinery/types/resources.ts';
@@ -39,6 +40,7 @@ import { type Pki, writeSecretFile } from './cluster/pki/pki.ts';
 import { RemovedNodes, removedNodesFile } from './cluster/pki/removed-nodes.ts';
 import { RotationFollower } from './cluster/pki/rotation.ts';
 import { waitForQuorum } from './cluster/quorum.ts';
+import { SecretsKeys } from './cluster/secrets-encryption/secrets-keys.ts';
 import type { Startup } from './cluster/startup.ts';
 import type { Config } from './config/config.ts';
 import { startControllers } from './controllers/controllers.ts';
@@ -297,6 +299,7 @@ async function startServer(
   const pki = started('certificates', await openPki(config, log('certificates'), issuingTime));
   const { renewals } = pki;
   const { ca } = pki.authorities;
+  const secretsKeys = new SecretsKeys(config);
   const storeTls = (pair: KeyPair) =>
     live<StoreTls>({
       cert: () => pair.cert,
@@ -369,6 +372,7 @@ async function startServer(
       store: running,
       isRevoked: removedNodes.isRevoked,
       removal: () => removal,
+      secretsKeys,
       joinAddress: `${config.nodeIp}:${config.joinPort}`,
       version,
       logger: log('control'),
@@ -400,12 +404,12 @@ async function startServer(
   // Servers that a reset has left behind may have a quorum among themselves: they must not serve the API or take its address.
   await checked;
   refuseRemoved(config.dataDir);
-  await markIfNew(store);
+  if (await markIfNew(store)) secretsKeys.createFirst();
   const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
   const api = started(
     'api',
     await startApiServer({
-      store,
+      store: encryptedStore(store, secretsKeys, log('secrets-encryption')),
       listen: { host: config.bindAddress, port: config.apiPort },
       advertiseAddress: config.nodeIp,
       tls: live<ApiServerOptions['tls']>({
@@ -524,6 +528,7 @@ async function startServer(
       pki,
       removedNodes,
       rotation,
+      secretsKeys,
       client: clientFor(administrator),
       store: running,
       logger: log('join'),

@@ -50,6 +50,8 @@ async function save(client: ControlClient, path: string, withoutKeys: boolean): 
 
 const labelIn = ({ label }: SnapshotStatus): ClusterLabel | undefined => parseLabel(label);
 
+const hasSecretsKey = (label: ClusterLabel | undefined): boolean => (label?.secretsKeys?.keys.length ?? 0) > 0;
+
 function describe(path: string, summary: SnapshotStatus): string {
   const label = labelIn(summary);
   const rows: readonly (readonly [string, string])[] = [
@@ -62,14 +64,24 @@ function describe(path: string, summary: SnapshotStatus): string {
       'Cluster keys',
       label === undefined || label.keys.length === 0 ? 'not included' : 'included: keep this file secret',
     ],
+    ...(hasSecretsKey(label) ? [['Secrets key', 'included: who has this file can read the Secrets'] as const] : []),
   ];
   return rows.map(([name, value]) => `${`${name}:`.padEnd(14)}${value}\n`).join('');
 }
 
 function report(file: string, summary: SnapshotStatus, flags: OutputFlags): void {
   if (flags.output !== 'json') return void process.stdout.write(describe(file, summary));
-  const { keys, ...label } = labelIn(summary) ?? {};
-  process.stdout.write(toJson({ file, ...summary, ...label, label: undefined, hasKeys: (keys?.length ?? 0) > 0 }));
+  const { keys, secretsKeys: _, ...label } = labelIn(summary) ?? {};
+  process.stdout.write(
+    toJson({
+      file,
+      ...summary,
+      ...label,
+      label: undefined,
+      hasKeys: (keys?.length ?? 0) > 0,
+      hasSecretsKey: hasSecretsKey(labelIn(summary)),
+    }),
+  );
 }
 
 interface RestoreFlags extends OutputFlags {
@@ -134,7 +146,7 @@ export function addSnapshot(program: Command): void {
   snapshot
     .command('save <file>')
     .description('all of the store and the keys of the cluster in one file, while writes go on; - for standard output')
-    .option('--without-keys', 'leave out the keys of the authorities and of tokens')
+    .option('--without-keys', 'leave out the keys of the authorities and of tokens; the key of Secrets stays in')
     .addOption(jsonOption())
     .action((file: string, flags: OutputFlags & { withoutKeys?: boolean }) => {
       if (file === '-' && flags.output === 'json')

@@ -147,7 +147,7 @@ export const optionRows = [
     name: 'encryptionProviderConfig',
     kind: 'path',
     fallback: '',
-    help: 'which resources are encrypted in the store: an EncryptionConfiguration (default: none is)',
+    help: 'which resources are encrypted in the store: an EncryptionConfiguration (default: Secrets, see balsactl secrets-encrypt)',
   },
   {
     name: 'anonymousAuth',

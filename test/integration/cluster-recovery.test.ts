@@ -37,11 +37,40 @@ await t.test('a new cluster takes snapshots by itself', async (t) => {
   await balsactl(first, 'snapshot', 'schedule', '--off');
 });
 
-await t.test('a reset is refused while the others have a quorum', async (t) => {
+/** The Secret as etcd's clients get it. */
+async function stored(node: TestNode): Promise<string> {
+  const file = (name: string) => join(node.dataDir, 'pki/etcd', name);
+  const tls = [
+    '--cacert',
+    file('ca.crt'),
+    '--cert',
+    file('healthcheck-client.crt'),
+    '--key',
+    file('healthcheck-client.key'),
+  ];
+  const request = JSON.stringify({ key: btoa('/registry/secrets/default/db') });
+  const reply = await node.namespace.exec(['curl', '-sS', ...tls, '-d', request, 'https://127.0.0.1:2379/v3/kv/range']);
+  return atob(JSON.parse(reply).kvs[0].value);
+}
+
+await t.test('Secrets are encrypted, and one command rotates the key on all servers', async (t) => {
+  t.match(await stored(third), /^k8s:enc:aesgcm:v1:balsa-1-/);
+  t.equal(await passwordAt(third), 'correct-horse', 'the key came with the join');
+  t.match(await balsactl(third, 'secrets-encrypt', 'rotate'), /all Secrets are encrypted with it\n$/);
+  t.match(await stored(first), /^k8s:enc:aesgcm:v1:balsa-2-/);
+  t.equal(await passwordAt(first), 'correct-horse');
+  t.match(await balsactl(first, 'secrets-encrypt', 'status'), /^Encryption of Secrets: enabled$/m);
+  const report = await balsactl(first, 'snapshot', 'save', join(first.directory, 'rotated.snapshot'), '-o', 'json');
+  t.match(JSON.parse(report), { hasSecretsKey: true });
+  t.notMatch(report, JSON.parse(readFileSync(join(first.dataDir, 'pki/secrets-keys.json'), 'utf8')).keys[0].secret);
+});
+
+await t.test('a reset is refused while the others have a quorum, and a rotation while a server is down', async (t) => {
   await passwordAt(survivor);
   await t.rejects(survivor.balsad('--cluster-reset'), /balsad is already running here/);
   await survivor.stop();
   await first.kubectl(['create', 'configmap', 'while-it-was-away']);
+  await t.rejects(balsactl(first, 'secrets-encrypt', 'rotate'), new RegExp(`${survivor.name} does not answer`));
   await t.rejects(survivor.balsad('--cluster-reset'), /is in a cluster that has a quorum/);
   await survivor.start(startTimeoutMs);
 });

@@ -11,16 +11,20 @@ import type {
   WatchHandler,
   WatchRequest,
 } from '../../store/store.ts';
-import type { EncryptionKeys } from './encryption-keys.ts';
 import { DecryptionError, type Keyring } from './transformer.ts';
+
+export interface Keyrings {
+  /** Undefined: the value under this key is stored as it is. */
+  keyringOf(key: Buffer): Pick<Keyring, 'seal' | 'open'> | undefined;
+}
 
 /**
  * A store that seals what is written below the prefixes of encrypted resources, and opens what is read. Whoever holds the disk,
  * a snapshot or the etcd API sees sealed values alone. A value that cannot be opened is handed on as it is, and logged: its
  * reader finds it damaged, and it can be deleted.
  */
-export function encryptedStore(store: Store, keys: EncryptionKeys, logger: Logger): Store {
-  const keyringOf = (key: Buffer): Keyring | undefined => keys.keyringOf(key);
+export function encryptedStore(store: Store, keys: Keyrings, logger: Logger): Store {
+  const keyringOf: Keyrings['keyringOf'] = (key) => keys.keyringOf(key);
   const sealed = (put: PutRequest): PutRequest => {
     const keyring = put.ignoreValue === true ? undefined : keyringOf(put.key);
     return keyring === undefined ? put : { ...put, value: keyring.seal(put.value, put.key) };

@@ -6,6 +6,8 @@ import { SnapshotFileError } from '../../store/snapshot-file.ts';
 import { version } from '../../version.ts';
 import type { ClusterConfig } from '../join/membership-file.ts';
 import { leafRows } from '../pki/layout.ts';
+import { readKeyFile } from '../secrets-encryption/key-file.ts';
+import type { KeySet } from '../secrets-encryption/key-set.ts';
 
 /** What a snapshot says of its cluster besides the store's content: with it, one file is enough to begin anew. */
 export interface ClusterLabel {
@@ -25,6 +27,8 @@ export interface ClusterLabel {
   readonly options?: WrittenOptions;
   /** Whether `--encryption-provider-config` was given: its keys are not part of this. */
   readonly encrypted: boolean;
+  /** What Secrets are encrypted with. Never left out: without it they could not be restored. */
+  readonly secretsKeys?: KeySet;
   /** The authorities and the token keys, below the PKI directory; none when they were left out. */
   readonly keys: readonly { readonly path: string; readonly text: string }[];
 }
@@ -73,6 +77,7 @@ export function clusterLabel(
     settings: { podCidr, nodeCidrMaskSize, serviceCidr, nodePortRange, clusterDomain, clusterDns },
     options: clusterOptionsOf(config),
     encrypted: config.encryptionProviderConfig !== '',
+    secretsKeys: readKeyFile(config.dataDir),
     keys: options.withoutKeys ? [] : sharedKeys(join(config.dataDir, 'pki')),
   };
 }

@@ -7,6 +7,7 @@ import type { DeleteRangeRequest } from '../../store/store.ts';
 import { httpsUrl } from '../https-url.ts';
 import { writeMembership } from '../join/membership-file.ts';
 import { writeSecretFile } from '../pki/pki.ts';
+import { addToKeyFile, keyFileOf, readKeyFile } from '../secrets-encryption/key-file.ts';
 import { writeStateFile } from '../state-file.ts';
 import { formerServerRecords } from './former-servers.ts';
 import type { ClusterLabel } from './label.ts';
@@ -85,6 +86,14 @@ function draftSettings(draft: string, label: ClusterLabel, { config, servers }: 
   return [...hints, `${join(config.dataDir, restoredOptionsName)} sets ${flags}, unless balsad is given other values`];
 }
 
+/** A snapshot by etcdctl has no keys for its Secrets: those of this server may fit. Returns a hint when it has none. */
+function draftOwnSecretsKeys(draft: string, dataDir: string): string[] {
+  if (addToKeyFile(draft, readKeyFile(dataDir)).keys.length > 0) return [];
+  return [
+    `if the snapshot is of a Balsa cluster that encrypts its Secrets, copy ${keyFileOf(dataDir)} from one of its servers`,
+  ];
+}
+
 /**
  * Makes the data directory of one server of a **new** cluster out of a snapshot: its store, the old cluster's keys and its settings.
  * Servers of the old cluster that are none of the new one are removed; agents stay and find their way back. All of it is there
@@ -103,7 +112,9 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
   const { result, keptIn } = await replaceState(dataDir, names, async (draft) => {
     const revision = await draftStore(draft, options);
     for (const { path, text } of label?.keys ?? []) writeSecretFile(join(draft, 'pki', path), text);
-    return { revision, hints: label === undefined ? [] : draftSettings(draft, label, options) };
+    if (label === undefined) return { revision, hints: draftOwnSecretsKeys(draft, dataDir) };
+    if (label.secretsKeys !== undefined) addToKeyFile(draft, label.secretsKeys);
+    return { revision, hints: draftSettings(draft, label, options) };
   });
   return { ...result, keptIn };
 }

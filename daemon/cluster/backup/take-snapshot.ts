@@ -1,6 +1,7 @@
 import type { Config } from '../../config/options.ts';
 import type { RunningStore } from '../../store/embedded.ts';
 import type { SnapshotStream } from '../../store/snapshot-file.ts';
+import { readKeyFile } from '../secrets-encryption/key-file.ts';
 import { clusterLabel, type LabelOptions } from './label.ts';
 
 /** A snapshot of this server's copy of the store, with the cluster's keys and settings. Needs no quorum. */
@@ -11,5 +12,9 @@ export async function takeSnapshot(
 ): Promise<SnapshotStream> {
   const servers = (await running.store.members()).map(({ name }) => name);
   const label = clusterLabel(config, { servers, clusterId: String(running.clusterId) }, options);
-  return running.labelledSnapshot(JSON.stringify(label));
+  const snapshot = await running.labelledSnapshot(JSON.stringify(label));
+  if (readKeyFile(config.dataDir).keys.length === label.secretsKeys?.keys.length) return snapshot;
+  // A rotation has added a key since the label was made. The stream closes its file only once it has begun.
+  for await (const _ of snapshot.bytes) break;
+  return takeSnapshot(running, config, options);
 }

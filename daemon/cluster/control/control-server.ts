@@ -27,6 +27,13 @@ import {
   type RemoveNodeRequest,
   type RemoveNodeStep,
 } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import {
+  type ExchangeKeysRequest,
+  type RotateSecretsKeyRequest,
+  type RotateSecretsKeyStep,
+  type SecretsEncryptionServer,
+  SecretsEncryptionService,
+} from '../../../proto/generated/balsa/control/v1/secrets.ts';
 import type { ClientTrust } from '../../api/authentication/client-certificate.ts';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../client/api-client.ts';
@@ -40,6 +47,9 @@ import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
 import { authorityHash, formatToken } from '../join/token.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
+import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
+import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
+import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { rotateAuthorities } from './authority-rotation.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
@@ -57,6 +67,7 @@ export interface ControlServerOptions {
   readonly api: RestEndpoint;
   readonly store: RunningStore;
   readonly snapshots: RunningSchedule;
+  readonly secretsKeys: SecretsKeys;
   readonly config: Config;
   /** Undefined until the API server has started. */
   readonly removal: () => NodeRemoval | undefined;
@@ -277,7 +288,21 @@ export async function startControlServer(
       })(call),
   };
   server.addService(AuthoritiesService, authorities);
-  const { tls, listen } = options;
+  const { tls, listen, secretsKeys: keys } = options;
+  const exchange = exchangeKeys(keys, store.memberId, { port: listen.port, tls: options.api.tls });
+  const encryption = { store: store.store, keys, exchange };
+  const manageKeys = 'manage the keys of Secrets';
+  const secretsEncryption: SecretsEncryptionServer = {
+    status: administrative(manageKeys, () => secretsStatus(encryption)),
+    rotate: streaming<RotateSecretsKeyRequest, RotateSecretsKeyStep>((caller, _, signal) => {
+      requireAdministrator(caller.identity, manageKeys);
+      return rotateSecretsKey(encryption, signal);
+    }),
+    exchangeKeys: administrative(manageKeys, async (request: ExchangeKeysRequest) =>
+      answerExchange(keys, store.memberId, request),
+    ),
+  };
+  server.addService(SecretsEncryptionService, secretsEncryption);
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync(`${listen.host}:${listen.port}`, serverCredentials(tls), (error, bound) =>
       error === null ? resolve(bound) : reject(error),

@@ -16,6 +16,8 @@ import { httpsUrl } from '../https-url.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
+import { addToKeyFile } from '../secrets-encryption/key-file.ts';
+import { parseKeySet } from '../secrets-encryption/key-set.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { authorityOf } from './authority-check.ts';
 import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
@@ -75,6 +77,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
         nodeName: config.nodeName,
         nodeIp: config.nodeIp,
         peerUrl: httpsUrl(config.nodeIp, config.storePeerPort),
+        takesSecretsKeys: true,
         version,
         unixSeconds: unixSeconds(),
       },
@@ -89,6 +92,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
       throw new Error(`the server names a file ${JSON.stringify(path)} that is none of ours`);
     writeSecretFile(join(pkiDir(config), path), text);
   }
+  if (reply.secretsKeys !== '') addToKeyFile(config.dataDir, parseKeySet(reply.secretsKeys, "the server's keys"));
   if (reply.removedAt !== '')
     writeRemovedNodes(removedNodesFile(config.dataDir), { [config.nodeName]: reply.removedAt });
   return {

@@ -38,6 +38,7 @@ import { authorityRows } from '../pki/layout.ts';
 import { lifetimeOf, type Pki } from '../pki/pki.ts';
 import type { RemovedNodes } from '../pki/removed-nodes.ts';
 import { confirmStep, type RotationFollower } from '../pki/rotation.ts';
+import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { isProof, nodeOf, signCertificates, textOf } from './agent-certificates.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
@@ -50,6 +51,8 @@ export interface JoinServerOptions {
   readonly pki: Pki & { readonly renewals?: Renewals };
   readonly removedNodes: RemovedNodes;
   readonly rotation: Pick<RotationFollower, 'step'>;
+  /** Handed to servers that join, never to agents. */
+  readonly secretsKeys?: Pick<SecretsKeys, 'set'>;
   /** May read Secrets and write ConfigMaps in kube-system, and read Nodes and EndpointSlices. */
   readonly client: ApiClient;
   readonly store: RunningStore;
@@ -226,6 +229,7 @@ class Joins {
 
   async server(request: JoinServerRequest): Promise<JoinServerResponse> {
     await this.#admit('server', request);
+    this.#secretsKeysFor(request);
     const { membership, store, clusterId } = this.#options.store;
     // What a join left behind that was cut off: a member that has never started.
     for (const member of await store.members()) {
@@ -252,6 +256,14 @@ class Joins {
         `${error.message.replace(/^etcdserver: /, '')}; see \`balsactl member list\``,
       );
     }
+    let secretsKeys: string;
+    try {
+      // Read once it is a member: a rotation either sees the member, or has given its key to this server by now.
+      secretsKeys = this.#secretsKeysFor(request);
+    } catch (error) {
+      await membership.remove(added.id);
+      throw error;
+    }
     const members = (await store.members()).map(({ id, name, peerUrls }) => ({ id, name, peerUrls: [...peerUrls] }));
     return {
       settings: await this.#settings(),
@@ -259,8 +271,20 @@ class Joins {
       clusterId,
       members,
       files: this.#files(),
+      secretsKeys,
       removedAt: this.#options.removedNodes.removedAt(request.nodeName) ?? '',
     };
+  }
+
+  /** Refuses a server that would not find the cluster's Secrets. */
+  #secretsKeysFor({ takesSecretsKeys }: JoinServerRequest): string {
+    const set = this.#options.secretsKeys?.set;
+    if (set === undefined || set.keys.length === 0) return '';
+    if (takesSecretsKeys) return JSON.stringify(set);
+    throw new Refusal(
+      status.FAILED_PRECONDITION,
+      'this cluster encrypts its Secrets, and this balsad is too old to read them: upgrade it, or join it as an agent',
+    );
   }
 
   /** Refuses who holds no fitting token, and names and addresses by which a node could pass for another or for a server. */

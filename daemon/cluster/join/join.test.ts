@@ -3,7 +3,9 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { Metadata } from '@grpc/grpc-js';
 import t from 'tap';
+import { JoinServerRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
 import { nodes, secrets } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/fake-client.ts';
@@ -11,12 +13,15 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../log/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
+import { version } from '../../version.ts';
 import { createAuthority, createSigningRequest, sign } from '../pki/certificate.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../pki/removed-nodes.ts';
+import { nextKey, noKeys } from '../secrets-encryption/key-set.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { followBelonging } from './belonging.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
+import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { clockProblem, startJoinServer } from './join-server.ts';
 import { authorityHash, formatToken, parseToken } from './token.ts';
@@ -107,6 +112,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     client,
     removedNodes,
     rotation: { step: '' },
+    secretsKeys: { set: { format: 1, active: '', keys: [nextKey(noKeys)] } },
     store: {
       store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] },
     } as unknown as RunningStore,
@@ -118,6 +124,20 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     secret: '0123456789abcdef',
     authorityHash: authorityHash(new X509Certificate(pki.authorities.ca.cert)),
   });
+  const ofServer = tokenSecret({ 'token-id': 'srv123', 'auth-extra-groups': 'system:bootstrappers:balsa:server' });
+  await client.create(secrets, { ...ofServer, metadata: { namespace: 'kube-system', name: 'bootstrap-token-srv123' } });
+  const older = JoinServerRequest.create({
+    token: 'srv123.0123456789abcdef',
+    nodeName: 'n7',
+    nodeIp: '10.9.8.7',
+    version,
+  });
+  await t.rejects(
+    callJoinServer({ host: '127.0.0.1', port: server.port }, pki.authorities.ca.cert, (call) =>
+      call((join, options, done) => join.joinServer(older, new Metadata(), options, done)),
+    ),
+    /encrypts its Secrets, and this balsad is too old/,
+  );
   let agents = 0;
   const attempt = (name: string, address: string, with_: string, ...flags: string[]) => {
     const dataDir = join(directory, `agent-${agents++}`);

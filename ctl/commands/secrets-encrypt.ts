@@ -1,0 +1,82 @@
+import { status } from '@grpc/grpc-js';
+import type { Command } from 'commander';
+import {
+  type RotateSecretsKeyStep,
+  SecretsEncryptionClient,
+  type SecretsStatusResponse,
+} from '../../proto/generated/balsa/control/v1/secrets.ts';
+import { call } from '../call.ts';
+import { formatColumns } from '../columns.ts';
+import { type ConnectionFlags, connect } from '../connection.ts';
+import { exitCodes } from '../exit-codes.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
+
+const summaries = {
+  enabled: 'enabled',
+  disabled: 'disabled: balsactl secrets-encrypt rotate enables it',
+  'provider-config': 'as --encryption-provider-config says',
+  incomplete: 'incomplete: servers or Secrets differ in their keys; balsactl secrets-encrypt rotate finishes it',
+  unknown: 'unknown: not every server can say',
+} as const;
+
+function stateOf({ servers, secrets }: SecretsStatusResponse): keyof typeof summaries {
+  if (servers.some(({ error }) => error !== '')) return 'unknown';
+  if (servers.every(({ hasProviderConfig }) => hasProviderConfig)) return 'provider-config';
+  const keys = new Set([...servers.map(({ activeKey }) => activeKey), ...secrets.map(({ key }) => key)]);
+  if (keys.size > 1) return 'incomplete';
+  return keys.has('') ? 'disabled' : 'enabled';
+}
+
+function describe(reply: SecretsStatusResponse): string {
+  const servers = reply.servers.map(({ name, activeKey, hasProviderConfig, error }) => [
+    name || '-',
+    error || (hasProviderConfig ? '--encryption-provider-config' : activeKey || '<none>'),
+  ]);
+  const secrets = reply.secrets.map(({ key, count }) => [key || '<none>', String(count)]);
+  return [
+    `Encryption of Secrets: ${summaries[stateOf(reply)]}\n`,
+    formatColumns(['server', 'encrypts with'], servers),
+    ...(secrets.length === 0 ? [] : [formatColumns(['key', 'secrets'], secrets)]),
+  ].join('\n');
+}
+
+async function withClient(program: Command, work: (client: SecretsEncryptionClient) => Promise<void>): Promise<void> {
+  const client = connect(program.opts<ConnectionFlags>(), SecretsEncryptionClient);
+  try {
+    await work(client);
+  } catch (error) {
+    if ((error as { code?: unknown }).code !== status.UNIMPLEMENTED) throw error;
+    throw new Error('the server asked is too old to encrypt Secrets: upgrade every server');
+  } finally {
+    client.close();
+  }
+}
+
+/** `balsactl secrets-encrypt status | rotate`. */
+export function addSecretsEncrypt(program: Command): void {
+  const group = program.command('secrets-encrypt').description('the key that Secrets are encrypted with in the store');
+  group
+    .command('status')
+    .description('which key the servers and the Secrets have; exit code 1 when they differ')
+    .addOption(jsonOption())
+    .action((flags: OutputFlags) =>
+      withClient(program, async (client) => {
+        const reply = await call<SecretsStatusResponse>((done) => client.status({}, done));
+        const state = stateOf(reply);
+        process.stdout.write(flags.output === 'json' ? toJson({ state, ...reply }) : describe(reply));
+        if (state === 'incomplete' || state === 'unknown') process.exitCode = exitCodes.refused;
+      }),
+    );
+  group
+    .command('rotate')
+    .description('encrypt all Secrets with a new key while the cluster runs; run it again when it was cut off')
+    .addOption(jsonOption())
+    .action((flags: OutputFlags) =>
+      withClient(program, async (client) => {
+        for await (const step of client.rotate({})) {
+          const { text } = step as RotateSecretsKeyStep;
+          tell(flags, text, { text });
+        }
+      }),
+    );
+}
