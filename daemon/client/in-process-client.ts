@@ -72,7 +72,12 @@ export class InProcessClient implements ApiClient {
     const isWhole = options.metadataOnly !== true;
     const bytes = page.items.reduce((sum, stored) => sum + (isWhole ? costOf(stored) : objectOverheadBytes), 0);
     this.#api.registry.limit.checkDecodedList(row, bytes);
-    await inTurns(page.items, (stored) => items.push((isWhole ? stored.object : metadataOf(stored.peek())) as T));
+    const { usage } = this.#api.registry.hub;
+    await inTurns(page.items, (stored) => {
+      // There is room again: all informers share one decoded object.
+      if (!usage.isOverloaded) stored.unpack();
+      items.push((isWhole ? stored.object : metadataOf(stored.peek())) as T);
+    });
     return {
       kind: listKindOf(row.handle),
       apiVersion: apiVersionOf(row.handle),

@@ -3,7 +3,7 @@ import { Turns } from '../registry/turns.ts';
 import type { ResponseBody } from './response.ts';
 
 /** What is made at a time, in bytes: joining many small texts costs less than sending them. */
-const pieceBytes = 128 * 1024;
+export const pieceBytes = 128 * 1024;
 
 /** The items of a list, to be written one after the other. */
 export interface ListItems {
@@ -49,7 +49,11 @@ function keptAt({ form, objects }: ListItems, index: number): Piece | undefined 
 }
 
 /** Writes the items in pieces, none of which takes long to make. One buffer serves for all of them where it can. */
-export async function writeInPieces(body: ResponseBody, items: ListItems, isClosed: () => boolean): Promise<void> {
+export async function writeInPieces(
+  body: Pick<ResponseBody, 'write'>,
+  items: ListItems,
+  isClosed: () => boolean,
+): Promise<void> {
   const { objects, separator, form } = items;
   const turns = new Turns();
   let buffer: Buffer | undefined;

@@ -1,6 +1,7 @@
 import t from 'tap';
 import { request } from 'undici';
 import { configmaps, storageclasses } from '../../apimachinery/types/resources.ts';
+import { writeYaml } from '../../apimachinery/yaml.ts';
 import { decodeObject } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
@@ -20,10 +21,9 @@ t.test('a long list, made in pieces, is the list as a whole', async (t) => {
   for (let i = 0; i < 280; i++) {
     await client.create(configmaps, {
       metadata: { namespace: 'default', name: `item-${i}`, annotations },
-      data: { text: 'é'.repeat(3 * i) },
+      data: { text: 'é'.repeat(3 * i), z: `a\nb${'\n'.repeat(i % 3)}` },
     });
   }
-  // Indented, it is made in one piece.
   for (const accept of ['application/json', as('PartialObjectMetadataList'), as('Table')]) {
     const pieces = await http.get(path, { accept });
     const whole = await http.get(`${path}?pretty=true`, { accept });
@@ -35,6 +35,13 @@ t.test('a long list, made in pieces, is the list as a whole', async (t) => {
     t.same(pieces.body, whole.body, accept);
     t.equal((pieces.body.items ?? pieces.body.rows).length, 280);
   }
+
+  // Short lists are made at once, and a long one has their very text.
+  t.ok((await http.get(path, { accept: 'application/yaml' })).text === writeYaml((await http.get(path)).body));
+  const indented = await http.get(`${path}?pretty=true`);
+  t.ok(indented.text === `${JSON.stringify(indented.body, null, 2)}\n`);
+  const beta = await http.get(path, { accept: as('Table').replace('v=v1', 'v=v1beta1') });
+  t.same([beta.body.rows.length, beta.body.rows[279].object.apiVersion], [280, 'meta.k8s.io/v1beta1']);
 
   const zipped = await request(server.api.url + path, {
     dispatcher: http.agent,

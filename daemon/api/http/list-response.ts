@@ -1,4 +1,7 @@
+import { randomUUID } from 'node:crypto';
+import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, listKindOf } from '../../apimachinery/resource.ts';
+import { writeYaml } from '../../apimachinery/yaml.ts';
 import { type ByteText, bytesOf, byteText, byteTextOf } from '../codec/byte-text.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
 import { listHead } from '../protobuf/envelope.ts';
@@ -7,11 +10,12 @@ import { type StoredObject, typeLength } from '../registry/stored-object.ts';
 import { inTurns } from '../registry/turns.ts';
 import { columnDefinitions, type IncludeObject, needsWholeList, tableRow } from '../table/table.ts';
 import { listMeta, listObject, listTable, ownListMeta, partialList, protobufPayload, saysItemTypes } from './encode.ts';
-import type { Exchange } from './exchange.ts';
-import { writeInPieces } from './list-pieces.ts';
+import type { Exchange, ResponseHeaders } from './exchange.ts';
+import { pieceBytes, writeInPieces } from './list-pieces.ts';
 import type { Representation } from './negotiate.ts';
 import { inBeta } from './object-forms.ts';
 import { acceptsGzip, commonHeaders, openBody, sendBytes, sendValue } from './response.ts';
+import { type ResponseClaim, withResponseMemory } from './response-budget.ts';
 
 /** A list as it is sent: what comes first, then each object, then the end. */
 interface ListForm {
@@ -20,14 +24,16 @@ interface ListForm {
   item(stored: StoredObject): ByteText;
   readonly separator: string;
   readonly end: string;
-  /** The head says how long the items are, so they are all made before it is sent. */
+  /** The head says how long the items are, so they are all measured before it is sent. */
   readonly sized?: true;
   /** What all the items take, where that costs nothing to know. */
   readonly knownLength?: number;
 }
 
-/** Lists of up to so many objects are made at once. */
-const shortList = 250;
+/** Lists of up to so many objects and bytes are made at once. */
+const shortList = { objects: 250, bytes: 256 * 1024 };
+/** What zlib holds for one response. */
+const gzipBytes = 256 * 1024;
 /** Of whole objects up to so many the length is told beforehand, and the pieces are kept. */
 const countedUpTo = 5000;
 
@@ -46,7 +52,7 @@ function wholeForm(page: ListPage, head: object): ListForm {
   const plain = jsonForm(head, 'items', ({ json }) => json.slice(cut));
   const separator = isCut ? ',{' : ',';
   const form = isCut ? { ...plain, separator, head: () => `${plain.head(0)}{` } : plain;
-  if (page.items.length > countedUpTo) return form;
+  if (page.items.length > countedUpTo || page.items.some(({ isPacked }) => isPacked)) return form;
   const knownLength = page.items.reduce(
     (sum, item) => sum + item.json.length - cut + separator.length,
     -separator.length,
@@ -79,6 +85,35 @@ function formOfList(page: ListPage, representation: Representation, include: Inc
   );
 }
 
+/** The list as one value. */
+function valueOfList(page: ListPage, { as, metaVersion }: Representation, include: IncludeObject): object {
+  const value = as === 'Table' ? listTable(page, include) : as === '' ? listObject(page) : partialList(page);
+  return metaVersion === 'v1beta1' ? inBeta(value) : value;
+}
+
+/** YAML, indented JSON and the beta forms: the text around the items is learned from a list of placeholders. `page` is not empty. */
+function renderedForm(page: ListPage, representation: Representation, { include, pretty }: ListOptions): ListForm {
+  const field = representation.as === 'Table' ? 'rows' : 'items';
+  const isYaml = representation.format === 'yaml';
+  const render = (value: object): ByteText =>
+    byteText(isYaml ? writeYaml(value) : `${stringifyExact(value, pretty ? 2 : undefined)}\n`);
+  const listOf = (stored: StoredObject) =>
+    valueOfList({ ...page, items: [stored] }, representation, include) as Record<typeof field, unknown>;
+  const marker = `item-${randomUUID()}`;
+  const around = (list: object): string[] =>
+    render({ ...list, [field]: [marker, marker] }).split(isYaml ? marker : `"${marker}"`);
+  const [head = '', separator = '', end = ''] = around(listOf(page.items[0]!));
+  const [before = '', , after = ''] = around({});
+  const item = (stored: StoredObject) => render({ [field]: listOf(stored)[field] }).slice(before.length, -after.length);
+  return { head: () => head, item, separator, end };
+}
+
+interface ListOptions {
+  readonly include: IncludeObject;
+  readonly pretty: boolean;
+  readonly warnings: readonly string[];
+}
+
 /**
  * Sends a list in the form asked for. A long one is made while it is sent, a few milliseconds' worth at a time: others
  * are served in between, and a client that reads slowly, or leaves, costs no more than it takes.
@@ -87,58 +122,69 @@ export async function sendList(
   exchange: Exchange,
   page: ListPage,
   representation: Representation,
-  options: { readonly include: IncludeObject; readonly pretty: boolean; readonly warnings: readonly string[] },
+  options: ListOptions,
 ): Promise<void> {
   const { include, pretty, warnings } = options;
+  const { as, format, contentType } = representation;
+  const { items } = page;
   const headers = commonHeaders(exchange, warnings);
-  const isBeta = representation.metaVersion === 'v1beta1';
+  const isShort =
+    items.length <= shortList.objects && items.reduce((sum, { size }) => sum + size, 0) <= shortList.bytes;
+  const isRendered = format === 'yaml' || (format === 'json' && (pretty || representation.metaVersion === 'v1beta1'));
   // Some tables are in an order of their own, or tell one object by the others: they are made as a whole.
-  const isWhole =
-    (representation.as === 'Table' && (page.items.length <= shortList || needsWholeList(page.row))) ||
-    (representation.as !== '' && page.items.length === 0);
-  if (representation.format === 'yaml' || (representation.format === 'json' && (pretty || isBeta || isWhole))) {
-    const whole =
-      representation.as === 'Table'
-        ? listTable(page, include)
-        : representation.as === ''
-          ? listObject(page)
-          : partialList(page);
-    sendValue(exchange, 200, headers, isBeta ? inBeta(whole) : whole, { ...representation, pretty });
+  const isWhole = as === 'Table' ? isShort || needsWholeList(page.row) : as !== '' && items.length === 0;
+  if (format !== 'protobuf' && (isWhole || (isRendered && isShort))) {
+    sendValue(exchange, 200, headers, valueOfList(page, representation, include), { ...representation, pretty });
     return;
   }
-  const { contentType } = representation;
-  const form = formOfList(page, representation, include);
-  if (page.items.length <= shortList || exchange.method === 'HEAD') {
-    const items = page.items.map(form.item).join(form.separator);
-    sendBytes(exchange, 200, headers, contentType, form.head(items.length) + items + form.end, 'latin1');
+  const form = isRendered ? renderedForm(page, representation, options) : formOfList(page, representation, include);
+  if (isShort) {
+    const text = items.map(form.item).join(form.separator);
+    sendBytes(exchange, 200, headers, contentType, form.head(text.length) + text + form.end, 'latin1');
     return;
   }
-  let closed = false;
-  exchange.onClose(() => {
-    closed = true;
-  });
-  let textAt = (index: number) => form.item(page.items[index]!);
+  headers['Content-Type'] = contentType;
+  const isKept = as === '' && !isRendered && items.length <= countedUpTo;
+  const keptAs = isKept ? `${format} ${form.separator}` : undefined;
+  // The page's array, a buffer, and what TLS makes of that.
+  const largest = items.reduce((most, { size }) => Math.max(most, size), pieceBytes);
+  const bytes = 8 * items.length + 2 * largest + (acceptsGzip(exchange) ? gzipBytes : 0);
+  await withResponseMemory(exchange, bytes, (claim) => streamList(exchange, headers, page, form, keptAs, claim));
+}
+
+async function streamList(
+  exchange: Exchange,
+  headers: ResponseHeaders,
+  { items }: ListPage,
+  form: ListForm,
+  keptAs: string | undefined,
+  claim: ResponseClaim,
+): Promise<void> {
+  const isClosed = (): boolean => exchange.isClosed;
   let itemBytes = form.knownLength;
   if (form.sized === true) {
-    const made: ByteText[] = [];
-    await inTurns(page.items, (item) => {
-      if (!closed) made.push(form.item(item));
+    let sum = 0;
+    await inTurns(items, (item) => {
+      if (!isClosed()) sum += form.item(item).length;
+      claim.progress();
     });
-    if (closed) return;
-    itemBytes = made.reduce((sum, text) => sum + text.length, 0);
-    textAt = (index) => made[index]!;
+    if (isClosed() || exchange.headersSent) return;
+    itemBytes = sum;
   }
   const head = form.head(itemBytes ?? 0);
   const compress = acceptsGzip(exchange);
   if (itemBytes !== undefined && !compress) headers['Content-Length'] = head.length + itemBytes + form.end.length;
-  headers['Content-Type'] = contentType;
   const body = openBody(exchange, 200, headers, compress);
-  await body.write(bytesOf(head));
-  const { separator } = form;
-  const isKept = representation.as === '' && page.items.length <= countedUpTo;
-  const keptAs = isKept ? `${representation.format} ${separator}` : undefined;
-  await writeInPieces(body, { objects: page.items, textAt, separator, form: keptAs }, () => closed);
-  if (closed) return;
-  await body.write(bytesOf(form.end));
+  const write = (chunk: Buffer): Promise<boolean> => {
+    claim.progress();
+    return body.write(chunk);
+  };
+  if (exchange.method !== 'HEAD') {
+    await write(bytesOf(head));
+    const textAt = (index: number) => form.item(items[index]!);
+    await writeInPieces({ write }, { objects: items, textAt, separator: form.separator, form: keptAs }, isClosed);
+    if (isClosed()) return;
+    await write(bytesOf(form.end));
+  }
   body.end();
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { promisify } from 'node:util';
 import { createGzip, gzip } from 'node:zlib';
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
@@ -89,10 +90,46 @@ export function sendBytes(
       exchange.respond(status, headers, body, encoding);
       return;
     }
-    headers['Content-Encoding'] = 'gzip';
-    headers['Vary'] = headers['Vary'] === undefined ? 'Accept-Encoding' : `${headers['Vary']}, Accept-Encoding`;
+    sayGzip(headers);
     exchange.respond(status, headers, compressed);
   });
+}
+
+const gzipped = new WeakMap<Buffer, Promise<Buffer>>();
+const sharedChunkBytes = 64 * 1024;
+
+/** Sends a document that many ask for: compressed once for all, and in chunks, so that TLS makes no whole copy for a slow client. */
+export async function sendShared(
+  exchange: Exchange,
+  headers: ResponseHeaders,
+  contentType: string,
+  document: Buffer,
+): Promise<void> {
+  if (document.length <= gzipFrom) return sendBytes(exchange, 200, headers, contentType, document);
+  noteAnswerBytes(exchange, document);
+  let bytes = document;
+  if (acceptsGzip(exchange)) {
+    const compressed = gzipped.get(document) ?? promisify(gzip)(document, { level: 1 });
+    gzipped.set(document, compressed);
+    bytes = await compressed;
+    sayGzip(headers);
+  }
+  if (exchange.headersSent) return;
+  const body = openBody(
+    exchange,
+    200,
+    { ...headers, 'Content-Type': contentType, 'Content-Length': bytes.length },
+    false,
+  );
+  for (let at = 0; at < bytes.length && !exchange.isClosed; at += sharedChunkBytes) {
+    await body.write(bytes.subarray(at, at + sharedChunkBytes));
+  }
+  body.end();
+}
+
+function sayGzip(headers: ResponseHeaders): void {
+  headers['Content-Encoding'] = 'gzip';
+  headers['Vary'] = headers['Vary'] === undefined ? 'Accept-Encoding' : `${headers['Vary']}, Accept-Encoding`;
 }
 
 /** Sends a value as JSON, YAML or protobuf. */

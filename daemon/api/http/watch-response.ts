@@ -13,11 +13,12 @@ import { watchStarted } from './request-metrics.ts';
 import type { HandlerContext } from './resource-handler.ts';
 import { representationFor } from './resource-handler.ts';
 import { commonHeaders } from './response.ts';
+import { type ResponseClaim, responseBudget } from './response-budget.ts';
 import { watchEvents } from './watch-metrics.ts';
 import { isWebSocketRequest, linesAsText, offeredProtocols, respondInMessages } from './websocket.ts';
 
-/** A watcher this far behind is cut off: it comes back from where it was. */
-const maxBacklogBytes = 32 * 1024 * 1024;
+/** What may be encoded for a watcher, and not yet taken by it, without a claim on the budget of responses. */
+const unclaimedBytes = 64 * 1024;
 
 /** By the first of the frames. */
 const joins = new WeakMap<Buffer, { readonly frames: readonly Buffer[]; readonly bytes: Buffer }>();
@@ -51,8 +52,11 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
   let stream: ResponseStream | undefined;
   let closed = false;
   let stop: (() => void) | undefined;
+  /** For the next write. */
+  let claim: ResponseClaim | undefined;
   exchange.onClose(() => {
     closed = true;
+    claim?.release();
     stop?.();
   });
   // The first frames may come before the watch function has returned: the response begins with them.
@@ -65,18 +69,27 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
     return stream;
   };
   let pending: Buffer[] = [];
+  let pendingBytes = 0;
   let scheduled = false;
   const flush = (): void => {
     scheduled = false;
     const frames = pending;
     pending = [];
+    pendingBytes = 0;
     if (closed || frames.length === 0) return;
     const target = open();
     target.write(joined(frames));
-    if (target.backlog > maxBacklogBytes) {
-      stop?.();
-      target.end();
-    }
+    if (claim !== undefined) void target.drained().then(claim.release);
+    claim = undefined;
+  };
+  const makeRoom = async (bytes: number): Promise<void> => {
+    flush();
+    claim?.release();
+    if (closed) return;
+    await open().drained();
+    // The frames, and what TLS makes of them.
+    claim = bytes > unclaimedBytes ? await responseBudget.claim(exchange, 2 * bytes) : undefined;
+    if (closed) claim?.release();
   };
   let isFirst = true;
   const count = watchEvents(row.handle);
@@ -84,6 +97,7 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
     if (closed) return;
     count(sizes);
     pending.push(bytes);
+    pendingBytes += bytes.length;
     if (scheduled) return;
     scheduled = true;
     // All that comes until it is this watcher's turn goes out in one write.
@@ -102,10 +116,7 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
         send(watchFrames(batch, form, includeObject, format, isFirst));
         isFirst = false;
       },
-      ready: () => {
-        flush();
-        return stream?.drained() ?? Promise.resolve();
-      },
+      ready: (bytes) => (pendingBytes + (stream?.backlog ?? 0) + bytes <= unclaimedBytes ? undefined : makeRoom(bytes)),
       onBookmark: (object) => {
         send(bookmarkFrame(row, object, form, includeObject, format, isFirst));
         isFirst = false;

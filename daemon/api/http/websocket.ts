@@ -112,7 +112,11 @@ export function respondInMessages(exchange: Exchange, supported: readonly string
       drained: () =>
         new Promise((resolve) => {
           if (!exchange.socket.writableNeedDrain || exchange.socket.destroyed) return resolve();
-          exchange.socket.once('drain', resolve).once('close', resolve);
+          const done = (): void => {
+            exchange.socket.off('drain', done).off('close', done);
+            resolve();
+          };
+          exchange.socket.on('drain', done).on('close', done);
         }),
       get backlog() {
         return socket.bufferedAmount;

@@ -15,4 +15,8 @@ export class CacheUsage {
   constructor(overloadBytes: number = memoryBudget.overload) {
     this.overloadBytes = overloadBytes;
   }
+
+  get isOverloaded(): boolean {
+    return this.storedBytes > this.overloadBytes;
+  }
 }

@@ -107,8 +107,8 @@ export class StorageLimit {
 
   /** Fails with 429 when a component of this process could not hold so many bytes of objects decoded. */
   checkDecodedList(row: ResourceRow, bytes: number): void {
-    const { storedBytes, overloadBytes } = this.#hub.usage;
-    if (storedBytes <= overloadBytes || bytes <= shortListBytes) return;
+    const { isOverloaded, overloadBytes } = this.#hub.usage;
+    if (!isOverloaded || bytes <= shortListBytes) return;
     throw apiError(
       'TooManyRequests',
       `${qualifiedResource(row.handle)} take ${formatMebibytes(bytes)}, more than this server's memory holds: components that need them ` +

@@ -140,6 +140,10 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     return typeof held === 'string' ? held : byteTextOf(inflateRawSync(held));
   }
 
+  get isPacked(): boolean {
+    return typeof this.#held !== 'string';
+  }
+
   /** Moves the text out of the heap, compressed; each use then pays for a copy. For a store that is larger than the heap. */
   pack(): void {
     if (typeof this.#held !== 'string' || this.size < shortestPacked) return;
@@ -147,12 +151,17 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.#held = Buffer.from(deflateRawSync(bytesOf(this.#held), { level: 1 }));
   }
 
+  unpack(): void {
+    this.#held = this.#text;
+  }
+
   /** The decoded object, with its resource version. Shared: never change it. */
   get object(): T {
     let object = this.#object?.deref();
     if (object === undefined) {
       object = this.borrow();
-      this.#object = new WeakRef(object);
+      // V8 keeps what a `WeakRef` holds until the task ends: a loop over all packed objects would fill the heap.
+      if (!this.isPacked) this.#object = new WeakRef(object);
     }
     return object;
   }
@@ -200,7 +209,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   get json(): ByteText {
     // Revision 0: a dry run's result, never stored. Not in our form: written by another program (an API server on a shared store).
     if (!this.#spliced && this.revision > 0) {
-      const wasPacked = typeof this.#held !== 'string';
+      const wasPacked = this.isPacked;
       this.#held = byteText(stringifyExact(typeFirst(this.row, this.object)));
       if (wasPacked) this.pack();
     }

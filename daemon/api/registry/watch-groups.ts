@@ -13,6 +13,15 @@ export interface WatchBatch {
   readonly encoded: Map<unknown, WatchFrames>;
 }
 
+/** A batch ends with the event that takes it beyond so many bytes: it is encoded in one buffer. */
+export const batchBytes = 256 * 1024;
+
+export function bytesOfEvents(events: readonly SelectedEvent[]): number {
+  let bytes = 0;
+  for (const { object } of events) bytes += object.size;
+  return bytes;
+}
+
 export interface WatchMember {
   onBatch(batch: WatchBatch): void;
   /** The cache was loaded anew: changes may have been missed. */
@@ -63,14 +72,22 @@ export class WatchGroups {
 function startGroup(cache: ResourceCache, selection: Selection): Group {
   const members = new Set<WatchMember>();
   const leaveEvents = cache.subscribe((events) => {
-    const selected: SelectedEvent[] = [];
+    let selected: SelectedEvent[] = [];
+    let bytes = 0;
+    const handOn = (): void => {
+      const batch: WatchBatch = { events: selected, encoded: new Map() };
+      for (const member of [...members]) member.onBatch(batch);
+      selected = [];
+      bytes = 0;
+    };
     for (const event of events) {
       const mine = selectEvent(selection, event);
-      if (mine !== undefined) selected.push(mine);
+      if (mine === undefined) continue;
+      selected.push(mine);
+      bytes += mine.object.size;
+      if (bytes >= batchBytes) handOn();
     }
-    if (selected.length === 0) return;
-    const batch: WatchBatch = { events: selected, encoded: new Map() };
-    for (const member of [...members]) member.onBatch(batch);
+    if (selected.length > 0) handOn();
   });
   const leaveResets = cache.onReset(() => {
     for (const member of [...members]) member.onReset();

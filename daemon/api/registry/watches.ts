@@ -12,7 +12,7 @@ import {
   selectEvent,
 } from './selection.ts';
 import { viewsOf } from './stored-object.ts';
-import { missedOf, stateOf, WatchStart } from './watch-beginning.ts';
+import { missedOf, type Receiver, stateOf, WatchFeed } from './watch-feed.ts';
 import { type WatchBatch, WatchGroups } from './watch-groups.ts';
 
 export interface WatchQuery {
@@ -26,10 +26,7 @@ export interface WatchQuery {
   readonly skipUnreadable?: boolean;
 }
 
-export interface WatchSink {
-  onBatch(batch: WatchBatch): void;
-  /** Resolves when the client has taken most of what it was given: a watch begins no faster than that. */
-  ready?(): Promise<void>;
+export interface WatchSink extends Receiver {
   /** `initialEnd`: the state asked for by `sendInitialEvents` is complete. */
   onBookmark(object: KubernetesObject): void;
   /** Nothing follows. An error is sent to the client as an ERROR event. */
@@ -92,11 +89,11 @@ export class Watches {
     const beginning = wantsState
       ? stateOf(selection, cache.list(selection.namespace))
       : missedOf(selection, missed ?? []);
-    const start = new WatchStart(sink);
+    const feed = new WatchFeed(sink, (error) => end(toApiError(error)));
     let over = false;
     const close = (): void => {
       over = true;
-      start.stop();
+      feed.stop();
       leave();
       leaveUnreadable();
       clearInterval(bookmarks);
@@ -110,7 +107,7 @@ export class Watches {
     };
     const leave = this.#groups.join(cache, selection, {
       onBatch: (batch) => {
-        if (!start.onBatch(batch)) end();
+        if (!feed.onBatch(batch)) end();
       },
       onReset: () => end(hasSkipped ? expired('objects that could not be read may be readable now') : undefined),
     });
@@ -122,7 +119,7 @@ export class Watches {
     });
     this.#open.add(end);
     const bookmark = (): void => {
-      if (!over && start.isDone && this.#hub.ready)
+      if (!over && feed.isCaughtUp && this.#hub.ready)
         sink.onBookmark(bookmarkObject(selection, this.#hub.revision, false));
     };
     const bookmarks = query.allowBookmarks ? setInterval(bookmark, bookmarkMs) : undefined;
@@ -146,7 +143,7 @@ export class Watches {
         sink.onBookmark(bookmarkObject(selection, revision, true));
       }
     };
-    start.run(beginning, onState).catch((error: unknown) => end(toApiError(error)));
+    feed.start(beginning, onState);
     return close;
   }
 }
@@ -159,7 +156,7 @@ function laterSink(sink: WatchSink, from: number): WatchSink {
   };
   return {
     onBatch,
-    ready: async () => sink.ready?.(),
+    ready: (bytes) => sink.ready?.(bytes),
     onBookmark: (object) => {
       if (Number(object.metadata?.resourceVersion) >= from) sink.onBookmark(object);
     },
@@ -191,9 +188,9 @@ function convertingSink(selection: Selection, sink: WatchSink): WatchSink {
         const converted = selected.map(({ type }, index) => ({ type, object: views[index]! }));
         if (converted.length > 0) sink.onBatch({ events: converted, encoded: new Map() });
       }),
-    ready: async () => {
+    ready: async (bytes) => {
       await last;
-      await sink.ready?.();
+      await sink.ready?.(bytes);
     },
     onBookmark: (object) => then(() => sink.onBookmark(object)),
     onEnd: (error) => then(() => sink.onEnd(error)),

@@ -88,9 +88,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   response.flushHeaders();
   if (first.done !== true) {
     response.write(first.value);
-    for await (const piece of pieces)
-      if (!response.write(piece))
-        await new Promise((resolve) => response.once('drain', resolve).once('close', resolve));
+    for await (const piece of pieces) if (!response.write(piece)) await drained(response);
   }
   response.end();
 }
@@ -225,4 +223,16 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
         for (const socket of sockets) socket.destroy();
       }),
   };
+}
+
+/** Leaves no listener behind: a followed log waits for its reader any number of times. */
+function drained(response: ServerResponse): Promise<void> {
+  return new Promise((resolve) => {
+    if (response.destroyed) return resolve();
+    const done = (): void => {
+      response.off('drain', done).off('close', done);
+      resolve();
+    };
+    response.on('drain', done).on('close', done);
+  });
 }
