@@ -45,3 +45,28 @@ t.test('members find each other', async (t) => {
   );
   t.same(await discover(['x', 'y', 'z']), ['-bc', 'a-c', 'ab-'], 'without a hint the records stand');
 });
+
+t.test('a member that starts late is found at the address that another has left', async (t) => {
+  const there = new Map([[url('b'), 1n]]);
+  const member = new PeerDiscovery({
+    id: 3,
+    url: url('c'),
+    seeds: [],
+    async locate(at) {
+      const id = there.get(at);
+      if (id === undefined) throw new Error('connection refused');
+      return { id, url: at, peers: [] };
+    },
+    onChange() {},
+    logger: createLogger('test', 'silent'),
+  });
+  t.teardown(() => member.stop());
+  const record = (...hosts: string[]) => member.setRecorded(new Map(hosts.map((host, i) => [i + 1, url(host)])));
+  record('a', 'b');
+  await member.search();
+  // Members 1 and 2 have swapped. Member 1 has recorded that, and now no record names a.
+  record('b', 'b');
+  there.set(url('a'), 2n);
+  await member.search();
+  t.equal(member.urlOf(2), url('a'));
+});

@@ -9,6 +9,7 @@ const idleSearchIntervalMs = 15_000;
 /** The same when a member has named a URL that was not tried yet. */
 const hintIntervalMs = 1000;
 const locateTimeoutMs = 3000;
+const maxFormerUrls = 8;
 
 export interface DiscoveryOptions {
   /** Where this member is reached. */
@@ -38,8 +39,11 @@ export class PeerDiscovery {
   readonly #found = new Map<number, string>();
   /** URLs that others have named, to be tried in the next search. */
   readonly #hints = new Set<string>();
+  /** The latest URLs that members have left. After a swap of addresses, another member is there. */
+  #former: readonly string[] = [];
   #dueAt = 0;
   #searchedAt = Number.NEGATIVE_INFINITY;
+  #isPeerMissing = false;
   #searching = false;
   #stopped = false;
 
@@ -57,6 +61,8 @@ export class PeerDiscovery {
   /** The peers and their URLs as the cluster records them. */
   setRecorded(recorded: ReadonlyMap<number, string>): void {
     for (const [id, url] of this.#found) if (!recorded.has(id) || recorded.get(id) === url) this.#found.delete(id);
+    const left = [...this.#recorded].flatMap(([id, url]) => (recorded.get(id) === url ? [] : [url]));
+    this.#former = [...left, ...this.#former].slice(0, maxFormerUrls);
     this.#recorded = recorded;
   }
 
@@ -79,6 +85,7 @@ export class PeerDiscovery {
     this.#searchedAt = performance.now();
     const own = this.#location();
     const urls = new Set([...this.#recorded.values(), ...this.#found.values(), ...this.#hints, ...seeds]);
+    if (this.#isPeerMissing) for (const url of this.#former) urls.add(url);
     urls.delete(ownUrl);
     this.#hints.clear();
     const answered = new Map<string, number>();
@@ -95,6 +102,8 @@ export class PeerDiscovery {
     );
     this.#searching = false;
     if (this.#stopped) return;
+    const located = new Set(answered.values());
+    this.#isPeerMissing = [...this.#recorded.keys()].some((id) => !located.has(id));
     for (const [id, recorded] of this.#recorded) {
       const current = this.urlOf(id);
       const url = [recorded, current ?? '', ...answered.keys()].find((each) => answered.get(each) === id);
