@@ -1,4 +1,4 @@
-import { execFileSync, type StdioOptions, spawnSync } from 'node:child_process';
+import { type StdioOptions, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -95,9 +95,13 @@ export function addInstall(program: Command): void {
   program
     .command('uninstall')
     .description('stop balsad and take the service away; what the cluster has stored here stays')
-    .option('--clean', 'also stop every pod and remove all that balsad has stored on this host')
+    .option('--clean', 'also stop every pod and remove all that balsad has stored on this host, volumes included')
+    .option('--keep-volumes', 'with --clean: keep the data of local-path volumes')
+    .option('--yes', 'with --clean: do not ask before deleting volumes')
     .addOption(jsonOption())
-    .action((flags: OutputFlags & { clean?: boolean }) => {
+    .action((flags: OutputFlags & { clean?: boolean; keepVolumes?: boolean; yes?: boolean }) => {
+      const cleanFlags = [...(flags.keepVolumes ? ['--keep-volumes'] : []), ...(flags.yes ? ['--yes'] : [])];
+      if (!flags.clean && cleanFlags.length > 0) throw new UsageError('--keep-volumes and --yes need --clean');
       requireRoot();
       const fromArchive = isInArchive(ownPath);
       if (!fromArchive) refuseBesideArchive();
@@ -105,7 +109,10 @@ export function addInstall(program: Command): void {
       const isService = existsSync(systemdDirectory);
       if (isService) systemctl('disable', '--now', unit);
       const balsad = fromArchive ? archiveCommand('balsad') : '/usr/bin/balsad';
-      if (flags.clean === true) execFileSync(balsad, ['--clean'], { stdio });
+      if (flags.clean === true && spawnSync(balsad, ['--clean', ...cleanFlags], { stdio }).status !== 0)
+        throw new Error(
+          `${balsad} --clean did not finish, so balsad is still installed${isService ? ': systemctl enable --now balsad starts it again' : ''}`,
+        );
       const packaged = !fromArchive && spawnSync('dpkg', ['-S', '/usr/bin/balsad'], { stdio: 'ignore' }).status === 0;
       if (packaged)
         return tell(flags, 'balsad is stopped; the program is a package: apt-get remove balsa', { removed: false });

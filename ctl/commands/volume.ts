@@ -8,6 +8,7 @@ import {
   orphansAnnotation,
   orphansOf,
   parseDirectoryName,
+  usesDirectory,
 } from '../../daemon/apimachinery/local-path.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
@@ -31,12 +32,6 @@ interface VolumeRow extends LocalPath {
   readonly reclaimPolicy: string;
 }
 
-const isWithin = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
-
-/** Whether a volume is that directory or a part of it, as one is that an administrator wrote to recover the data. */
-const uses = ({ spec }: PersistentVolume, directory: string): boolean =>
-  isWithin(spec.hostPath?.path ?? spec.local?.path ?? '', directory);
-
 const listVolumes = (client: ControlClient): Promise<readonly PersistentVolume[]> =>
   list<PersistentVolume>(client, { resource: 'persistentvolumes' });
 
@@ -59,7 +54,7 @@ async function volumeRows(client: ControlClient, volumes: readonly PersistentVol
   });
   const orphans = (await list<Node>(client, { resource: 'nodes' }))
     .flatMap(reportedOrphans)
-    .filter(({ path }) => !volumes.some((volume) => uses(volume, path)))
+    .filter(({ path }) => !volumes.some((volume) => usesDirectory(volume, path)))
     .map((local) => {
       const claim = parseDirectoryName(local.path)?.claim;
       return { ...local, status: 'Orphaned', claim: `${claim?.namespace}/${claim?.name}`, reclaimPolicy: '' };
@@ -74,7 +69,7 @@ async function orderRemoval(client: ControlClient, row: VolumeRow, volumes: read
   const claim = claims.find(({ spec }) => spec.volumeName === name)?.metadata;
   if (claim !== undefined)
     throw new Error(`${name} belongs to the claim ${claim.namespace}/${claim.name}: delete that first`);
-  const other = volumes.find((volume) => volume.metadata.name !== name && uses(volume, path));
+  const other = volumes.find((volume) => volume.metadata.name !== name && usesDirectory(volume, path));
   if (other !== undefined)
     throw new Error(`the PersistentVolume ${other.metadata.name} uses the directory of ${name}: delete that first`);
   const existing = volumes.find(({ metadata }) => metadata.name === name);

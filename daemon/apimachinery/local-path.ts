@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { basename, isAbsolute } from 'node:path';
 import type { Node, PersistentVolume } from './types/core-v1.ts';
 
@@ -6,32 +5,25 @@ import type { Node, PersistentVolume } from './types/core-v1.ts';
 
 /** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
 export const localPathProvisioner = 'balsa.io/local-path';
-/** Label of a volume by which its node lists it. */
-export const localPathNodeLabel = 'balsa.io/local-path-node';
 /** Keeps a volume with the policy Delete in the API until its node has removed the directory. */
 export const localPathFinalizer = 'balsa.io/local-path-directory';
 /** Annotation of a volume: the controller's order to remove the directory. */
 export const deleteOrderAnnotation = 'balsa.io/delete-directory';
 /** `status.reason` of a volume whose node has carried out the order. */
 export const directoryRemoved = 'DirectoryRemoved';
+/** Annotation of a Node, which may not list volumes: the names of those with an order for it, separated by commas. */
+export const orderedVolumesAnnotation = 'balsa.io/volumes-to-delete';
 /** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
 export const orphansAnnotation = 'balsa.io/orphaned-volumes';
 
 const provisionedBy = 'pv.kubernetes.io/provisioned-by';
 const hostnameLabel = 'kubernetes.io/hostname';
-const maxLabelLength = 63;
 
 export interface LocalPath {
   readonly volume: string;
   readonly node: string;
   readonly path: string;
 }
-
-/** The value of `localPathNodeLabel` for a node. */
-export const nodeLabelValue = (node: string): string =>
-  node.length <= maxLabelLength ? node : createHash('sha1').update(node).digest('hex');
-
-export const volumesOfNode = (node: string): string => `${localPathNodeLabel}=${nodeLabelValue(node)}`;
 
 /** Parses a directory name of the provisioner's, `pvc-<claim uid>_<namespace>_<claim>`; undefined for any other. */
 export function parseDirectoryName(
@@ -52,6 +44,10 @@ export function localPathOf({ metadata, spec }: PersistentVolume): LocalPath | u
   return { volume, node, path };
 }
 
+/** Whether a volume is that directory or a part of it, as one is that an administrator wrote to recover the data. */
+export const usesDirectory = ({ spec }: PersistentVolume, directory: string): boolean =>
+  `${spec.hostPath?.path ?? spec.local?.path}/`.startsWith(`${directory}/`);
+
 /** A PersistentVolume for a directory, with the rest of its spec given. */
 export function localPathObject({ volume, node, path }: LocalPath, spec: PersistentVolume['spec']): PersistentVolume {
   return {
@@ -59,8 +55,8 @@ export function localPathObject({ volume, node, path }: LocalPath, spec: Persist
     kind: 'PersistentVolume',
     metadata: {
       name: volume,
-      labels: { [localPathNodeLabel]: nodeLabelValue(node) },
       annotations: { [provisionedBy]: localPathProvisioner },
+      ...(spec.persistentVolumeReclaimPolicy === 'Delete' && { finalizers: [localPathFinalizer] }),
     },
     spec: {
       ...spec,

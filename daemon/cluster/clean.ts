@@ -1,43 +1,95 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
+import { realpath, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Config } from '../config/config.ts';
 import { endLeftHaproxy } from '../ingress/haproxy.ts';
 import { removeAllPods, startContainerd } from '../kubelet/containerd.ts';
+import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
+import { isBelow, isMountPoint, unmountBelow } from '../kubelet/mount-table.ts';
 import { removePodLogs } from '../kubelet/pod-logs.ts';
+import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
 import type { Logger } from '../log/logger.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
+import { confirmVolumes, planVolumes } from './clean-volumes.ts';
 
+/** `--clean` and the options that qualify it. */
 export const addCleanOptions = (command: Command): Command =>
-  command.option('--clean', 'stop every pod of this node and remove all that balsad made, then exit');
+  command
+    .option('--clean', 'stop every pod of this node and remove all that balsad made, volumes included, then exit')
+    .option('--keep-volumes', 'with --clean: keep the data of local-path volumes')
+    .option('--yes', 'with --clean: do not ask before deleting volumes')
+    .hook('preAction', () => {
+      const { clean: isClean, keepVolumes, yes } = command.opts();
+      if (!isClean && (keepVolumes || yes)) command.error('error: --keep-volumes and --yes need --clean');
+    });
 
-/** Unmounts what is mounted below a directory, deepest first. */
-function unmountBelow(directory: string): void {
-  const points = readFileSync('/proc/self/mountinfo', 'utf8')
-    .split('\n')
-    .map((line) =>
-      (line.split(' ')[4] ?? '').replace(/\\(\d{3})/g, (_, octal: string) =>
-        String.fromCharCode(Number.parseInt(octal, 8)),
-      ),
-    )
-    .filter((point) => point === directory || point.startsWith(`${directory}/`))
-    .sort((a, b) => b.length - a.length);
-  for (const point of points) execFileSync('umount', ['-l', point]);
+/** What is left of a data directory after `--keep-volumes`, or on a disk of its own. */
+const leftovers = ['local-path', 'lost+found'];
+/** Directories that the host's other programs keep their files in. */
+const sharedDirectories = [
+  '/',
+  '/run',
+  '/tmp',
+  '/var',
+  '/var/lib',
+  '/var/tmp',
+  '/etc',
+  '/home',
+  '/root',
+  '/opt',
+  '/srv',
+];
+
+const realPathOf = (path: string): Promise<string> => realpath(path).catch(ifMissing(path));
+
+/** Removes all in a directory but `kept` and the way to it. The directory goes too, unless it is a mount point. */
+async function removeExcept(directory: string, kept: readonly string[]): Promise<void> {
+  for (const name of await namesIn(directory)) {
+    const path = join(directory, name);
+    if (kept.includes(path)) continue;
+    if (kept.some((one) => isBelow(one, path))) await removeExcept(path, kept);
+    else await removeTree(path);
+  }
+  if ((await namesIn(directory)).length === 0 && !(await isMountPoint(directory)))
+    await rmdir(directory).catch(ifMissing(undefined));
+}
+
+/** Removes one of balsad's directories. What is mounted in it is unmounted, never emptied; a disk mounted on it stays mounted. */
+export async function removeState(directory: string, volumes: readonly string[]): Promise<void> {
+  const root = await realPathOf(directory);
+  const kept = [...volumes];
+  if (await isMountPoint(root)) kept.push(join(root, 'lost+found'));
+  // A link to, or a mount of, the administrator's disk for volumes.
+  const parent = defaultVolumesDirectory(root);
+  if ((await isMountPoint(parent)) || (await realPathOf(parent)) !== parent) kept.push(parent);
+  const inRoot = kept.filter((path) => isBelow(path, root));
+  await unmountBelow(
+    root,
+    (point) => point === root || inRoot.some((one) => isBelow(one, point) || isBelow(point, one)),
+  );
+  await removeExcept(root, inRoot);
+  // A link whose target is gone would keep the next start from making the directory.
+  if (!existsSync(root)) await rm(directory, { force: true });
 }
 
 /**
  * Undoes everything balsad did to this host: stops and removes its pods, ends its containerd, takes its rules, interfaces and
  * mounts away and deletes its state. Refuses a directory that holds no state of ours, so that a slip of the pen costs nothing.
  */
-export async function clean(config: Config, logger: Logger, _flags: Record<string, unknown>): Promise<void> {
+export async function clean(config: Config, logger: Logger, flags: Record<string, unknown>): Promise<void> {
   const { dataDir, runDir } = config;
+  for (const directory of [dataDir, runDir])
+    if (sharedDirectories.includes(await realPathOf(directory)))
+      throw new Error(`--clean: ${directory} is not balsad's alone: not touched`);
   const ours = existsSync(join(dataDir, 'pki')) || existsSync(join(dataDir, 'containerd'));
-  if (!ours && existsSync(dataDir) && readdirSync(dataDir).length > 0)
+  if (!ours && (await namesIn(dataDir)).some((name) => !leftovers.includes(name)))
     throw new Error(`--clean: ${dataDir} holds files but no state of balsad: not touched`);
+  const volumes = await planVolumes(await realPathOf(dataDir), flags['keepVolumes'] === true);
+  await confirmVolumes(volumes, flags['yes'] === true);
   if (existsSync(join(dataDir, 'containerd'))) {
     logger.info('stopping pods');
     const containerd = await startContainerd({
@@ -59,7 +111,6 @@ export async function clean(config: Config, logger: Logger, _flags: Record<strin
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
   for (const directory of [dataDir, runDir]) {
     logger.info({ directory }, 'removing');
-    unmountBelow(directory);
-    rmSync(directory, { recursive: true, force: true });
+    await removeState(directory, volumes.kept);
   }
 }

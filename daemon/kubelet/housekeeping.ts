@@ -1,19 +1,18 @@
-import { readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { QosTiers } from './container/qos-tiers.ts';
 import type { KubeletContext } from './context.ts';
+import { namesIn, removeTree } from './files.ts';
 import { defaultImageGcPolicy, diskUsage, ImageGarbageCollector } from './images/image-garbage-collection.ts';
 import { pauseImage } from './images/local-images.ts';
 import { rotateLogs } from './log-rotation.ts';
-import { refuseMountsBelow } from './mount-table.ts';
+import { isBelow } from './mount-table.ts';
 import { EvictionManager } from './node/eviction.ts';
 import { enforceStorageLimits } from './node/local-storage-limits.ts';
 import type { NodeHealth } from './node/node-health.ts';
 import { podDirectory, podsDirectory } from './paths.ts';
-import { removeDeadLogLinks } from './pod-logs.ts';
+import { removeDeadLogLinks, removeLogsOf } from './pod-logs.ts';
 import type { PodLifecycleEvents } from './pods/lifecycle-events.ts';
 import type { PodWorkers } from './pods/pod-workers.ts';
-import { reclaimLocalPaths } from './volumes/local-path-reclaim.ts';
+import { LocalPathVolumes } from './volumes/local-path-reclaim.ts';
 
 interface Chore {
   readonly name: string;
@@ -27,6 +26,7 @@ export interface HousekeepingOptions {
   readonly lifecycle: PodLifecycleEvents;
   readonly health: NodeHealth;
   readonly tiers: QosTiers;
+  readonly nodeName: string;
   readonly dataDir: string;
   readonly refreshNode: () => void;
   /** Takes volumes off the node that no pod has any more. */
@@ -47,7 +47,7 @@ export class Housekeeping {
   }
 
   start(): void {
-    const { context, workers, health, dataDir, refreshNode } = this.#options;
+    const { context, workers, health, nodeName, dataDir, refreshNode } = this.#options;
     const collector = new ImageGarbageCollector({
       runtime: context.runtime,
       usage: () => diskUsage(dataDir),
@@ -56,6 +56,13 @@ export class Housekeeping {
       policy: defaultImageGcPolicy,
     });
     const eviction = new EvictionManager({ context, workers, health, dataDir, collector, refreshNode });
+    const localPaths = new LocalPathVolumes({
+      client: context.client,
+      logger: context.logger,
+      nodeName,
+      dataDir,
+      userOf: (directory) => this.#userOf(directory),
+    });
     const chores: readonly Chore[] = [
       { name: 'remains of pods', everyMs: 2000, run: () => this.#removeRemains() },
       { name: 'shares of the CPU', everyMs: 10_000, run: () => this.#shareCpu() },
@@ -63,7 +70,8 @@ export class Housekeeping {
       { name: 'links to logs', everyMs: 60_000, run: () => removeDeadLogLinks(context.paths) },
       { name: 'eviction', everyMs: 10_000, run: () => eviction.check() },
       { name: 'storage limits', everyMs: 10_000, run: () => enforceStorageLimits(context, workers) },
-      { name: 'local volumes', everyMs: 15_000, run: () => reclaimLocalPaths(context.client, context.paths) },
+      { name: 'local volumes', everyMs: 5000, run: () => localPaths.reclaim() },
+      { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
     ];
@@ -96,6 +104,13 @@ export class Housekeeping {
     again();
   }
 
+  #userOf(directory: string): string | undefined {
+    return this.#options.workers.all
+      .filter(({ phase }) => phase === 'syncing' || phase === 'terminating')
+      .find(({ state }) => [...(state.volumes?.values() ?? [])].some(({ path }) => isBelow(path, directory)))?.state.pod
+      .metadata.name;
+  }
+
   async #shareCpu(): Promise<void> {
     const { tiers, workers } = this.#options;
     const pods = workers.all.filter((worker) => worker.active).map(({ state }) => state.pod);
@@ -108,12 +123,13 @@ export class Housekeeping {
     const known = (uid: string): boolean => workers.get(uid) !== undefined || lifecycle.pods.has(uid);
     const unfinished = workers.all.filter(({ phase }) => phase === 'syncing' || phase === 'terminating');
     await context.devices.keepOnly(new Set(unfinished.map(({ uid }) => uid)));
-    for (const uid of await readdir(podsDirectory(context.paths)).catch(() => [])) {
+    for (const uid of await namesIn(podsDirectory(context.paths))) {
       if (known(uid)) continue;
       try {
         await context.volumes.tearDown(uid);
-        await refuseMountsBelow(podDirectory(context.paths, uid));
-        await rm(podDirectory(context.paths, uid), { recursive: true, force: true });
+        await removeLogsOf(context.paths, [uid]);
+        await removeTree(podDirectory(context.paths, uid));
+        this.#stuck.delete(uid);
       } catch (err) {
         // Said once: it may take until a storage driver is back.
         context.logger[this.#stuck.has(uid) ? 'debug' : 'warn'](
@@ -122,11 +138,6 @@ export class Housekeeping {
         );
         this.#stuck.add(uid);
       }
-    }
-    for (const directory of await readdir(context.paths.podLogs).catch(() => [])) {
-      const uid = directory.split('_')[2];
-      if (uid === undefined || known(uid)) continue;
-      await rm(join(context.paths.podLogs, directory), { recursive: true, force: true });
     }
   }
 }

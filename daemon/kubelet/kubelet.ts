@@ -36,7 +36,7 @@ import { StaticPods, type StaticPodsOptions } from './static-pods/static-pods.ts
 import { StatusManager } from './status/status-manager.ts';
 import { createImageVolumes } from './volumes/image-volume.ts';
 import { mountMemory } from './volumes/in-memory.ts';
-import { rememberLocalPaths } from './volumes/local-path-reclaim.ts';
+import { recordingLocalPaths } from './volumes/local-path-reclaim.ts';
 import { createObjectSources } from './volumes/object-sources.ts';
 import { TokenManager } from './volumes/service-account-token.ts';
 import { createVolumeManager, volumePlugins } from './volumes/volume-manager.ts';
@@ -140,7 +140,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     paths,
     config: sources,
     devices,
-    volumes: createVolumeManager(paths, rememberLocalPaths(sources, paths), [
+    volumes: createVolumeManager(paths, recordingLocalPaths(sources, options.dataDir), [
       ...volumePlugins,
       createImageVolumes({ images: imageManager, runtime, socket }),
       storage.volumes,
@@ -261,6 +261,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     lifecycle,
     health,
     tiers,
+    nodeName,
     dataDir: options.dataDir,
     refreshNode: () => void registration.refresh(),
     releaseVolumes: () => storage.volumes.releaseUnused(),

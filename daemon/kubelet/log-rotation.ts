@@ -3,8 +3,10 @@ import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { ifMissing } from './files.ts';
 import { isRunning } from './pods/pod-runtime.ts';
 import type { ContainerRuntime } from './runtime.ts';
+import { isRuntimeError } from './runtime.ts';
 
 export interface LogLimits {
   /** Length at which a log is rotated. */
@@ -68,13 +70,17 @@ export async function rotateLogs(
   now: Date = new Date(),
 ): Promise<void> {
   const containers = await runtime.listContainers({ state: { state: 1 } });
+  const failures: unknown[] = [];
   for (const { id } of containers) {
-    const status = await runtime.containerStatus(id).catch(() => undefined);
-    if (status === undefined || status.logPath === '' || !isRunning({ name: '', sandboxId: '', status })) continue;
-    const size = await stat(status.logPath).then(
-      (found) => found.size,
-      () => 0,
-    );
-    if (size > limits.bytes) await rotate(runtime, id, status.logPath, limits, now);
+    try {
+      const status = await runtime.containerStatus(id);
+      if (status.logPath === '' || !isRunning({ name: '', sandboxId: '', status })) continue;
+      const size = await stat(status.logPath).then((found) => found.size, ifMissing(0));
+      if (size > limits.bytes) await rotate(runtime, id, status.logPath, limits, now);
+    } catch (error) {
+      if (!isRuntimeError(error, 'NotFound')) failures.push(error);
+    }
   }
+  // Only now: one log that cannot be rotated must not let the others grow.
+  if (failures.length > 0) throw failures[0];
 }

@@ -24,25 +24,49 @@ async function mountPoints(): Promise<MountPoint[]> {
   });
 }
 
-const isBelow = (path: string, directory: string): boolean =>
+/** Whether `path` is the directory or lies in it. */
+export const isBelow = (path: string, directory: string): boolean =>
   path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 
-export async function isMountPoint(path: string): Promise<boolean> {
+/** The path as the mount table has it; undefined when its parent does not exist. */
+async function tablePath(path: string): Promise<string | undefined> {
   // The last part is left alone: asking what is mounted there could take forever.
   const parent = await realpath(dirname(path)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
   });
-  if (parent === undefined) return false;
-  const real = join(parent, basename(path));
-  return (await mountPoints()).some((mount) => mount.path === real);
+  return parent === undefined ? undefined : join(parent, basename(path));
+}
+
+export async function isMountPoint(path: string): Promise<boolean> {
+  const real = await tablePath(path);
+  return real !== undefined && (await mountPoints()).some((mount) => mount.path === real);
+}
+
+/** The mount points on and below a directory, outermost first. */
+export async function mountsBelow(directory: string): Promise<string[]> {
+  const real = await tablePath(directory);
+  if (real === undefined) return [];
+  const paths = (await mountPoints()).map(({ path }) => path).filter((path) => isBelow(path, real));
+  return paths.sort((a, b) => a.length - b.length);
 }
 
 /** Throws when something is mounted in a directory that is about to be removed: what is there is not ours to delete. */
 export async function refuseMountsBelow(directory: string): Promise<void> {
-  const path = await realpath(directory).catch(() => directory);
-  const mounted = (await mountPoints()).find((mount) => isBelow(mount.path, path));
-  if (mounted !== undefined) throw new Error(`not removing ${directory}: ${mounted.path} is still mounted`);
+  const [mounted] = await mountsBelow(directory);
+  if (mounted !== undefined) throw new Error(`not removing ${directory}: ${mounted} is still mounted`);
+}
+
+/** Detaches all that is mounted on and below a directory, busy or not, except the mount points that `stays` accepts. */
+export async function unmountBelow(directory: string, stays: (point: string) => boolean = () => false): Promise<void> {
+  for (;;) {
+    const [point, ...others] = (await mountsBelow(directory)).filter((one) => !stays(one));
+    if (point === undefined) return;
+    // The mounts inside a bind mount are peers of those in its source, which would be unmounted with them.
+    if (others.some((other) => other !== point && isBelow(other, point)))
+      await run('mount', ['--no-canonicalize', '--make-rprivate', point]);
+    await run('umount', ['--no-canonicalize', '--lazy', point]);
+  }
 }
 
 /**

@@ -1,6 +1,7 @@
-import { mkdir, readdir, realpath, rm, rmdir, symlink } from 'node:fs/promises';
+import { mkdir, realpath, rm, rmdir, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
+import { namesIn, removeTree } from './files.ts';
 import { type KubeletPaths, podsDirectory } from './paths.ts';
 
 /** Log collectors follow `/var/log/containers/*.log`: beside the directory of pods' logs, wherever that is. */
@@ -26,7 +27,7 @@ export async function linkContainerLog(
 /** Takes away the links whose logs have gone. */
 export async function removeDeadLogLinks(paths: KubeletPaths): Promise<void> {
   const directory = linksDirectory(paths);
-  for (const name of await readdir(directory).catch(() => [])) {
+  for (const name of await namesIn(directory)) {
     const path = join(directory, name);
     const alive = await realpath(path).then(
       () => true,
@@ -36,15 +37,19 @@ export async function removeDeadLogLinks(paths: KubeletPaths): Promise<void> {
   }
 }
 
-/** Takes away the logs of all pods that have a directory on this node; others' logs may be beside them. */
+/** Removes the logs of these pods; others' logs may be beside them. */
+export async function removeLogsOf(paths: KubeletPaths, uids: readonly string[]): Promise<void> {
+  for (const name of await namesIn(paths.podLogs))
+    if (uids.includes(name.split('_')[2] ?? '')) await removeTree(join(paths.podLogs, name));
+}
+
+/** Removes the logs of all pods that have a directory on this node. */
 export async function removePodLogs(paths: KubeletPaths): Promise<void> {
-  const uids = new Set(await readdir(podsDirectory(paths)).catch(() => []));
-  for (const name of await readdir(paths.podLogs).catch(() => [])) {
-    if (uids.has(name.split('_')[2] ?? '')) await rm(join(paths.podLogs, name), { recursive: true, force: true });
-  }
+  await removeLogsOf(paths, await namesIn(podsDirectory(paths)));
   await removeDeadLogLinks(paths);
   for (const directory of [paths.podLogs, linksDirectory(paths)])
     await rmdir(directory).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOTEMPTY' && error.code !== 'ENOENT') throw error;
+      // Others' logs are in it, or it is a mount point or a link of the administrator's.
+      if (!['ENOTEMPTY', 'ENOENT', 'EBUSY', 'ENOTDIR'].includes(error.code ?? '')) throw error;
     });
 }

@@ -1,7 +1,8 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
+import { builtPrograms, createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
 /** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
 requireRoot();
@@ -35,7 +36,7 @@ spec:
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
 `;
 
-t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
+await t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
   await node.start();
   await node.kubectl(['apply', '-f', '-'], { input: manifest });
   await node.kubectl(['rollout', 'status', 'statefulset/db', '--timeout=90s']);
@@ -56,5 +57,89 @@ t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
   await node.kubectl(['delete', 'pvc', '--all', '--timeout=60s']);
   await eventually('the volumes are gone', async () => (await node.kubectl(['get', 'pv', '-o', 'name'])) === '');
   await eventually('the directories are gone', async () => !existsSync(directory), 90_000);
-  t.same(readdirSync(join(node.dataDir, 'kubelet/local-volumes')), [], 'nothing is remembered of them');
+  t.same(readdirSync(join(node.dataDir, 'kubelet/local-path-volumes')), [], 'nothing is remembered of them');
+});
+
+const writer = (name: string, volumeMounts: object[] = [{ name: 'data', mountPath: '/data' }]): string =>
+  [
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name },
+      spec: {
+        terminationGracePeriodSeconds: 1,
+        containers: [{ name: 'c', image: 'balsa.local/demo:v1', volumeMounts }],
+        volumes: [
+          { name: 'data', persistentVolumeClaim: { claimName: name } },
+          { name: 'scratch', emptyDir: {} },
+        ],
+      },
+    },
+  ]
+    .map((object) => JSON.stringify(object))
+    .join('\n');
+
+/** Runs a pod that writes /data/file; returns its volume and that volume's directory. */
+async function written(name: string, volumeMounts?: object[]): Promise<{ volume: string; directory: string }> {
+  await node.kubectl(['create', '-f', '-'], { input: writer(name, volumeMounts) });
+  await node.kubectl(['wait', '--for=condition=Ready', `pod/${name}`, '--timeout=90s']);
+  await node.kubectl(['exec', name, '--', 'sh', '-c', 'echo precious > /data/file']);
+  const volume = await node.kubectl(['get', 'pvc', name, '-o', 'jsonpath={.spec.volumeName}']);
+  return { volume, directory: await node.kubectl(['get', 'pv', volume, '-o', 'jsonpath={.spec.hostPath.path}']) };
+}
+
+await t.test('a retained volume outlives its object, until balsactl removes it', async (t) => {
+  const { volume, directory } = await written('retained');
+  t.match(await node.balsactl('volume', 'remove', volume), {
+    code: 1,
+    stderr: /belongs to the claim default.retained/,
+  });
+  await node.kubectl(['patch', 'pv', volume, '-p', '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}']);
+  await node.kubectl(['delete', 'pod/retained', 'pvc/retained', `pv/${volume}`]);
+  await eventually('it is listed', async () => (await node.balsactl('volume', 'list')).stdout.includes('Orphaned'));
+  t.equal(readFileSync(join(directory, 'file'), 'utf8'), 'precious\n');
+  t.match(readFileSync(node.log, 'utf8'), 'has no PersistentVolume and is kept');
+  t.equal((await node.balsactl('volume', 'remove', 'pvc-other')).code, 3);
+  t.match(await node.balsactl('volume', 'remove', volume), { code: 0, stdout: /removed/ });
+  t.notOk(existsSync(directory));
+});
+
+await t.test('a pod is removed without the data that is mounted in its directory', async (t) => {
+  const { directory } = await written('mounts', [{ name: 'data', mountPath: '/data', subPath: 'a/b' }]);
+  const uid = await node.kubectl(['get', 'pod', 'mounts', '-o', 'jsonpath={.metadata.uid}']);
+  const pod = join(node.dataDir, 'kubelet/pods', uid);
+  t.same(readdirSync(join(pod, 'volume-subpaths/data/c/0')), ['file'], 'the subPath is a bind mount');
+  // As a container does it that has the emptyDir with Bidirectional propagation.
+  const inScratch = join(pod, 'volumes/kubernetes.io~empty-dir/scratch/share');
+  mkdirSync(inScratch);
+  execFileSync('mount', ['--bind', directory, inScratch]);
+  await node.kubectl(['delete', 'pod', 'mounts', '--timeout=60s']);
+  t.notOk(existsSync(pod));
+  t.equal(readFileSync(join(directory, 'a/b/file'), 'utf8'), 'precious\n');
+});
+
+await t.test('--clean names the volumes, asks on a terminal, and keeps them when told to', async (t) => {
+  const [name = ''] = readdirSync(join(node.dataDir, 'local-path'));
+  const file = join(node.dataDir, 'local-path', name, 'file');
+  writeFileSync(file, 'precious');
+  await node.stop();
+  const onTerminal = (answer: string) => {
+    const command = [...builtPrograms.balsad, '--clean', `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`];
+    const [program, args] = node.namespace.enter(['script', '-qec', command.join(' '), '/dev/null']);
+    return spawnSync(program, args, { input: `${answer}\n`, encoding: 'utf8' });
+  };
+  t.match(onTerminal('n'), { status: 1, stdout: /claim default.mounts.*Delete them.*nothing was changed/s });
+  t.ok(existsSync(node.kubeconfig));
+  await t.rejects(node.balsad('--keep-volumes'), /need --clean/);
+  await node.balsad('--clean', '--keep-volumes');
+  t.same(readdirSync(node.dataDir), ['local-path']);
+  t.equal(readFileSync(file, 'utf8'), 'precious');
+  t.match(onTerminal('y'), { status: 0 });
+  t.notOk(existsSync(node.dataDir));
 });

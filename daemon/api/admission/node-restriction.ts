@@ -1,5 +1,5 @@
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
-import type { Node, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import { referencesOf } from '../authorization/node-references.ts';
@@ -38,6 +38,7 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       'csinodes.storage.k8s.io',
       'resourceslices.resource.k8s.io',
       'persistentvolumeclaims',
+      'persistentvolumes',
       'certificatesigningrequests.certificates.k8s.io',
     ],
     admit(request) {
@@ -50,6 +51,7 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       else if (resource === 'resourceslices') checkResourceSlice(request, node);
       else if (resource === 'pods') checkPod(request, node, registry());
       else if (resource === 'persistentvolumeclaims') checkClaim(request, node);
+      else if (resource === 'persistentvolumes') checkVolume(request, node);
       else if (resource === 'certificatesigningrequests') checkSigningRequest(request, node);
     },
   };
@@ -74,6 +76,18 @@ function checkClaim(request: AdmissionRequest, node: string): void {
     request,
     `node "${node}" is not allowed to update fields other than status.quantity and status.conditions`,
   );
+}
+
+/** Which volumes a node may report on is the node authorizer's business. */
+function checkVolume(request: AdmissionRequest, node: string): void {
+  if (request.subresource !== 'status') return;
+  const [volume, old] = [request.object, request.old] as [PersistentVolume, PersistentVolume];
+  if (
+    equalJson(volume.metadata, old.metadata, new Set(['managedFields'])) &&
+    equalJson(volume.status ?? {}, old.status ?? {}, new Set(['reason', 'message']))
+  )
+    return;
+  throw refusal(request, `node "${node}" is not allowed to update fields other than status.reason and status.message`);
 }
 
 const kubeletSigners = ['kubernetes.io/kubelet-serving', 'kubernetes.io/kube-apiserver-client-kubelet'];

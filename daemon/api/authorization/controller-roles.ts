@@ -176,7 +176,8 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
       rule('', ['persistentvolumeclaims/status'], ['update']),
       rule('', ['pods'], ['create', 'delete', ...read]),
       rule('storage.k8s.io', ['storageclasses'], read),
-      rule('', ['nodes'], ['list', 'watch']),
+      // Patch is Balsa's: it tells a node which local-path volumes to delete.
+      rule('', ['nodes'], ['list', 'patch', 'watch']),
       rule('', ['events'], ['watch']),
       ...events,
     ],

@@ -1,3 +1,4 @@
+import { hasDeleteOrder, localPathOf } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
@@ -75,12 +76,15 @@ export class NodeReferences {
     this.#load();
   }
 
-  has(node: string, resource: string, namespace: string, name: string): boolean {
+  has(node: string, resource: string, namespace: string, name: string, subresource = ''): boolean {
     switch (resource) {
       case 'persistentvolumes': {
         const volume = this.#cacheOf('', resource).get(name)?.object as PersistentVolume | undefined;
-        // A node must learn that a volume is gone whose data it keeps: it is told that there is none.
-        return volume === undefined || this.#holdsVolume(node, volume);
+        if (volume === undefined) return false;
+        const keepsIt = localPathOf(volume)?.node === node;
+        return subresource === 'status'
+          ? keepsIt && hasDeleteOrder(volume)
+          : keepsIt || this.#holdsVolume(node, volume);
       }
       case 'volumeattachments': {
         const attachment = this.#cacheOf('storage.k8s.io', resource).get(name)?.object as VolumeAttachment | undefined;

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { deleteOrderAnnotation, deleteOrderFor, localPathObject } from '../../apimachinery/local-path.ts';
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,
@@ -133,8 +134,40 @@ t.test('a kubelet reads the volumes of its pods, what opens them, and the device
     ]);
   t.same(await reads('mine', 'opens'), ['', '', '', '', '']);
   for (const text of await reads('other', 'other-opens')) t.match(text, 'no relationship found');
-  t.equal(await failure(kubelet.get(persistentvolumes, { name: 'gone' })), 'persistentvolumes "gone" not found');
+  // Not NotFound, on which a kubelet of the first release deletes the data.
+  t.match(await failure(kubelet.get(persistentvolumes, { name: 'gone' })), 'no relationship found');
   t.match(await failure(kubelet.list(persistentvolumes)), 'can only get individual resources of this type');
+});
+
+t.test('a kubelet reads its local-path volumes, and reports only on those that it is to remove', async (t) => {
+  const report = (name: string, patch: object = { status: { reason: 'DirectoryRemoved' } }) =>
+    failure(kubelet.patch(persistentvolumes, { name }, patch, { type: 'merge', subresource: 'status' }));
+  for (const node of ['n1', 'n2']) {
+    const name = `pvc-${node}`;
+    const volume = await admin.create(
+      persistentvolumes,
+      localPathObject(
+        { volume: name, node, path: `/volumes/${name}_default_a` },
+        {
+          capacity: { storage: '1' },
+          accessModes: ['ReadWriteOnce'],
+          persistentVolumeReclaimPolicy: 'Delete',
+          claimRef: { namespace, name: 'a', uid: node },
+        },
+      ),
+    );
+    t.match(await report(name), 'no relationship found', 'not without an order');
+    const metadata = { annotations: { [deleteOrderAnnotation]: deleteOrderFor(volume) } };
+    await admin.patch(persistentvolumes, { name }, { metadata }, { type: 'merge' });
+    const status = { phase: 'Released' };
+    await admin.patch(persistentvolumes, { name }, { status }, { type: 'merge', subresource: 'status' });
+  }
+  t.equal(await failure(kubelet.get(persistentvolumes, { name: 'pvc-n1' })), '');
+  t.match(await failure(kubelet.get(persistentvolumes, { name: 'pvc-n2' })), 'no relationship found');
+  t.equal(await report('pvc-n1'), '');
+  t.match(await report('pvc-n2'), 'no relationship found');
+  t.match(await report('pvc-n1', { status: { phase: 'Available' } }), 'other than status.reason');
+  t.match(await report('pvc-n1', { metadata: { labels: { a: 'b' } } }), 'other than status.reason');
 });
 
 t.test('a kubelet makes mirror pods that belong to its node and refer to nothing', async (t) => {

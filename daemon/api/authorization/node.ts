@@ -61,7 +61,9 @@ const ownLease = ownName('node lease', 'node lease');
 const checks: Readonly<Record<string, Check>> = {
   secrets: readOne,
   configmaps: readOne,
-  persistentvolumes: getOne,
+  // A node also reports on the local-path volumes that it is ordered to remove.
+  persistentvolumes: (asked) =>
+    asked.verb === 'patch' && asked.resource.subresource === 'status' ? 'related' : getOne(asked),
   'volumeattachments.storage.k8s.io': getOne,
   'resourceclaims.resource.k8s.io': getOne,
   persistentvolumeclaims: (asked) => {
@@ -122,7 +124,8 @@ export class NodeAuthorizer implements Authorizer {
       const checked = own(checks, group === '' ? plural : `${plural}.${group}`)?.({ node, verb, resource });
       if (checked === 'related') {
         if (name === '') return denied('No Object name found');
-        if (this.#references.has(node, plural, namespace, name)) return { allowed: true, reason: '' };
+        if (this.#references.has(node, plural, namespace, name, resource.subresource))
+          return { allowed: true, reason: '' };
         return denied(`no relationship found between node '${node}' and this object`);
       }
       if (checked !== undefined) return denied(checked.refusal);

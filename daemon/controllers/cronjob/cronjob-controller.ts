@@ -141,7 +141,10 @@ class CronJobController {
   async #deleteJob(cronJob: CronJob, job: Job): Promise<void> {
     const name = job.metadata.name ?? '';
     try {
-      await this.#context.client.delete(jobs, objectKey(job), { propagationPolicy: 'Background' });
+      await this.#context.client.delete(jobs, objectKey(job), {
+        propagationPolicy: 'Background',
+        preconditions: { uid: job.metadata.uid ?? '' },
+      });
       this.#event(cronJob, 'Normal', 'SuccessfulDelete', `Deleted job ${name}`);
     } catch (error) {
       if (isApiError(error, 'NotFound')) return;

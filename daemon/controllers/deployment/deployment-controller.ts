@@ -225,7 +225,12 @@ class DeploymentController {
       const settled = (set.metadata.generation ?? 0) <= (set.status?.observedGeneration ?? 0);
       if ((set.status?.replicas ?? 0) !== 0 || replicasOf(set) !== 0 || !settled) continue;
       try {
-        await this.#context.client.delete(replicasets, objectKey(set), { propagationPolicy: 'Background' });
+        // The cache may be behind a rollback that has scaled this set up again.
+        const { uid = '', resourceVersion = '' } = set.metadata;
+        await this.#context.client.delete(replicasets, objectKey(set), {
+          propagationPolicy: 'Background',
+          preconditions: { uid, resourceVersion },
+        });
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;
       }

@@ -103,7 +103,10 @@ export function startPodGarbageCollector(context: ControllerContext): void {
           { type: 'strategic', subresource: 'status' },
         );
       }
-      await context.client.delete(pods, objectKey(pod), { gracePeriodSeconds: 0 });
+      await context.client.delete(pods, objectKey(pod), {
+        gracePeriodSeconds: 0,
+        preconditions: { uid: pod.metadata.uid ?? '' },
+      });
     } catch (error) {
       if (isTooLate(error)) return;
       context.logger.warn(

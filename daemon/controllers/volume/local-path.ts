@@ -1,10 +1,8 @@
 import { join } from 'node:path';
+import { localPathObject } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
-import { classOf, provisionedBy, selectedNode } from './volume-match.ts';
-
-/** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
-export const localPathProvisioner = 'balsa.io/local-path';
+import { classOf, selectedNode } from './volume-match.ts';
 
 /**
  * The volume for a claim: a directory of its own on the chosen node, made by the kubelet when it is first mounted. The
@@ -20,11 +18,10 @@ export function localPathVolume(
   const { namespace = '', name = '', uid = '' } = claim.metadata;
   const volumeName = `pvc-${uid}`;
   const parent = storageClass.parameters?.['path'] ?? directory;
-  return {
-    apiVersion: 'v1',
-    kind: 'PersistentVolume',
-    metadata: { name: volumeName, annotations: { [provisionedBy]: localPathProvisioner } },
-    spec: {
+  const path = join(parent, `${volumeName}_${namespace}_${name}`);
+  return localPathObject(
+    { volume: volumeName, node, path },
+    {
       capacity: { storage: claim.spec.resources?.requests?.['storage'] ?? '0' },
       accessModes: claim.spec.accessModes ?? [],
       volumeMode: claim.spec.volumeMode ?? 'Filesystem',
@@ -32,14 +29,6 @@ export function localPathVolume(
       storageClassName: classOf(claim),
       ...(storageClass.mountOptions === undefined ? {} : { mountOptions: storageClass.mountOptions }),
       claimRef: { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid },
-      hostPath: { path: join(parent, `${volumeName}_${namespace}_${name}`), type: 'DirectoryOrCreate' },
-      nodeAffinity: {
-        required: {
-          nodeSelectorTerms: [
-            { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node] }] },
-          ],
-        },
-      },
     },
-  };
+  );
 }

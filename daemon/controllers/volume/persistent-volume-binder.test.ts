@@ -1,6 +1,14 @@
 import t from 'tap';
+import {
+  directoryRemoved,
+  hasDeleteOrder,
+  localPathFinalizer,
+  localPathObject,
+  orderedVolumesAnnotation,
+} from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import {
+  nodes,
   persistentvolumeclaims,
   persistentvolumes,
   pods,
@@ -109,7 +117,72 @@ t.test('local-path waits for the node, makes the volume, and takes it back', asy
   });
   await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
   await cluster.advance(3);
+  t.ok(hasDeleteOrder(await cluster.get(persistentvolumes, name)), 'the node is ordered to remove the directory');
+  const status = { reason: directoryRemoved };
+  await cluster.client.patch(persistentvolumes, { name }, { status }, { type: 'merge', subresource: 'status' });
+  await cluster.advance(3);
   t.same(await cluster.names(persistentvolumes), []);
+  await cluster.stop();
+});
+
+/** A Bound volume as the first release made it: without the finalizer. */
+async function withOldVolume(): Promise<TestCluster> {
+  return started(({ client }) => {
+    client.seed(nodes, { metadata: { name: 'n' }, spec: {} });
+    client.seed(persistentvolumeclaims, claim('data', '1Gi', { volumeName: 'pvc-1' }));
+    const spec = { ...volume('', '1Gi').spec, persistentVolumeReclaimPolicy: 'Delete' };
+    const made = localPathObject({ volume: 'pvc-1', node: 'n', path: '/v/pvc-1_default_data' }, spec);
+    client.seed(persistentvolumes, {
+      ...made,
+      metadata: { name: 'pvc-1', annotations: { ...made.metadata.annotations } },
+    });
+  });
+}
+const deleteClaim = ({ client }: TestCluster) =>
+  client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+
+t.test(
+  'a local-path volume that is deleted before its claim waits for its node, until it is set to Retain',
+  async (t) => {
+    const cluster = await withOldVolume();
+    const { metadata } = await cluster.get(persistentvolumes, 'pvc-1');
+    t.ok(metadata.finalizers?.includes(localPathFinalizer));
+    await cluster.client.delete(persistentvolumes, { name: 'pvc-1' });
+    await deleteClaim(cluster);
+    await cluster.advance(600);
+    const told = async () => (await cluster.get(nodes, 'n')).metadata.annotations?.[orderedVolumesAnnotation];
+    t.equal(await told(), 'pvc-1');
+    t.ok(hasDeleteOrder(await cluster.get(persistentvolumes, 'pvc-1')));
+    const spec = { persistentVolumeReclaimPolicy: 'Retain' };
+    await cluster.client.patch(persistentvolumes, { name: 'pvc-1' }, { spec }, { type: 'merge' });
+    await cluster.advance(3);
+    t.same(await cluster.names(persistentvolumes), []);
+    t.equal(await told(), undefined);
+    await cluster.stop();
+  },
+);
+
+t.test('an order outlasts a Node that is briefly absent, but not one that is gone', async (t) => {
+  const cluster = await withOldVolume();
+  await cluster.client.delete(nodes, { name: 'n' });
+  await deleteClaim(cluster);
+  await cluster.advance(60);
+  t.ok(hasDeleteOrder(await cluster.get(persistentvolumes, 'pvc-1')));
+  await cluster.advance(120);
+  t.same(await cluster.names(persistentvolumes), []);
+  t.match((await cluster.eventTexts()).join(), 'node n is gone: the directory /v/pvc-1_default_data stays');
+  await cluster.stop();
+});
+
+t.test('no order is given for a directory that another volume uses', async (t) => {
+  const cluster = await withOldVolume();
+  await cluster.client.create(
+    persistentvolumes,
+    volume('rescue', '1Gi', { hostPath: { path: '/v/pvc-1_default_data' } }),
+  );
+  await deleteClaim(cluster);
+  await cluster.advance(60);
+  t.notOk(hasDeleteOrder(await cluster.get(persistentvolumes, 'pvc-1')));
   await cluster.stop();
 });
 

@@ -1,5 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
+import { localPathProvisioner } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -8,10 +9,10 @@ import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { joinKey, objectKey } from '../object-key.ts';
-import { isTerminating } from '../workload/pod-state.ts';
+import { joinKey } from '../object-key.ts';
 import { sameStatus } from '../workload/status-equal.ts';
-import { localPathProvisioner, localPathVolume } from './local-path.ts';
+import { localPathVolume } from './local-path.ts';
+import { LocalPathReclaimer } from './local-path-reclaimer.ts';
 import {
   bindCompleted,
   boundByController,
@@ -37,11 +38,13 @@ class PersistentVolumeBinder {
   readonly #classes: Informer<StorageClass>;
   readonly #claimQueue: WorkQueue;
   readonly #volumeQueue: WorkQueue;
+  readonly #localPaths: LocalPathReclaimer;
 
   constructor(context: ControllerContext) {
     this.#context = context;
     this.#claimQueue = context.reconciler('claims', 1, (key) => this.#syncClaim(key));
     this.#volumeQueue = context.reconciler('volumes', 1, (key) => this.#syncVolume(key));
+    this.#localPaths = new LocalPathReclaimer(context, (key, afterMs) => this.#volumeQueue.addAfter(key, afterMs));
     const claimChanged = (claim: PersistentVolumeClaim): void => {
       this.#claimQueue.add(keyOf(claim));
       if ((claim.spec.volumeName ?? '') !== '') this.#volumeQueue.add(claim.spec.volumeName ?? '');
@@ -228,13 +231,13 @@ class PersistentVolumeBinder {
 
   async #syncVolume(key: string): Promise<void> {
     const volume = this.#volumes.lister.get(key);
-    if (volume === undefined) return;
+    if (volume === undefined || (await this.#localPaths.updateMetadata(volume))) return;
     const reference = volume.spec?.claimRef;
     if (reference === undefined || (reference.uid ?? '') === '') {
       await this.#volumePhase(volume, 'Available');
       return;
     }
-    const claim = await this.#claimOf(joinKey(reference.namespace, reference.name ?? ''));
+    const claim = await this.#claimOf(joinKey(reference.namespace, reference.name ?? ''), reference.uid);
     if (claim === undefined || claim.metadata.uid !== reference.uid) return this.#release(volume);
     if (claim.spec.volumeName === volume.metadata.name) {
       await this.#volumePhase(volume, 'Bound');
@@ -249,9 +252,9 @@ class PersistentVolumeBinder {
   }
 
   /** Asked for once more before a volume is given up: the caches of the two kinds keep no common time. */
-  async #claimOf(key: string): Promise<PersistentVolumeClaim | undefined> {
+  async #claimOf(key: string, uid: string | undefined): Promise<PersistentVolumeClaim | undefined> {
     const cached = this.#claims.lister.get(key);
-    if (cached !== undefined) return cached;
+    if (cached?.metadata.uid === uid) return cached;
     const slash = key.indexOf('/');
     try {
       return await this.#context.client.get(persistentvolumeclaims, {
@@ -265,14 +268,7 @@ class PersistentVolumeBinder {
   }
 
   async #release(volume: PersistentVolume): Promise<void> {
-    const released = volume.status?.phase === 'Failed' ? volume : await this.#volumePhase(volume, 'Released');
-    const ours = volume.metadata.annotations?.[provisionedBy] === localPathProvisioner;
-    if (reclaimPolicy(volume) !== 'Delete' || !ours || isTerminating(released)) return;
-    try {
-      await this.#context.client.delete(persistentvolumes, objectKey(volume));
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+    if (volume.status?.phase !== 'Failed') await this.#localPaths.reclaim(await this.#volumePhase(volume, 'Released'));
   }
 
   async #unbind(volume: PersistentVolume): Promise<void> {

@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { removeSlices, setSlice } from '../../systemd/slice.ts';
+import { ifMissing } from '../files.ts';
 import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties } from './cgroup-settings.ts';
 import { uidOf } from './labels.ts';
 import { type QosClass, qosClass } from './qos.ts';
@@ -148,4 +149,4 @@ export async function removeTiers(host: CgroupHost): Promise<void> {
 }
 
 const hasChildren = async (directory: string): Promise<boolean> =>
-  (await readdir(directory, { withFileTypes: true }).catch(() => [])).some((entry) => entry.isDirectory());
+  (await readdir(directory, { withFileTypes: true }).catch(ifMissing([]))).some((entry) => entry.isDirectory());

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { DNSConfig } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { ifMissing } from '../files.ts';
 
 const MAX_NAMESERVERS = 3;
 const MAX_SEARCHES = 32;
@@ -28,13 +29,18 @@ const RESOLVED_UPSTREAM = '/run/systemd/resolve/resolv.conf';
 
 /**
  * The node's own resolv.conf, for pods that use it. Where that names only a resolver on the loopback interface
- * (systemd-resolved), which pods cannot reach, the resolvers behind it.
+ * (systemd-resolved), which pods cannot reach, the resolvers behind it. A host may have no such file; one that cannot be read rejects.
  */
-export async function hostDns(): Promise<DNSConfig> {
-  const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
-  const own = parseResolvConf(await read('/etc/resolv.conf'));
+export async function hostDns(file = '/etc/resolv.conf', upstreamFile = RESOLVED_UPSTREAM): Promise<DNSConfig> {
+  const read = (path: string): Promise<string> =>
+    readFile(path, 'utf8')
+      .catch(ifMissing(''))
+      .catch((cause: Error) => {
+        throw new Error(`cannot read the node's ${path}: ${cause.message}`, { cause });
+      });
+  const own = parseResolvConf(await read(file));
   if (!own.servers.every((server) => server.startsWith('127.') || server === '::1')) return own;
-  const upstream = parseResolvConf(await read(RESOLVED_UPSTREAM));
+  const upstream = parseResolvConf(await read(upstreamFile));
   return upstream.servers.length > 0 ? upstream : own;
 }
 

@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, open, realpath, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, realpath, writeFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { Device, Mount, MountPropagation } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod, VolumeMount } from '../../apimachinery/types/core-v1.ts';
-import { containerDirectory, hostsFilePath, type KubeletPaths, podDirectory } from '../paths.ts';
+import { containerDirectory, hostsFilePath, type KubeletPaths, podDirectory, subPathsDirectory } from '../paths.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { expand } from './expansion.ts';
 import { hostsFile } from './hosts-file.ts';
 import { uidOf } from './labels.ts';
+import { pinSubPath, resolveSubPath } from './sub-path.ts';
 
 const propagations: Readonly<Record<string, MountPropagation>> = {
   None: MountPropagation.PROPAGATION_PRIVATE,
@@ -25,37 +26,11 @@ export interface MountOptions {
   readonly clusterDomain: string;
   /** Content of the node's own /etc/hosts. */
   readonly nodeHosts: string;
+  /** The runtime mounts nothing, so nothing is mounted for it. */
+  readonly hollow?: boolean;
 }
 
-const isInside = (path: string, root: string): boolean => path === root || path.startsWith(`${root}/`);
-
-/** The path of a `subPath` in a volume: made if missing, and never outside, whatever links the volume's content holds. */
-async function resolveSubPath(volume: string, subPath: string): Promise<string> {
-  if (isAbsolute(subPath)) throw new Error('subPath must be relative');
-  if (subPath.split('/').includes('..')) throw new Error(`subPath must not contain '..'`);
-  const root = await realpath(volume);
-  let at = root;
-  for (const part of subPath.split('/').filter((one) => one !== '' && one !== '.')) {
-    const next = join(at, part);
-    const found = await realpath(next).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return undefined;
-      throw error;
-    });
-    if (found === undefined) {
-      const { mode, uid, gid } = await stat(at);
-      await mkdir(next);
-      await chmod(next, mode & 0o7777);
-      const handle = await open(next, 'r');
-      await handle.chown(uid, gid);
-      await handle.close();
-    } else if (!isInside(found, root))
-      throw new Error(`subpath ${JSON.stringify(subPath)} not within volume path ${JSON.stringify(root)}`);
-    at = found ?? next;
-  }
-  return at;
-}
-
-async function volumeMount(mount: VolumeMount, options: MountOptions): Promise<Mount> {
+async function volumeMount(mount: VolumeMount, index: number, options: MountOptions): Promise<Mount> {
   const volume = options.volumes.get(mount.name);
   if (volume === undefined)
     throw new Error(
@@ -70,7 +45,10 @@ async function volumeMount(mount: VolumeMount, options: MountOptions): Promise<M
   let hostPath = volume.path;
   if (below !== '') {
     try {
-      hostPath = await resolveSubPath(volume.path, below);
+      const { paths, pod, container, hollow } = options;
+      hostPath = join(subPathsDirectory(paths, uidOf(pod)), mount.name, container.name, String(index));
+      if (hollow === true) hostPath = await resolveSubPath(volume.path, below);
+      else await pinSubPath(volume.path, below, hostPath);
     } catch (error) {
       throw new Error(
         `failed to prepare subPath for volumeMount ${JSON.stringify(mount.name)} of container ${JSON.stringify(options.container.name)}`,
@@ -111,7 +89,8 @@ export async function containerDevices({ container, volumes }: MountOptions): Pr
 export async function containerMounts(options: MountOptions): Promise<Mount[]> {
   const { pod, container, paths, podIps } = options;
   const mounts: Mount[] = [];
-  for (const mount of container.volumeMounts ?? []) mounts.push(await volumeMount(mount, options));
+  for (const [index, mount] of (container.volumeMounts ?? []).entries())
+    mounts.push(await volumeMount(mount, index, options));
   const uid = uidOf(pod);
   if (podIps.length > 0 && !mounts.some((mount) => mount.containerPath === '/etc/hosts')) {
     const file = hostsFilePath(paths, uid);

@@ -12,6 +12,7 @@ import type { Logger } from '../../log/logger.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
+import { removeTree } from '../files.ts';
 import { isMountPoint, refuseMountsBelow } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { applyFsGroup } from '../volumes/ownership.ts';
@@ -312,8 +313,7 @@ export class CsiVolumes implements VolumePlugin {
       data.volumeHandle,
       path,
     );
-    await refuseMountsBelow(directory);
-    await rm(directory, { recursive: true, force: true });
+    await removeTree(directory);
     this.#staged.delete(path);
   }
 

@@ -1,9 +1,8 @@
-import { rm } from 'node:fs/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { removePodCgroup } from '../container/cgroups.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { refuseMountsBelow } from '../mount-table.ts';
+import { removeTree } from '../files.ts';
 import { podDirectory, podLogDirectory } from '../paths.ts';
 import type { PodRuntime } from './pod-runtime.ts';
 
@@ -21,8 +20,8 @@ export async function removePod(context: KubeletContext, pod: Pod, runtime: PodR
   for (const { status } of runtime.containers) await context.runtime.removeContainer(status.id);
   for (const { id } of runtime.sandboxes) await context.runtime.removePodSandbox(id);
   await removePodCgroup(uid, context.cgroups);
-  await refuseMountsBelow(podDirectory(context.paths, uid));
-  await rm(podDirectory(context.paths, uid), { recursive: true, force: true });
-  await rm(podLogDirectory(context.paths, pod), { recursive: true, force: true });
+  // The pod's directory goes last: it is what shows that the logs are this node's.
+  await removeTree(podLogDirectory(context.paths, pod));
+  await removeTree(podDirectory(context.paths, uid));
   context.crashes.forget(`${uid}/`);
 }

@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, EphemeralContainer, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -8,6 +8,7 @@ import { annotations, uidOf } from '../container/labels.ts';
 import { containerDevices, containerMounts, type MountOptions } from '../container/mounts.ts';
 import { verifyRunAsNonRoot } from '../container/security-context.ts';
 import type { KubeletContext } from '../context.ts';
+import { namesIn } from '../files.ts';
 import { type EnsuredImage, ImageError } from '../images/image-manager.ts';
 import { podLogDirectory } from '../paths.ts';
 import { linkContainerLog } from '../pod-logs.ts';
@@ -43,7 +44,7 @@ export interface StartRequest {
 
 /** Where the runtime has lost a container, its log files tell how often it had been started. */
 async function restartsInLogs(directory: string): Promise<number> {
-  const files = await readdir(directory).catch(() => []);
+  const files = await namesIn(directory);
   const counts = files.map((name) => Number(/^(\d+)\.log/.exec(name)?.[1] ?? Number.NaN)).filter(Number.isInteger);
   return counts.length === 0 ? 0 : Math.max(...counts) + 1;
 }
@@ -57,6 +58,11 @@ async function nextRestartCount(context: KubeletContext, request: StartRequest, 
   await context.runtime.removeContainer(current.status.id);
   return count;
 }
+
+const nodeHosts = (): Promise<string> =>
+  readFile('/etc/hosts', 'utf8').catch((cause: Error) => {
+    throw new Error(`cannot read the node's /etc/hosts: ${cause.message}`, { cause });
+  });
 
 async function buildConfig(
   context: KubeletContext,
@@ -83,7 +89,8 @@ async function buildConfig(
     environment,
     podIps: podIps,
     clusterDomain: context.clusterDns.domain,
-    nodeHosts: pod.spec?.hostNetwork === true ? await readFile('/etc/hosts', 'utf8').catch(() => '') : '',
+    nodeHosts: pod.spec?.hostNetwork === true ? await nodeHosts() : '',
+    hollow: context.cgroups.hollow === true,
   };
   const { targetContainerName } = container as EphemeralContainer;
   const target = targetContainerName === undefined ? undefined : newestContainer(runtime, targetContainerName);
@@ -130,6 +137,9 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   try {
     config = await buildConfig(context, request, image, restartCount);
   } catch (error) {
+    // The cause may name paths of the host: it is for the log, not for the event.
+    if ((error as Error).cause !== undefined)
+      context.logger.warn({ err: error, uid: uidOf(pod), container: container.name }, 'cannot configure a container');
     throw fail('CreateContainerConfigError', (error as Error).message);
   }
 

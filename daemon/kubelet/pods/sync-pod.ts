@@ -101,10 +101,14 @@ function stillPending(context: KubeletContext, state: PodState, { message, volum
 
 async function sandboxConfigOf(context: KubeletContext, state: PodState, attempt: number): Promise<PodSandboxConfig> {
   const { pod } = state;
+  const host = await hostDns().catch((error: Error) => {
+    context.events.pod(pod, 'Warning', 'FailedCreatePodSandBox', `Failed to create pod sandbox: ${error.message}`);
+    throw new SyncError(error.message);
+  });
   return sandboxConfig({
     pod,
     attempt,
-    dns: podDns(pod, context.clusterDns, await hostDns()),
+    dns: podDns(pod, context.clusterDns, host),
     clusterDomain: context.clusterDns.domain,
     logDirectory: podLogDirectory(context.paths, pod),
     systemdCgroup: context.cgroups.systemd,

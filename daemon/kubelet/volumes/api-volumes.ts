@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { removeTree } from '../files.ts';
 import type { Payload, PayloadFile } from './atomic-writer.ts';
 import { removeFromMemory } from './in-memory.ts';
 import { commonUser } from './ownership.ts';
@@ -15,7 +15,7 @@ export const configMap: VolumePlugin = {
     const payload = await configMapPayload(request, { name, items, optional }, defaultMode);
     return writeVolume(request, { payload, secret: false });
   },
-  tearDown: (directory) => rm(directory, { recursive: true, force: true }),
+  tearDown: removeTree,
 };
 
 export const secret: VolumePlugin = {

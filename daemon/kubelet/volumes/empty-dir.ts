@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
-import { chmod, mkdir, rm, stat } from 'node:fs/promises';
+import { chmod, mkdir, stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import { podRequirements } from '../container/resources.ts';
-import { isMountPoint } from '../mount-table.ts';
+import { removeTree } from '../files.ts';
+import { isMountPoint, unmountBelow } from '../mount-table.ts';
 import { applyFsGroup } from './ownership.ts';
 import type { VolumePlugin } from './plugin.ts';
 
@@ -33,7 +34,8 @@ export const emptyDir: VolumePlugin = {
   },
   async tearDown(directory) {
     prepared.delete(directory);
-    if (await isMountPoint(directory)) await run('umount', [directory]);
-    await rm(directory, { recursive: true, force: true });
+    // Its own tmpfs, and whatever a container has mounted in it with Bidirectional propagation.
+    await unmountBelow(directory);
+    await removeTree(directory);
   },
 };

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
+import { removeTree } from '../files.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
@@ -52,7 +53,7 @@ export function createImageVolumes({ images, runtime, socket }: ImageVolumeOptio
     async tearDown(directory) {
       if (await isMountPoint(directory)) await run('umount', [directory]);
       await removeSnapshot(directory);
-      await rm(directory, { recursive: true, force: true });
+      await removeTree(directory);
     },
   };
 }

@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process';
-import { lstat, mkdir, readlink, rm, symlink } from 'node:fs/promises';
+import { lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { uidOf } from '../container/labels.ts';
+import { removeTree } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import type { VolumeRequest } from './plugin.ts';
@@ -41,6 +42,6 @@ export async function removeFromMemory(directory: string): Promise<void> {
     if (error.code === 'EINVAL' || error.code === 'ENOENT') return undefined;
     throw error;
   });
-  if (target !== undefined) await rm(target, { recursive: true, force: true });
-  await rm(directory, { recursive: true, force: true });
+  if (target !== undefined) await removeTree(target);
+  await removeTree(directory);
 }

@@ -1,44 +1,103 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
-import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import t, { type Test } from 'tap';
+import {
+  deleteOrderAnnotation,
+  localPathObject,
+  orderedVolumesAnnotation,
+  orphansOf,
+} from '../../apimachinery/local-path.ts';
+import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/fake-client.ts';
-import { reclaimLocalPaths, rememberLocalPaths } from './local-path-reclaim.ts';
-import type { VolumeSources } from './plugin.ts';
+import { createLogger } from '../../log/logger.ts';
+import { LocalPathVolumes } from './local-path-reclaim.ts';
 
-t.test('a directory goes with the volume it was made for, and no other does', async (t) => {
-  const root = mkdtempSync(join(tmpdir(), 'balsa-reclaim-'));
-  t.teardown(() => rmSync(root, { recursive: true }));
-  const paths = { root, podLogs: root };
+function setUp(t: Test) {
+  const dataDir = t.testdir();
   const client = new FakeClient();
-  const directory = (name: string): string => {
-    mkdirSync(join(root, name));
-    return join(root, name);
-  };
-  const volume = (name: string, path: string, reclaim: string): PersistentVolume => ({
-    metadata: { name, annotations: { 'pv.kubernetes.io/provisioned-by': 'balsa.io/local-path' } },
-    spec: { hostPath: { path }, persistentVolumeReclaimPolicy: reclaim },
+  client.seed(nodes, { metadata: { name: 'n' }, spec: {} });
+  const node = () => client.get(nodes, { name: 'n' });
+  const users = new Map<string, string>();
+  const logger = createLogger('test', 'silent');
+  const volumes = new LocalPathVolumes({
+    client,
+    nodeName: 'n',
+    dataDir,
+    logger,
+    userOf: (path) => users.get(path),
   });
-  const doomed = directory('pvc-1_default_a');
-  const retained = directory('pvc-2_default_a');
-  const foreign = directory('precious');
-  client.seed(
-    persistentvolumes,
-    volume('pvc-1', doomed, 'Delete'),
-    volume('pvc-2', retained, 'Retain'),
-    volume('pvc-3', foreign, 'Delete'),
-  );
-  const read = (name: string) => client.get(persistentvolumes, { name });
-  const sources = rememberLocalPaths({ volume: read } as VolumeSources, paths);
-  for (const name of ['pvc-1', 'pvc-2', 'pvc-3']) await sources.volume(name);
-  await reclaimLocalPaths(client, paths);
-  t.ok(existsSync(doomed), 'not while the volume is there');
-  for (const name of ['pvc-1', 'pvc-2', 'pvc-3']) await client.delete(persistentvolumes, { name });
-  await reclaimLocalPaths(client, paths);
+  const directory = (name: string, parent = 'local-path'): string => {
+    mkdirSync(join(dataDir, parent, name), { recursive: true });
+    return join(dataDir, parent, name);
+  };
+  const names: string[] = [];
+  /** A volume with an order for it, unless `change` spoils that. */
+  const ordered = async (name: string, change: object = {}, path = directory(`${name}_default_a`)): Promise<string> => {
+    const spec = { persistentVolumeReclaimPolicy: 'Delete', claimRef: { uid: 'claim' } };
+    const volume = localPathObject({ volume: name, node: 'n', path }, spec);
+    const annotations = { ...volume.metadata.annotations, [deleteOrderAnnotation]: `${name}/claim` };
+    const metadata = { ...volume.metadata, uid: name, annotations };
+    client.seed(persistentvolumes, { ...volume, metadata, status: { phase: 'Released' } });
+    await client.patch(persistentvolumes, { name }, change, { type: 'merge' });
+    names.push(name);
+    const told = { metadata: { annotations: { [orderedVolumesAnnotation]: names.join() } } };
+    await client.patch(nodes, { name: 'n' }, told, { type: 'merge' });
+    return path;
+  };
+  const statusOf = async (name: string) => (await client.get(persistentvolumes, { name })).status;
+  return { client, node, users, volumes, directory, ordered, statusOf };
+}
+
+t.test('a directory goes on a valid order for that very volume, and on nothing else', async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  const doomed = await ordered('pvc-1');
+  const kept = {
+    retained: await ordered('pvc-2', { spec: { persistentVolumeReclaimPolicy: 'Retain' } }),
+    rebound: await ordered('pvc-3', { spec: { claimRef: { uid: 'next' } } }),
+    copied: await ordered('pvc-4', { metadata: { annotations: { [deleteOrderAnnotation]: 'original/claim' } } }),
+    unordered: await ordered('pvc-5', { metadata: { annotations: { [deleteOrderAnnotation]: null } } }),
+    foreign: await ordered('pvc-6', {}, directory('precious')),
+  };
+  await volumes.reclaim();
   t.notOk(existsSync(doomed));
-  t.ok(existsSync(retained));
-  t.ok(existsSync(foreign));
-  t.same(readdirSync(join(root, 'local-volumes')), []);
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+  for (const [why, path] of Object.entries(kept)) t.ok(existsSync(path), why);
+});
+
+t.test('a volume that the Node still names but that is gone deletes nothing', async (t) => {
+  const { client, volumes, ordered } = setUp(t);
+  const path = await ordered('pvc-1');
+  await client.patch(persistentvolumes, { name: 'pvc-1' }, { metadata: { finalizers: null } }, { type: 'merge' });
+  await client.delete(persistentvolumes, { name: 'pvc-1' });
+  await volumes.reclaim();
+  t.ok(existsSync(path));
+});
+
+t.test('a directory that a pod uses stays until the pod is gone, and the volume says why', async (t) => {
+  const { users, volumes, ordered, statusOf } = setUp(t);
+  const path = await ordered('pvc-1');
+  users.set(path, 'db');
+  await volumes.reclaim();
+  t.ok(existsSync(path));
+  t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /the pod db uses it/ });
+  users.clear();
+  await volumes.reclaim();
+  t.notOk(existsSync(path));
+});
+
+t.test('what has no volume stays and is reported, also when the first release remembered it', async (t) => {
+  const { node, volumes, directory, ordered } = setUp(t);
+  const remembered = directory('pvc-1_default_a', 'elsewhere');
+  const records = directory('local-volumes', 'kubelet');
+  writeFileSync(join(records, 'pvc-1'), remembered);
+  const unknown = directory('pvc-2_default_a');
+  await ordered('pvc-3', { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  await volumes.reclaim();
+  await volumes.reportOrphans();
+  t.ok(existsSync(remembered) && existsSync(unknown));
+  t.same(
+    orphansOf(await node()).map(({ path }) => path),
+    [remembered, unknown],
+  );
+  t.same(readdirSync(records), [], 'a downgrade would not delete it either');
 });

@@ -1,66 +1,130 @@
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import {
+  directoryRemoved,
+  hasDeleteOrder,
+  type LocalPath,
+  localPathOf,
+  orderedVolumesAnnotation,
+  orphansAnnotation,
+  parseDirectoryName,
+} from '../../apimachinery/local-path.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { KubeletPaths } from '../paths.ts';
+import type { Logger } from '../../log/logger.ts';
+import { removeTree } from '../files.ts';
+import { migrateRecords, recordDirectory, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import type { VolumeSources } from './plugin.ts';
 
-const provisionedBy = 'pv.kubernetes.io/provisioned-by';
-const localPathProvisioner = 'balsa.io/local-path';
+/** Keeps the annotation well below the API's limit; the log names them all. */
+const maxReportedOrphans = 500;
 
-/** One file for each volume that this node has made a directory for; its content is that directory's path. */
-const recordsDirectory = (paths: KubeletPaths): string => join(paths.root, 'local-volumes');
+/** A node is refused a volume that does not exist, like one that is another node's. */
+const isAbsent = (error: unknown): boolean => isApiError(error, 'NotFound') || isApiError(error, 'Forbidden');
 
-/** Where a volume's data are that go with it; undefined when they stay, or are not ours to take away. */
-function disposableDirectory({ metadata, spec }: PersistentVolume): string | undefined {
-  if (metadata.annotations?.[provisionedBy] !== localPathProvisioner) return undefined;
-  if (spec?.persistentVolumeReclaimPolicy !== 'Delete') return undefined;
-  const path = spec.hostPath?.path;
-  return path !== undefined && isOwn(metadata.name ?? '', path) ? path : undefined;
+export interface LocalPathOptions {
+  readonly client: ApiClient;
+  readonly nodeName: string;
+  readonly dataDir: string;
+  readonly logger: Logger;
+  /** The name of a pod of this node that has the directory, or a part of it, as a volume. */
+  readonly userOf: (directory: string) => string | undefined;
 }
 
-/** The provisioner names its directories after the volume: nothing else is ever removed. */
-const isOwn = (volume: string, path: string): boolean => volume !== '' && basename(path).startsWith(`${volume}_`);
+/** `sources` that record where the local-path volumes are that pods of this node mount. */
+export const recordingLocalPaths = (sources: VolumeSources, dataDir: string): VolumeSources => ({
+  ...sources,
+  async volume(name) {
+    const volume = await sources.volume(name);
+    const local = localPathOf(volume);
+    if (local !== undefined) await recordDirectory(dataDir, local);
+    return volume;
+  },
+});
 
-/** `sources` that remember, on disk, the directories of the local-path volumes that pods of this node mount. */
-export function rememberLocalPaths(sources: VolumeSources, paths: KubeletPaths): VolumeSources {
-  const records = recordsDirectory(paths);
-  return {
-    ...sources,
-    async volume(name) {
-      const volume = await sources.volume(name);
-      const path = disposableDirectory(volume);
-      if (path === undefined) {
-        await rm(join(records, name), { force: true });
-      } else {
-        await mkdir(records, { recursive: true });
-        await writeFile(join(records, name), path);
-      }
-      return volume;
-    },
-  };
-}
+/** The node's part in local-path volumes: removes the directories that it is ordered to, and reports those without a volume. */
+export class LocalPathVolumes {
+  readonly #options: LocalPathOptions;
+  /** Those that have been logged. */
+  #orphans: readonly string[] = [];
 
-/** Removes the directories whose volume is gone from the API. */
-export async function reclaimLocalPaths(client: ApiClient, paths: KubeletPaths): Promise<void> {
-  const records = recordsDirectory(paths);
-  const names = await readdir(records).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
-  for (const name of names) {
+  constructor(options: LocalPathOptions) {
+    this.#options = options;
+  }
+
+  /** The Node says which volumes to look at; only a volume itself orders anything. */
+  async reclaim(): Promise<void> {
+    const names = (await this.#nodeAnnotation(orderedVolumesAnnotation))?.split(',') ?? [];
+    for (const name of names) await this.#reclaim(name);
+  }
+
+  async #nodeAnnotation(key: string): Promise<string | undefined> {
+    const { client, nodeName } = this.#options;
+    return (await client.get(nodes, { name: nodeName })).metadata.annotations?.[key];
+  }
+
+  #ordered(volume: PersistentVolume): LocalPath | undefined {
+    const local = localPathOf(volume);
+    const isOpen = hasDeleteOrder(volume) && volume.status?.reason !== directoryRemoved;
+    return isOpen && local?.node === this.#options.nodeName ? local : undefined;
+  }
+
+  /** A failure is reported on the volume, and tried again at the next check. */
+  async #reclaim(name: string): Promise<void> {
+    const { client, logger } = this.#options;
     try {
-      await client.get(persistentvolumes, { name });
-      continue;
-    } catch (error) {
-      // It is there, and no pod of this node uses it now.
-      if (isApiError(error, 'Forbidden')) continue;
-      if (!isApiError(error, 'NotFound')) throw error;
+      const volume = await client.get(persistentvolumes, { name });
+      const local = this.#ordered(volume);
+      if (local === undefined) return;
+      const status = await this.#remove(local).then(
+        () => ({ reason: directoryRemoved, message: null }),
+        (error: Error) => ({ reason: 'VolumeFailedDelete', message: error.message }),
+      );
+      if (status.message === volume.status?.message) return;
+      if (status.message !== null) logger.warn({ volume: name, cause: status.message }, 'cannot remove a volume');
+      const patch = { metadata: { resourceVersion: volume.metadata.resourceVersion }, status };
+      await client.patch(persistentvolumes, { name }, patch, { type: 'merge', subresource: 'status' });
+    } catch (err) {
+      logger[isApiError(err, 'Conflict') || isAbsent(err) ? 'debug' : 'warn'](
+        { err, volume: name },
+        'cannot reclaim a volume',
+      );
     }
-    const path = await readFile(join(records, name), 'utf8');
-    if (isOwn(name, path)) await rm(path, { recursive: true, force: true });
-    await rm(join(records, name), { force: true });
+  }
+
+  async #remove({ volume, path }: LocalPath): Promise<void> {
+    const { dataDir, logger, userOf } = this.#options;
+    const pod = userOf(path);
+    if (pod !== undefined) throw new Error(`not removing ${path}: the pod ${pod} uses it`);
+    await removeTree(path);
+    await removeRecord(dataDir, volume);
+    logger.info({ volume, path }, 'removed the directory of a deleted volume');
+  }
+
+  async #hasVolume(path: string): Promise<boolean> {
+    try {
+      const name = parseDirectoryName(path)?.volume ?? '';
+      return (await this.#options.client.get(persistentvolumes, { name })).spec.hostPath?.path === path;
+    } catch (error) {
+      if (isAbsent(error)) return false;
+      throw error;
+    }
+  }
+
+  /** Logs the directories that have no volume, and lists them on the Node. */
+  async reportOrphans(): Promise<void> {
+    const { client, nodeName, dataDir, logger, userOf } = this.#options;
+    await migrateRecords(dataDir);
+    const orphans: string[] = [];
+    for (const path of await volumeDirectories(dataDir))
+      if (userOf(path) === undefined && !(await this.#hasVolume(path))) orphans.push(path);
+    for (const path of orphans)
+      if (!this.#orphans.includes(path))
+        logger.warn({ path }, 'a volume directory has no PersistentVolume and is kept: see balsactl volume list');
+    this.#orphans = orphans;
+    const value = orphans.length === 0 ? null : JSON.stringify(orphans.slice(0, maxReportedOrphans));
+    if (((await this.#nodeAnnotation(orphansAnnotation)) ?? null) === value) return;
+    const patch = { metadata: { annotations: { [orphansAnnotation]: value } } };
+    await client.patch(nodes, { name: nodeName }, patch, { type: 'merge' });
   }
 }

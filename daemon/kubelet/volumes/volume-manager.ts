@@ -1,10 +1,10 @@
-import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
-import { refuseMountsBelow } from '../mount-table.ts';
-import { type KubeletPaths, volumeDirectory, volumesDirectory } from '../paths.ts';
+import { namesIn, removeTree } from '../files.ts';
+import { unmountBelow } from '../mount-table.ts';
+import { type KubeletPaths, subPathsDirectory, volumeDirectory, volumesDirectory } from '../paths.ts';
 import { configMap, downwardApi, projected, secret } from './api-volumes.ts';
 import { claimedVolume } from './claimed-volume.ts';
 import { emptyDir } from './empty-dir.ts';
@@ -84,17 +84,22 @@ export function createVolumeManager(
     },
     usage: async () => (await Promise.all(plugins.map((plugin) => plugin.usage?.() ?? []))).flat(),
     async tearDown(uid) {
+      // First: they keep the volumes busy.
+      await unmountBelow(subPathsDirectory(paths, uid));
+      await removeTree(subPathsDirectory(paths, uid));
       const root = volumesDirectory(paths, uid);
-      const kinds = await readdir(root).catch((error: NodeJS.ErrnoException) => {
-        if (error.code === 'ENOENT') return [];
-        throw error;
-      });
-      for (const kind of kinds) {
+      const failures: unknown[] = [];
+      for (const kind of await namesIn(root)) {
         const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
-        for (const name of await readdir(join(root, kind))) await plugin?.tearDown(join(root, kind, name));
-        await refuseMountsBelow(join(root, kind));
-        await rm(join(root, kind), { recursive: true, force: true });
+        // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
+        try {
+          for (const name of await namesIn(join(root, kind))) await plugin?.tearDown(join(root, kind, name));
+          await removeTree(join(root, kind));
+        } catch (error) {
+          failures.push(error);
+        }
       }
+      if (failures.length > 0) throw failures[0];
     },
   };
 }

@@ -1,0 +1,49 @@
+import { realpath } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import { parseDirectoryName } from '../apimachinery/local-path.ts';
+import { ifMissing, namesIn } from '../kubelet/files.ts';
+import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
+import { defaultVolumesDirectory, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
+
+/** What `--clean` does with the volumes of this host, by their real paths. */
+export interface VolumePlan {
+  readonly deleted: readonly string[];
+  readonly kept: readonly string[];
+}
+
+/** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
+export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
+  const parent = defaultVolumesDirectory(root);
+  // Whatever is there is somebody's data, also under a name that the provisioner did not choose.
+  const inParent = (await namesIn(parent)).map((name) => join(parent, name));
+  const paths = new Set<string>();
+  for (const path of [...inParent, ...(await volumeDirectories(root))])
+    paths.add(join(await realpath(dirname(path)).catch(ifMissing(dirname(path))), basename(path)));
+  const mounts = (await mountsBelow(root)).filter((mount) => mount !== root);
+  const stays = (path: string): boolean =>
+    keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));
+  return { deleted: [...paths].filter((path) => !stays(path)), kept: [...paths].filter(stays) };
+}
+
+function describe(path: string): string {
+  const claim = parseDirectoryName(path)?.claim;
+  const printable = path.replace(/\p{Cc}/gu, '?');
+  return `  ${printable}${claim === undefined ? '' : ` (claim ${claim.namespace}/${claim.name})`}\n`;
+}
+
+/** Names the volumes. On a terminal it asks before any is deleted, and throws unless the answer is yes. */
+export async function confirmVolumes({ deleted, kept }: VolumePlan, isConfirmed: boolean): Promise<void> {
+  const { stdin: input, stderr: output } = process;
+  if (kept.length > 0) output.write(`These volumes are kept:\n${kept.map(describe).join('')}`);
+  if (deleted.length === 0) return;
+  output.write(
+    `--clean deletes the data of these volumes (--keep-volumes keeps it):\n${deleted.map(describe).join('')}`,
+  );
+  if (isConfirmed || !input.isTTY || !output.isTTY) return;
+  const prompt = createInterface({ input, output, terminal: false });
+  output.write('Delete them? [y/N] ');
+  const { value: answer = '' } = await prompt[Symbol.asyncIterator]().next();
+  prompt.close();
+  if (!/^y(es)?$/i.test(answer.trim())) throw new Error('--clean: cancelled, nothing was changed');
+}

@@ -1,0 +1,44 @@
+import { lstat, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
+import { ifMissing, namesIn } from '../files.ts';
+
+/** Where volumes are made unless their StorageClass names a `path`. */
+export const defaultVolumesDirectory = (dataDir: string): string => join(dataDir, 'local-path');
+
+/** A file for each volume, with the path of its directory. Records help to find directories; they never delete one. */
+const recordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/local-path-volumes');
+/** The same format. The first release deletes what is recorded here once the volume is absent, so it is kept empty. */
+const oldRecordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/local-volumes');
+
+export const exists = (path: string): Promise<boolean> => lstat(path).then(() => true, ifMissing(false));
+
+/** Moves the first release's records to the others. */
+export async function migrateRecords(dataDir: string): Promise<void> {
+  for (const name of await namesIn(oldRecordsDirectory(dataDir))) {
+    await mkdir(recordsDirectory(dataDir), { recursive: true });
+    await rename(join(oldRecordsDirectory(dataDir), name), join(recordsDirectory(dataDir), name));
+  }
+}
+
+export async function recordDirectory(dataDir: string, { volume, path }: LocalPath): Promise<void> {
+  const file = join(recordsDirectory(dataDir), volume);
+  if ((await readFile(file, 'utf8').catch(ifMissing(''))) === path) return;
+  await mkdir(recordsDirectory(dataDir), { recursive: true });
+  await writeFile(file, path);
+}
+
+export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
+  rm(join(recordsDirectory(dataDir), volume), { force: true });
+
+/** The directories of local-path volumes that exist on this host, sorted: those in the default place and those recorded. */
+export async function volumeDirectories(dataDir: string): Promise<string[]> {
+  const parent = defaultVolumesDirectory(dataDir);
+  const paths = new Set((await namesIn(parent)).map((name) => join(parent, name)));
+  for (const records of [recordsDirectory(dataDir), oldRecordsDirectory(dataDir)])
+    for (const name of await namesIn(records))
+      paths.add(await readFile(join(records, name), 'utf8').catch(ifMissing('')));
+  const found: string[] = [];
+  for (const path of paths) if (parseDirectoryName(path) !== undefined && (await exists(path))) found.push(path);
+  return found.sort();
+}
