@@ -10,6 +10,7 @@ import type { DeviceManager } from './devices/device-manager.ts';
 import type { KubeletEvents } from './events.ts';
 import type { ImageManager } from './images/image-manager.ts';
 import type { KubeletMetrics } from './kubelet-metrics.ts';
+import type { Pressures } from './node/node-status.ts';
 import type { KubeletPaths } from './paths.ts';
 import type { ProbeManager } from './probes/probe-manager.ts';
 import type { ContainerRuntime } from './runtime.ts';
@@ -45,6 +46,7 @@ export interface KubeletContext {
   nodeObject(now: boolean): Promise<Node | undefined>;
   /** Why pods cannot have a network now; undefined when they can. */
   networkProblem(): string | undefined;
+  pressures(): Pressures;
   /** A pod's tokens are needed no more. */
   forgetTokens(uid: string): void;
 }

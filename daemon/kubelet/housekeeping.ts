@@ -6,8 +6,9 @@ import { pauseImage } from './images/local-images.ts';
 import { rotateLogs } from './log-rotation.ts';
 import { isBelow } from './mount-table.ts';
 import { EvictionManager } from './node/eviction.ts';
-import { enforceStorageLimits } from './node/local-storage-limits.ts';
+import { findFileSystems } from './node/file-systems.ts';
 import type { NodeHealth } from './node/node-health.ts';
+import { PodStorage } from './node/pod-storage.ts';
 import { podDirectory, podsDirectory } from './paths.ts';
 import { removeDeadLogLinks, removeLogsOf } from './pod-logs.ts';
 import type { PodLifecycleEvents } from './pods/lifecycle-events.ts';
@@ -28,6 +29,8 @@ export interface HousekeepingOptions {
   readonly tiers: QosTiers;
   readonly nodeName: string;
   readonly dataDir: string;
+  /** Undefined with another runtime. */
+  readonly containerdSocket: string | undefined;
   readonly refreshNode: () => void;
   /** Takes volumes off the node that no pod has any more. */
   readonly releaseVolumes: () => Promise<void>;
@@ -40,7 +43,7 @@ export class Housekeeping {
   readonly #running = new Set<Promise<void>>();
   /** Pods whose remains could not be removed. */
   readonly #stuck = new Set<string>();
-  #stopped = false;
+  readonly #stopping = new AbortController();
 
   constructor(options: HousekeepingOptions) {
     this.#options = options;
@@ -48,14 +51,30 @@ export class Housekeeping {
 
   start(): void {
     const { context, workers, health, nodeName, dataDir, refreshNode } = this.#options;
+    const fileSystems = findFileSystems(context);
     const collector = new ImageGarbageCollector({
       runtime: context.runtime,
-      usage: () => diskUsage(dataDir),
+      usage: () => fileSystems().then(({ node, images }) => diskUsage(images ?? node)),
       pinned: [pauseImage],
       logger: context.logger,
       policy: defaultImageGcPolicy,
     });
-    const eviction = new EvictionManager({ context, workers, health, dataDir, collector, refreshNode });
+    // Images that are here at the start are old enough to be removed.
+    collector
+      .observe(Number.MIN_SAFE_INTEGER)
+      .catch((err: unknown) => context.logger.warn({ err }, 'cannot list images'));
+    const storage = new PodStorage(context, this.#options.containerdSocket);
+    const { signal } = this.#stopping;
+    const eviction = new EvictionManager({
+      context,
+      workers,
+      health,
+      storage,
+      collector,
+      fileSystems,
+      refreshNode,
+      signal,
+    });
     const localPaths = new LocalPathVolumes({
       client: context.client,
       logger: context.logger,
@@ -68,8 +87,7 @@ export class Housekeeping {
       { name: 'shares of the CPU', everyMs: 10_000, run: () => this.#shareCpu() },
       { name: 'logs', everyMs: 10_000, run: () => rotateLogs(context.runtime) },
       { name: 'links to logs', everyMs: 60_000, run: () => removeDeadLogLinks(context.paths) },
-      { name: 'eviction', everyMs: 10_000, run: () => eviction.check() },
-      { name: 'storage limits', everyMs: 10_000, run: () => enforceStorageLimits(context, workers) },
+      { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
       { name: 'local volumes', everyMs: 5000, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
@@ -79,14 +97,14 @@ export class Housekeeping {
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true;
+    this.#stopping.abort();
     for (const timer of this.#timers) clearTimeout(timer);
     await Promise.all(this.#running);
   }
 
   #repeat(chore: Chore): void {
     const again = (): void => {
-      if (this.#stopped) return;
+      if (this.#stopping.signal.aborted) return;
       const timer = setTimeout(() => {
         const run = chore
           .run()

@@ -159,6 +159,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     nodeObject: async (now) =>
       now ? client.get(nodes, { name: nodeName }).catch(() => registration.node) : registration.node,
     networkProblem: () => health.networkProblem,
+    pressures: () => health.pressures,
     forgetTokens: (uid) => tokens.forget(uid),
   };
   const workers = new PodWorkers(context);
@@ -262,6 +263,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     health,
     tiers,
     nodeName,
+    containerdSocket: options.runtime === undefined && version.runtimeName === 'containerd' ? socket : undefined,
     dataDir: options.dataDir,
     refreshNode: () => void registration.refresh(),
     releaseVolumes: () => storage.volumes.releaseUnused(),

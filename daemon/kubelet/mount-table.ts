@@ -9,6 +9,8 @@ interface MountPoint {
   readonly path: string;
   /** What is mounted below it here is seen in other mount namespaces, and the other way round. */
   readonly shared: boolean;
+  /** Of an overlay mount: where what is written to it goes. */
+  readonly upperDirectory: string | undefined;
 }
 
 /** Everything that is mounted, in the order it was. Paths have spaces and the like written in octal. */
@@ -20,7 +22,8 @@ async function mountPoints(): Promise<MountPoint[]> {
     const fields = line.split(' ');
     // Optional fields stand between the sixth and a lone dash.
     const shared = fields.slice(6, fields.indexOf('-')).some((field) => field.startsWith('shared:'));
-    return { path: decode(fields[4] ?? ''), shared };
+    const upper = /(?:^|,)upperdir=([^,]+)/.exec(fields.at(-1) ?? '')?.[1];
+    return { path: decode(fields[4] ?? ''), shared, upperDirectory: upper && decode(upper) };
   });
 }
 
@@ -42,6 +45,10 @@ export async function isMountPoint(path: string): Promise<boolean> {
   const real = await tablePath(path);
   return real !== undefined && (await mountPoints()).some((mount) => mount.path === real);
 }
+
+/** The upper directory of the overlay mount whose path ends like that. */
+export const upperDirectoryOf = async (suffix: string): Promise<string | undefined> =>
+  (await mountPoints()).find(({ path }) => path.endsWith(suffix))?.upperDirectory;
 
 /** The mount points on and below a directory, outermost first. */
 export async function mountsBelow(directory: string): Promise<string[]> {

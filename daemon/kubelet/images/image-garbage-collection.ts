@@ -22,6 +22,9 @@ export async function diskUsage(path: string): Promise<DiskUsage> {
   return { capacity: bsize * blocks, available: bsize * bavail };
 }
 
+/** Images that come with the node cannot be pulled again, and older runtimes do not report them as pinned. */
+const isShipped = (name: string): boolean => name.startsWith('balsa.local/');
+
 interface ImageRecord {
   readonly firstSeen: number;
   lastUsed: number;
@@ -62,8 +65,8 @@ export class ImageGarbageCollector {
       this.#records.set(image.id, record);
       const names = [image.id, ...image.repoTags, ...image.repoDigests];
       const inUse = names.some((name) => used.has(name));
-      if (inUse) record.lastUsed = now;
-      return !inUse && !image.pinned && !names.some((name) => this.#pinned.has(name));
+      if (inUse) record.lastUsed = Math.max(0, now);
+      return !inUse && !image.pinned && !names.some((name) => this.#pinned.has(name) || isShipped(name));
     });
   }
 

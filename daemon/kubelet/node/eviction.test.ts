@@ -1,6 +1,8 @@
 import t from 'tap';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { evictionOrder } from './eviction.ts';
+import { pressureRefusal } from '../pods/pressure-admission.ts';
+import { evictionOrder } from './eviction-ranking.ts';
+import { readShortages } from './eviction-signals.ts';
 
 const MI = 1024 * 1024;
 const pod = (name: string, request?: string, priority = 0): Pod => ({
@@ -31,3 +33,60 @@ t.test('those over their requests go first, then the less important, then the gr
     ['far-over', 'asked-nothing', 'a-little-over', 'important', 'within'],
   );
 });
+
+t.test('each resource has its own ranking', async (t) => {
+  const roomy = pod('roomy');
+  roomy.spec.containers = [{ name: 'c', resources: { requests: { 'ephemeral-storage': '1Gi' } } }];
+  const pods = [roomy, pod('small', '1Gi'), pod('important', undefined, 5), pod('idle')];
+  const usage = new Map([
+    ['roomy', 900],
+    ['small', 10],
+    ['important', 5000],
+  ]);
+  const order = (resource: Parameters<typeof evictionOrder>[2]) =>
+    evictionOrder(pods, usage, resource).map(({ metadata }) => metadata.name);
+  t.same(order('ephemeral-storage'), ['small', 'important', 'idle', 'roomy']);
+  t.same(order('inodes'), ['roomy', 'small', 'important', 'idle']);
+  t.same(order('pids'), ['roomy', 'small', 'idle', 'important']);
+});
+
+t.test('memory and PIDs are watched though a disk cannot be read', async (t) => {
+  const files: Record<string, string> = {
+    '/proc/meminfo': 'MemAvailable:   1024 kB\n',
+    '/proc/sys/kernel/pid_max': '32768\n',
+    '/proc/sys/kernel/threads-max': '1000\n',
+    '/proc/loadavg': '0.1 0.1 0.1 2/990 77\n',
+  };
+  const errors: unknown[] = [];
+  const node = `${t.testdir()}/missing`;
+  const shortages = await readShortages(
+    { node },
+    (error) => errors.push(error),
+    async (path) => files[path] ?? '',
+  );
+  t.same(
+    shortages.map(({ signal, available }) => [signal, available]),
+    [
+      ['memory.available', MI],
+      ['pid.available', 10],
+    ],
+  );
+  t.match(errors, [{ code: 'ENOENT' }]);
+});
+
+t.test(
+  'under pressure only critical pods are admitted; under memory pressure also those that request or tolerate',
+  async (t) => {
+    const tolerant = pod('tolerant');
+    tolerant.spec.tolerations = [{ operator: 'Exists' }];
+    const pods = [pod('best-effort'), pod('burstable', '1Mi'), tolerant, pod('critical', undefined, 2_000_000_000)];
+    const admitted = (pressures: object) =>
+      pods
+        .filter((one) => pressureRefusal(one, { memory: false, disk: false, pid: false, ...pressures }) === undefined)
+        .map(({ metadata }) => metadata.name);
+    t.equal(admitted({}).length, 4);
+    t.same(admitted({ memory: true }), ['burstable', 'tolerant', 'critical']);
+    t.same(admitted({ memory: true, disk: true }), ['critical']);
+    t.same(admitted({ pid: true }), ['critical']);
+  },
+);

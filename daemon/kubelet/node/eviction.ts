@@ -1,109 +1,160 @@
-import { readFile } from 'node:fs/promises';
-import { unitsOf } from '../../apimachinery/quantity.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { labels } from '../container/labels.ts';
-import { qosClass } from '../container/qos.ts';
-import { podRequirements } from '../container/resources.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
+import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { diskUsage, type ImageGarbageCollector } from '../images/image-garbage-collection.ts';
+import type { ImageGarbageCollector } from '../images/image-garbage-collection.ts';
+import { removeContainers } from '../pods/clean-up.ts';
+import { isRunning } from '../pods/pod-runtime.ts';
+import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
-import { diskEvictionThreshold, memoryEvictionThreshold } from './host-facts.ts';
+import { evictionOrder, measurePods } from './eviction-ranking.ts';
+import { evictionMessage, type FileSystems, isDiskFull, readShortages, type Shortage } from './eviction-signals.ts';
+import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';
+import type { PodStorage } from './pod-storage.ts';
 
 /** A condition stays this long after the shortage is over, so that the scheduler does not send pods back and forth. */
-const TRANSITION_MS = 300_000;
-
-const MIB = 1024 * 1024;
-
-async function availableMemory(): Promise<number> {
-  const kib = /^MemAvailable:\s+(\d+) kB$/m.exec(await readFile('/proc/meminfo', 'utf8'))?.[1];
-  return Number(kib ?? Number.POSITIVE_INFINITY) * 1024;
-}
-
-/** Who goes first: pods over their requests before those within, then by priority, then by how far over they are. */
-export function evictionOrder(pods: readonly Pod[], usage: ReadonlyMap<string, number>): Pod[] {
-  const used = (pod: Pod): number => usage.get(pod.metadata?.uid ?? '') ?? 0;
-  const requested = (pod: Pod): number => unitsOf(podRequirements(pod).requests?.['memory']);
-  const over = (pod: Pod): number => used(pod) - requested(pod);
-  return [...pods].sort(
-    (a, b) =>
-      Number(over(b) > 0) - Number(over(a) > 0) ||
-      (a.spec?.priority ?? 0) - (b.spec?.priority ?? 0) ||
-      over(b) - over(a) ||
-      (qosClass(a) === 'BestEffort' ? -1 : 0),
-  );
-}
+const transitionMs = 300_000;
+/** Measuring costs; while the disk is short, limits are checked every time. */
+const limitsIntervalMs = 10_000;
+const graceSeconds = 1;
+/** After this long a victim's containers are killed, whatever its worker is busy with. */
+const killAfterMs = 2000;
+/** How long nobody else is evicted while a victim is being cleaned up. */
+const cleanUpTimeoutMs = 30_000;
+const cleanUpPollMs = 250;
+/** The runtime and some file systems give space back a moment after it was freed. */
+const settleMs = 5000;
+/** Shorter: pods that finish all the time must not keep alive the one that fills the disk. */
+const reclaimSettleMs = 2000;
+const conditions = ['memory', 'disk', 'pid'] as const;
 
 export interface EvictionOptions {
   readonly context: KubeletContext;
   readonly workers: PodWorkers;
   readonly health: NodeHealth;
-  readonly dataDir: string;
+  readonly storage: PodStorage;
   readonly collector: ImageGarbageCollector;
+  readonly fileSystems: () => Promise<FileSystems>;
   readonly refreshNode: () => void;
+  /** Aborted when the kubelet stops. */
+  readonly signal: AbortSignal;
 }
 
-/** Watches memory and disk, reports pressure, and ends pods one at a time while there is too little. */
+const isLive = ({ phase }: PodWorker): boolean => phase === 'syncing' || phase === 'terminating';
+
+/** Watches memory, disks and PIDs, reports pressure, and ends pods one at a time while there is too little. Never waits for the API. */
 export class EvictionManager {
   readonly #options: EvictionOptions;
-  readonly #pressedAt = {
-    memory: Number.NEGATIVE_INFINITY,
-    disk: Number.NEGATIVE_INFINITY,
-    pid: Number.NEGATIVE_INFINITY,
-  };
+  readonly #pressedAt = new Map<Shortage['condition'], number>();
+  /** Evicted already: one that is stuck must not be chosen again and again. */
+  readonly #victims = new WeakSet<PodWorker>();
+  #limitsDueAt = 0;
+  #settledAt = 0;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
   }
 
-  async check(now: number = performance.now()): Promise<void> {
-    const { dataDir, health, collector, refreshNode } = this.#options;
-    const [memory, disk] = await Promise.all([availableMemory(), diskUsage(dataDir)]);
-    const short = {
-      memory: memory < memoryEvictionThreshold,
-      disk: disk.available < disk.capacity * diskEvictionThreshold,
-      pid: false,
-    };
-    for (const signal of ['memory', 'disk'] as const) if (short[signal]) this.#pressedAt[signal] = now;
+  async check(): Promise<void> {
+    const shortages = await this.#shortages();
+    this.#reportPressure(shortages);
+    const isDiskShort = shortages.some(({ condition }) => condition === 'disk');
+    if ((isDiskShort || performance.now() >= this.#limitsDueAt) && (await this.#enforceLimits())) return;
+    const [shortage] = shortages;
+    if (shortage === undefined) return;
+    if (shortage.condition === 'disk') await this.#reclaimDisk(shortages.some(isDiskFull));
+    if (performance.now() < this.#settledAt) return;
+    const lasting = (await this.#shortages()).find(({ signal }) => signal === shortage.signal);
+    if (lasting !== undefined) await this.#evictFor(lasting);
+  }
+
+  async #shortages(): Promise<Shortage[]> {
+    const { context, fileSystems } = this.#options;
+    return readShortages(await fileSystems(), (err) => context.logger.warn({ err }, 'cannot read an eviction signal'));
+  }
+
+  #reportPressure(shortages: readonly Shortage[]): void {
+    const { health, refreshNode } = this.#options;
+    const now = performance.now();
+    for (const { condition } of shortages) this.#pressedAt.set(condition, now);
+    const isPressed = (condition: Shortage['condition']): boolean =>
+      now - (this.#pressedAt.get(condition) ?? Number.NEGATIVE_INFINITY) < transitionMs;
     const before = health.pressures;
-    health.pressures = {
-      memory: now - this.#pressedAt.memory < TRANSITION_MS,
-      disk: now - this.#pressedAt.disk < TRANSITION_MS,
-      pid: false,
-    };
-    if (before.memory !== health.pressures.memory || before.disk !== health.pressures.disk) refreshNode();
-    if (short.disk) {
-      const { freed } = await collector.collect(true);
-      if (freed === 0)
-        await this.#evict(
-          'ephemeral-storage',
-          `threshold quantity: ${Math.round((disk.capacity * diskEvictionThreshold) / MIB)}Mi, available: ${Math.round(disk.available / MIB)}Mi`,
-        );
-    } else if (short.memory) {
-      await this.#evict(
-        'memory',
-        `threshold quantity: ${memoryEvictionThreshold / MIB}Mi, available: ${Math.round(memory / MIB)}Mi`,
-      );
+    health.pressures = { memory: isPressed('memory'), disk: isPressed('disk'), pid: isPressed('pid') };
+    if (conditions.some((condition) => before[condition] !== health.pressures[condition])) refreshNode();
+  }
+
+  /** Returns whether a pod was evicted. */
+  async #enforceLimits(): Promise<boolean> {
+    const { context, workers, storage } = this.#options;
+    const over = await podsOverStorageLimits(context, workers, storage);
+    this.#limitsDueAt = performance.now() + limitsIntervalMs;
+    await Promise.all(over.map(({ worker, message }) => this.#evict(worker, 'ephemeralpodfs.limit', message)));
+    return over.length > 0;
+  }
+
+  /** Frees what costs no running pod its life: the containers of finished pods, then unused images. */
+  async #reclaimDisk(isFull: boolean): Promise<void> {
+    const { context, workers, storage, collector } = this.#options;
+    let hasFreed = false;
+    for (const { phase, state } of workers.all) {
+      // Until the API knows that a pod has finished, its containers are the only record of that.
+      if (phase !== 'terminated' || !isPodTerminal(state.wanted) || state.runtime.containers.length === 0) continue;
+      if (isFull) await storage.discard(state).catch(this.#warn('cannot free the disk space of a finished pod'));
+      await removeContainers(context, state).then(() => {
+        hasFreed = true;
+      }, this.#warn('cannot remove the containers of a finished pod'));
+    }
+    const images = await collector.collect(true).catch(this.#warn('cannot remove unused images'));
+    if (hasFreed || images?.freed) await sleep(reclaimSettleMs);
+  }
+
+  async #evictFor(shortage: Shortage): Promise<void> {
+    const { context, workers, storage, fileSystems } = this.#options;
+    const states = workers.all
+      .filter((worker) => isLive(worker) && !this.#victims.has(worker) && !isCritical(worker.state.pod))
+      .map(({ state }) => state);
+    if (states.length === 0) return;
+    const usage = await measurePods({ context, storage, fileSystems: await fileSystems() }, states, shortage);
+    const pods = states.map(({ pod }) => pod);
+    const [victim] = evictionOrder(pods, usage, shortage.resource);
+    const worker = victim && workers.get(uidOf(victim));
+    if (worker !== undefined) await this.#evict(worker, shortage.signal, evictionMessage(shortage));
+  }
+
+  /** Resolves when what the pod had is free again, or after a timeout. */
+  async #evict(worker: PodWorker, signal: string, message: string): Promise<void> {
+    const { context } = this.#options;
+    const { pod } = worker.state;
+    this.#victims.add(worker);
+    context.events.pod(pod, 'Warning', 'Evicted', message);
+    context.metrics.evictions.inc({ eviction_signal: signal });
+    context.logger.warn({ namespace: pod.metadata.namespace, pod: pod.metadata.name, message }, 'evicting a pod');
+    worker.condemn({ reason: 'Evicted', message, graceSeconds });
+    await this.#waitForCleanUp(worker);
+    this.#settledAt = performance.now() + settleMs;
+  }
+
+  async #waitForCleanUp(worker: PodWorker): Promise<void> {
+    const { context, storage, signal } = this.#options;
+    const began = performance.now();
+    let isKilled = false;
+    while (isLive(worker) && !signal.aborted && performance.now() - began < cleanUpTimeoutMs) {
+      await sleep(cleanUpPollMs);
+      if (performance.now() - began < killAfterMs) continue;
+      if (!isKilled) {
+        isKilled = true;
+        for (const { status } of worker.state.runtime.containers.filter(isRunning))
+          context.runtime.stopContainer(status.id, 0).catch(this.#warn('cannot kill a container of an evicted pod'));
+      } else if ((await this.#shortages()).some(isDiskFull))
+        await storage.discard(worker.state).catch(this.#warn('cannot free the disk space of an evicted pod'));
     }
   }
 
-  async #evict(resource: string, detail: string): Promise<void> {
-    const { context, workers } = this.#options;
-    const stats = await context.runtime.listContainerStats();
-    const usage = new Map<string, number>();
-    for (const { attributes, memory } of stats) {
-      const uid = attributes?.labels[labels.podUid] ?? '';
-      usage.set(uid, (usage.get(uid) ?? 0) + Number(memory?.workingSetBytes?.value ?? 0n));
-    }
-    const active = workers.all.filter((worker) => worker.active).map(({ state }) => state.pod);
-    const candidates = active.filter((pod) => !isCritical(pod));
-    const [victim] = evictionOrder(candidates, usage);
-    if (victim === undefined) return;
-    const message = `The node was low on resource: ${resource}. Threshold ${detail.replace('threshold ', '')}. `;
-    context.events.pod(victim, 'Warning', 'Evicted', message);
-    context.metrics.evictions.inc({ eviction_signal: resource === 'memory' ? 'memory.available' : 'nodefs.available' });
-    context.logger.warn({ pod: victim.metadata?.name, resource }, 'evicting a pod');
-    workers.get(victim.metadata?.uid ?? '')?.condemn({ reason: 'Evicted', message, graceSeconds: 1 });
+  /** For `catch`: a step that fails must not stop the eviction. */
+  #warn(message: string): (error: unknown) => undefined {
+    return (err) => void this.#options.context.logger.warn({ err }, message);
   }
 }

@@ -34,3 +34,15 @@ t.test('a pod may keep no more on disk than it says', async (t) => {
   );
   t.equal(await exceededStorageLimit(pod(undefined, { name: 'c', ...limits('1Mi') }), paths, layers), undefined);
 });
+
+t.test('what cannot be measured is an error, not empty', async (t) => {
+  const root = join(t.testdir({ kubelet: 'not a directory' }), 'kubelet');
+  const pod = {
+    metadata: { uid: 'u' },
+    spec: { containers: [], volumes: [{ name: 'w', emptyDir: { sizeLimit: '1' } }] },
+  };
+  await t.rejects(
+    exceededStorageLimit(pod, { root, podLogs: root }, new Map()),
+    /cannot measure disk usage.*Not a directory/,
+  );
+});

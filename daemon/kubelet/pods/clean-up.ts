@@ -5,12 +5,20 @@ import type { KubeletContext } from '../context.ts';
 import { removeTree } from '../files.ts';
 import { podDirectory, podLogDirectory } from '../paths.ts';
 import type { PodRuntime } from './pod-runtime.ts';
+import type { PodState } from './pod-state.ts';
 
 /** After a pod's last container: what only running containers need. Its logs and last states stay. */
 export async function releasePod(context: KubeletContext, pod: Pod): Promise<void> {
   context.probes.forget(uidOf(pod));
   context.forgetTokens(uidOf(pod));
   await context.volumes.tearDown(uidOf(pod));
+}
+
+/** Removes a finished pod's containers, with their layers and logs. Its status keeps how they ended. */
+export async function removeContainers(context: KubeletContext, state: PodState): Promise<void> {
+  await removeTree(podLogDirectory(context.paths, state.pod));
+  for (const { status } of state.runtime.containers) await context.runtime.removeContainer(status.id);
+  state.runtime = { ...state.runtime, containers: [] };
 }
 
 /** Takes away everything a pod has on this node. The pod's containers have ended. */

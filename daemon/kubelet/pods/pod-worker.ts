@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { BackOff } from '../back-off.ts';
@@ -6,12 +7,13 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { type Refusal, shortagesFor } from './admission.ts';
 import { isResized, resizeProblem, withResourcesOf } from './allocation.ts';
-import { releasePod, removePod } from './clean-up.ts';
+import { releasePod, removeContainers, removePod } from './clean-up.ts';
 import { gracePeriod, killPod } from './kill.ts';
 import { lacksPort, misfit } from './node-fit.ts';
 import { isRunning, readPodRuntime } from './pod-runtime.ts';
 import { newPodState, type PodState, podVersion } from './pod-state.ts';
 import { isCritical, podsToPreempt } from './preemption.ts';
+import { pressureRefusal } from './pressure-admission.ts';
 import { reportStatus } from './report.ts';
 import { resizeMessage } from './resize-events.ts';
 import { SyncError, syncPod } from './sync-pod.ts';
@@ -266,6 +268,8 @@ export class PodWorker {
     const withoutPort = !runs && lacksPort(state.pod, others);
     state.admitted = true;
     if (runs) return;
+    const pressed = isPodTerminal(state.pod) ? undefined : pressureRefusal(state.pod, this.#context.pressures());
+    if (pressed !== undefined) return this.#refuse(pressed);
     const forbidden = forbiddenSysctl(state.pod, this.#context.allowedSysctls);
     if (forbidden !== undefined) return this.#refuse(forbidden);
     const unfit = await this.#misfit(withoutPort);
@@ -316,7 +320,10 @@ export class PodWorker {
     if (state.runtime.containers.some(isRunning)) throw new SyncError('a container is still running');
     context.probes.forget(this.uid);
     if (!this.#removed) await reportStatus(context, state, true);
-    await releasePod(context, state.pod);
+    // Side by side: a volume that is stuck must not keep the layers on the disk, nor the other way round.
+    const isEvicted = (state.verdict?.reason ?? state.pod.status?.reason) === 'Evicted';
+    const steps = [releasePod(context, state.pod), ...(isEvicted ? [removeContainers(context, state)] : [])];
+    for (const step of await Promise.allSettled(steps)) if (step.status === 'rejected') throw step.reason;
     this.#phase = 'terminated';
     return 0;
   }

@@ -11,8 +11,8 @@ import { configFromArguments } from '../../../daemon/config/config.ts';
 import { type Containerd, startContainerd } from '../../../daemon/kubelet/containerd.ts';
 import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import { type Kubelet, startKubelet } from '../../../daemon/kubelet/kubelet.ts';
+import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { createLogger } from '../../../daemon/log/logger.ts';
-import { unmountBelow } from '../cluster/namespace.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
 
@@ -101,7 +101,7 @@ export class KubeletLab {
   async destroy(): Promise<void> {
     await this.stopKubelet();
     await this.#containerd?.stop({ keepContainers: false });
-    unmountBelow(this.dataDir);
+    await unmountBelow(this.dataDir);
     for (const directory of [this.dataDir, this.#runDir])
       rmSync(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
   }

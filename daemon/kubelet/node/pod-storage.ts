@@ -1,0 +1,90 @@
+import { execFile } from 'node:child_process';
+import { truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { uidOf } from '../container/labels.ts';
+import type { KubeletContext } from '../context.ts';
+import { ifMissing, namesIn, removeTree } from '../files.ts';
+import { upperDirectoryOf } from '../mount-table.ts';
+import { type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
+import type { PodState } from '../pods/pod-state.ts';
+import { emptyDir } from '../volumes/empty-dir.ts';
+import { type DiskUnit, usageOf } from './disk-usage.ts';
+
+const run = promisify(execFile);
+const ctrTimeoutMs = 10_000;
+
+/** A pod's `emptyDir` volumes that are on disk. */
+export const scratchVolumes = (
+  pod: Pod,
+  paths: KubeletPaths,
+): readonly { name: string; limit: string | undefined; path: string }[] =>
+  (pod.spec?.volumes ?? [])
+    .filter(({ emptyDir: source }) => source !== undefined && source.medium !== 'Memory')
+    .map(({ name, emptyDir: source }) => ({
+      name,
+      limit: source?.sizeLimit,
+      path: volumeDirectory(paths, uidOf(pod), emptyDir.name, name),
+    }));
+
+/** What pods have written to the node's disks: emptyDirs, logs, and their containers' writable layers. */
+export class PodStorage {
+  readonly #context: KubeletContext;
+  readonly #socket: string | undefined;
+
+  /** `socket`: containerd's; undefined with another runtime. */
+  constructor(context: KubeletContext, socket: string | undefined) {
+    this.#context = context;
+    this.#socket = socket;
+  }
+
+  /** What a pod has outside its containers' layers. */
+  filesUsage({ pod }: PodState, unit: DiskUnit): Promise<number> {
+    const { paths } = this.#context;
+    return usageOf([...scratchVolumes(pod, paths).map(({ path }) => path), podLogDirectory(paths, pod)], unit);
+  }
+
+  /** Measured where possible: the runtime's own figure is up to ten seconds old, and a disk fills faster. */
+  async layerUsage(containerId: string, unit: DiskUnit): Promise<number> {
+    const directory = await this.#layerDirectory(containerId);
+    if (directory !== undefined) return usageOf([directory], unit);
+    const stats = await this.#context.runtime.listContainerStats();
+    const layer = stats.find(({ attributes }) => attributes?.id === containerId)?.writableLayer;
+    return Number((unit === 'bytes' ? layer?.usedBytes : layer?.inodesUsed)?.value ?? 0n);
+  }
+
+  /**
+   * Empties all of it without the runtime, which can neither stop nor remove a container while it has no room to record that. Only
+   * for a pod that will never run again.
+   */
+  async discard({ pod, runtime }: PodState): Promise<void> {
+    const { paths } = this.#context;
+    const directories = scratchVolumes(pod, paths).map(({ path }) => path);
+    for (const { status } of runtime.containers) {
+      // The runtime has it open: only truncating frees it.
+      if (status.logPath !== '') await truncate(status.logPath).catch(ifMissing(undefined));
+      const layer = await this.#layerDirectory(status.id);
+      if (layer !== undefined) directories.push(layer);
+    }
+    const removals = directories.map(async (directory) => {
+      for (const name of await namesIn(directory)) await removeTree(join(directory, name));
+    });
+    await Promise.all(removals);
+  }
+
+  /** Undefined unless the layer is the upper directory of an overlay mount. */
+  async #layerDirectory(containerId: string): Promise<string | undefined> {
+    if (this.#socket === undefined) return undefined;
+    const mounted = await upperDirectoryOf(`/${containerId}/rootfs`);
+    if (mounted !== undefined) return mounted;
+    // A container that has ended is not mounted.
+    const args = ['--namespace', 'k8s.io', '--address', this.#socket, 'snapshots', 'mounts', '/', containerId];
+    try {
+      return /[ ,]upperdir=([^,\n]+)/.exec((await run('ctr', args, { timeout: ctrTimeoutMs })).stdout)?.[1];
+    } catch (err) {
+      this.#context.logger.debug({ err, containerId }, 'containerd does not say where a layer is');
+      return undefined;
+    }
+  }
+}
