@@ -141,8 +141,14 @@ export class Haproxy {
     while (existsSync(join(base, name)));
     const directory = join(base, name);
     mkdirSync(directory, { mode: 0o700 });
-    for (const [file, text] of this.#render(routing, slots, assigned, directory))
-      writeFileSync(join(directory, file), text, { mode: 0o600 });
+    try {
+      for (const [file, text] of this.#render(routing, slots, assigned, directory))
+        writeFileSync(join(directory, file), text, { mode: 0o600 });
+    } catch (error) {
+      // On a full disk every retry would leave another directory behind.
+      rmSync(directory, { recursive: true, force: true });
+      throw error;
+    }
     const config = join(directory, 'haproxy.cfg');
     const binary = this.#options.binary ?? 'haproxy';
     try {

@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../log/logger.ts';
+import { isDiskFull, replaceFile } from '../replace-file.ts';
 import { removePodCgroup, removeTiers } from './container/cgroups.ts';
 import { hasCgroup2, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
 import { connectRuntime } from './cri.ts';
@@ -29,7 +30,7 @@ export interface Containerd {
   readonly socket: string;
   /**
    * Ends containerd. Containers live on under their shims when `keepContainers` is set (the default) and are found again by
-   * the next start; otherwise every pod is stopped and removed first.
+   * the next start; otherwise every pod is stopped and removed first. With `keepContainers` on a full disk it is left running.
    */
   stop(options?: { keepContainers?: boolean }): Promise<void>;
 }
@@ -69,6 +70,12 @@ const isAlive = (pid: number): boolean => {
   }
 };
 
+/** containerd rewrites each container's status file when it starts, and loses track of the containers for which it cannot. */
+function isNearlyFull(directory: string): boolean {
+  const { bavail, blocks, bsize, ffree, files } = statfsSync(directory);
+  return (blocks > 0 && bavail * bsize < 1024 * 1024) || (files > 0 && ffree < 64);
+}
+
 async function waitForExit(pid: number, timeoutMs: number): Promise<boolean> {
   for (let waited = 0; waited < timeoutMs; waited += 50) {
     if (!isAlive(pid)) return true;
@@ -107,8 +114,14 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     registryConfigDirs: [registryConfigDir, '/etc/containerd/certs.d'],
     runtimeHandlers: installedRuntimeHandlers(process.env['PATH'] ?? ''),
   });
-  const unchanged = existsSync(configFile) && readFileSync(configFile, 'utf8') === config;
-  writeFileSync(configFile, config);
+  let unchanged = true;
+  try {
+    unchanged = !replaceFile(configFile, config);
+  } catch (error) {
+    // Without containerd nobody could evict the pod that filled the disk.
+    if (!isDiskFull(error) || !existsSync(configFile)) throw error;
+    logger.warn({ err: error }, 'the disk is full: containerd keeps its previous configuration until balsad restarts');
+  }
 
   let stopping = false;
   let pid: number | undefined;
@@ -230,6 +243,10 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
       clearTimeout(watching);
       clearInterval(watching);
       if (pid === undefined) return;
+      if (keepContainers && existsSync(directory) && isNearlyFull(directory)) {
+        logger.warn({ pid }, 'the disk is full: containerd is left running, and the next start adopts it');
+        return;
+      }
       if (!keepContainers) await removeAllPods(`unix://${socket}`);
       await terminate(pid);
       // With no containerd left, nobody else would ever end these.

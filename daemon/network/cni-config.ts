@@ -1,5 +1,6 @@
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { replaceFile } from '../replace-file.ts';
 
 export interface CniConfigOptions {
   /** Directory the runtime reads. */
@@ -50,15 +51,7 @@ export function cniConfig({ ipamDir, podCidrs, mtu }: CniConfigOptions): object 
 export async function writeCniConfig(options: CniConfigOptions): Promise<boolean> {
   const file = path.join(options.confDir, fileName);
   const content = `${JSON.stringify(cniConfig(options), undefined, 2)}\n`;
-  const current = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
-  if (current === content) return false;
   await mkdir(options.confDir, { recursive: true });
   await mkdir(options.ipamDir, { recursive: true });
-  const temporary = `${file}.new`;
-  await writeFile(temporary, content);
-  await rename(temporary, file);
-  return true;
+  return replaceFile(file, content);
 }

@@ -23,6 +23,10 @@ class FakeDisk implements ReplicaDisk {
     const last = this.applied.at(-1);
     return { appliedIndex: last?.index ?? 0, appliedTerm: last?.term ?? 0 };
   }
+  makeRoom(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
   async appendLog(entries: readonly DiskEntry[], hardState?: FakeDisk['hardState']): Promise<void> {
     this.writes++;
     // The fsync takes a turn of the event loop, in which other things happen.

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { Applier, type ApplierEvents } from './applier.ts';
 import type { ConfigChange } from './config-change.ts';
+import { DiskBudget } from './disk-budget.ts';
 import { DiskLog, toDisk } from './disk-log.ts';
 import { hasCommittedInTerm } from './leader-reads.ts';
 import type { ConfigState, Entry, HardState, Message } from './message.ts';
@@ -48,6 +49,9 @@ const compactionSlack = 4;
 /** Heartbeats in a row that a leader may miss before it counts as silent. */
 const silentHeartbeats = 3;
 
+/** Election timeouts between two attempts of a leader with a full disk to hand over. Each holds up writes for at most one. */
+const handOverBackOff = 10;
+
 /**
  * Runs one member on a real disk, network and clock. One write to disk is under way at a time, and whatever arrives meanwhile
  * goes into the next: the busier the member, the larger its batches.
@@ -59,6 +63,11 @@ export class RaftDriver implements PeerHandler {
   readonly #applier: Applier;
   readonly #proposals: ProposalQueue;
   readonly #reads: ReadRounds;
+  readonly #budget: DiskBudget;
+  /** A Ready whose entries do not fit on the disk. Like a slow write, it holds up acknowledgements but not heartbeats. */
+  #stalled: Ready | undefined;
+  #nextHandOver = 0;
+  #handOvers = 0;
   #state: MemberState | undefined;
   #timer: NodeJS.Timeout | undefined;
   #lastTick: number;
@@ -106,6 +115,7 @@ export class RaftDriver implements PeerHandler {
       ...(options.reads === undefined ? {} : { reads: options.reads }),
     });
     this.#proposals = new ProposalQueue(this.node);
+    this.#budget = new DiskBudget(disk);
     this.#slowness = new Slowness(options.electionTimeout);
     this.#reads = new ReadRounds(options.id, this.node, (reads) => options.onReadable(reads));
     this.#lastTick = performance.now();
@@ -132,17 +142,39 @@ export class RaftDriver implements PeerHandler {
   async handOver(): Promise<void> {
     const { raft } = this.node;
     if (raft.role !== 'leader') return;
-    const candidates = raft.tracker
-      .members()
-      .filter(([id, progress]) => id !== raft.id && progress.recentActive && this.config.voters.includes(id))
-      .sort(([, a], [, b]) => b.match - a.match);
-    const successor = candidates[0]?.[0];
+    const [successor] = this.#successors();
     if (successor === undefined) return;
     this.transferLeadership(successor);
     const limit = performance.now() + this.#options.electionTimeout;
     while (raft.role === 'leader' && performance.now() < limit) {
       await new Promise((resolve) => setTimeout(resolve, this.#options.heartbeatInterval / 2));
     }
+  }
+
+  /** The other voters that are alive, most advanced first. */
+  #successors(): number[] {
+    const { raft } = this.node;
+    return raft.tracker
+      .members()
+      .filter(([id, progress]) => id !== raft.id && progress.recentActive && this.config.voters.includes(id))
+      .sort(([, a], [, b]) => b.match - a.match)
+      .map(([id]) => id);
+  }
+
+  /** A leader with a full disk would stop the whole cluster. It asks the others in turn, since theirs may be full too. */
+  #handOverIfFull(now: number): void {
+    if (this.node.raft.role !== 'leader' || now < this.#nextHandOver) return;
+    if (this.#stalled === undefined && !this.#budget.full) return;
+    const successors = this.#successors();
+    if (successors.length === 0) return;
+    this.#nextHandOver = now + handOverBackOff * this.#options.electionTimeout;
+    this.node.transferLeadership(successors[this.#handOvers++ % successors.length]!);
+  }
+
+  /** Raft tolerates lost messages. Without room, entries would pile up in memory, and the lead is better left where it is. */
+  #dropsForLackOfRoom({ type }: Message): boolean {
+    if (type === 'timeoutNow') return this.#stalled !== undefined || this.#budget.full;
+    return this.#stalled !== undefined && (type === 'append' || type === 'propose');
   }
 
   get config(): ConfigState {
@@ -214,7 +246,7 @@ export class RaftDriver implements PeerHandler {
         this.#heard.set(message.from, now);
         if (this.#lastLeader === this.#options.id || this.#lastLeader === message.from)
           this.#slowness.heard(message.from, now);
-        this.node.step(message);
+        if (!this.#dropsForLackOfRoom(message)) this.node.step(message);
       }
       if (this.node.raft.role !== 'leader') this.#proposeWaiting(now);
       this.#pump();
@@ -265,7 +297,8 @@ export class RaftDriver implements PeerHandler {
     const { leader } = this.node.raft;
     const heard = this.#heard.get(leader);
     const isSilent = heard !== undefined && now - heard > silentHeartbeats * this.#options.heartbeatInterval;
-    if (leader === this.#options.id || !isSilent) this.#proposals.propose(now);
+    if (this.#stalled !== undefined) this.#proposals.expire(now);
+    else if (leader === this.#options.id || !isSilent) this.#proposals.propose(now);
   }
 
   #guarded(run: () => void): void {
@@ -296,6 +329,8 @@ export class RaftDriver implements PeerHandler {
     for (let tick = 0; tick < ticks; tick++) this.node.tick();
     this.#proposeWaiting(now);
     this.#reads.retry(now);
+    this.#handOverIfFull(now);
+    if (this.#stalled !== undefined) this.#write(this.#stalled);
     this.#pump();
   }
 
@@ -312,6 +347,8 @@ export class RaftDriver implements PeerHandler {
       this.#reads.confirm(ready.readStates, this.#applier.index);
       if (ready.mustSync) {
         this.#write(ready);
+        // The disk is at work; what is committed already need not wait for it.
+        if (ready.snapshot === undefined) this.#apply(ready.committed);
         return;
       }
       this.#apply(ready.committed);
@@ -322,6 +359,8 @@ export class RaftDriver implements PeerHandler {
 
   #write(ready: Ready): void {
     this.#busy = true;
+    this.#stalled = this.#budget.claim(ready.entries, this.#applier.index) ? undefined : ready;
+    if (this.#stalled !== undefined) return;
     const began = performance.now();
     const written = ready.snapshot === undefined ? this.#append(ready) : this.#install(ready);
     this.#writing = written.then(
@@ -336,8 +375,6 @@ export class RaftDriver implements PeerHandler {
       },
       (error: unknown) => this.#fail(error),
     );
-    // The disk is at work; what is committed already need not wait for it.
-    if (ready.snapshot === undefined) this.#apply(ready.committed);
   }
 
   #append(ready: Ready): Promise<void> {

@@ -21,10 +21,16 @@ export class ProposalQueue {
     this.#waiting.push({ since: now, datas });
   }
 
+  /** Drops the commands whose callers have timed out. */
+  expire(now: number): void {
+    this.#waiting = this.#waiting.filter(({ since }) => now - since <= patience);
+  }
+
   /** Proposes all that waits. What nobody can take now waits for a leader for a while. */
   propose(now: number): void {
     if (this.#waiting.length === 0) return;
-    const waiting = this.#waiting.filter(({ since }) => now - since <= patience);
+    this.expire(now);
+    const waiting = this.#waiting;
     this.#waiting = [];
     if (waiting.length === 0) return;
     const datas = waiting.length === 1 ? waiting[0]!.datas : waiting.flatMap((each) => each.datas);

@@ -17,6 +17,8 @@ export interface ReplicaDisk extends DiskLogReader {
     readonly hardState: { readonly term: number; readonly vote: bigint; readonly commit: number };
   };
   state(): { readonly appliedIndex: number; readonly appliedTerm: number };
+  /** Sets `bytes` aside for coming writes and returns Infinity; on a full disk, returns the bytes left of its reserve. */
+  makeRoom(bytes: number): number;
   /** Resolves once it is on disk; calls take effect in order. Rejects when the disk has failed. */
   appendLog(entries: readonly DiskEntry[], hardState?: { term: number; vote: bigint; commit: number }): Promise<void>;
   compactLog(index: number): void;

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { LeaseCheckpointRequest, LeaseGrantRequest, LeaseGrantResponse } from '../../proto/generated/etcd/messages.ts';
 import { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
 import { storedConfig } from '../raft/replica-disk.ts';
+import { DiskGuard } from './disk-guard.ts';
 import {
   decodeDeleteRange,
   decodePut,
@@ -49,6 +50,7 @@ export class EmbeddedStore implements Store {
   readonly thread: RaftThread;
   readonly memberId: bigint;
   readonly clusterId: bigint;
+  readonly diskGuard: DiskGuard;
   readonly #directory: string;
   readonly #hub: NativeWatchHub;
   readonly #watches = new Map<number, { readonly handler: WatchHandler; readonly progress: boolean }>();
@@ -62,6 +64,7 @@ export class EmbeddedStore implements Store {
   constructor(native: NativeStore, thread: RaftThread, memberId: bigint, clusterId: bigint, directory: string) {
     this.native = native;
     this.#directory = directory;
+    this.diskGuard = new DiskGuard(native, directory);
     this.thread = thread;
     this.memberId = memberId;
     this.clusterId = clusterId;
@@ -100,7 +103,7 @@ export class EmbeddedStore implements Store {
   /** Proposes an encoded request; the encoded response. Throws what the store answered. */
   async write(kind: RequestKind, request: Uint8Array): Promise<Buffer> {
     if (request.length > maxRequestBytes) throw storeError('request_too_large');
-    const result = await this.thread.propose(kind, request);
+    const result = await this.diskGuard.admit(kind, request, () => this.thread.propose(kind, request));
     if (result.error !== undefined) throw storeError(result.error);
     return result.response;
   }
@@ -237,6 +240,8 @@ export class EmbeddedStore implements Store {
     const errors = this.native
       .alarms()
       .map(({ memberId, alarm }) => `memberID:${memberId} alarm:${alarm.toUpperCase()} `);
+    const diskProblem = this.diskGuard.problem();
+    if (diskProblem !== undefined) errors.push(diskProblem);
     if (state === undefined || state.leader === 0) errors.push('etcdserver: no leader');
     return {
       version: etcdVersion,

@@ -160,6 +160,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   if (voters.length === 1 && voters[0] === identity.memberId) await thread.confirmRead();
 
   const running = store;
+  running.onClose(running.diskGuard.monitor(logger));
   const background = new AbortController();
   void migrateAuth(running, background.signal, logger);
   if (peerListen !== undefined) void publish(running, options, background.signal);

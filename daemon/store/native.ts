@@ -121,6 +121,7 @@ interface RawStore {
   close(): void;
   setIdentity(clusterId: bigint, memberId: bigint): void;
   appendLog(entries: Uint8Array, hardState: Uint8Array | undefined): Promise<void>;
+  makeRoom(bytes: number): number;
   logState(): LogState;
   readLog(from: number, to: number, maxBytes: number): ArrayBuffer;
   logTerm(index: number): number;
@@ -253,6 +254,14 @@ export class NativeStore {
    */
   appendLog(entries: readonly DiskEntry[], hardState?: HardState): Promise<void> {
     return guardAsync(() => this.#raw.appendLog(packLog(entries), hardState && packHardState(hardState)));
+  }
+
+  /**
+   * Preallocates `bytes` for coming writes, besides the reserve, and returns Infinity. If the disk is full, returns the bytes
+   * that are left of the reserve.
+   */
+  makeRoom(bytes: number): number {
+    return guard(() => this.#raw.makeRoom(bytes));
   }
 
   logState(): LogState {
@@ -477,8 +486,11 @@ export class NativeStore {
     };
   }
 
-  /** Rewrites the files without what was deleted. */
-  defragment(): Promise<void> {
+  /** Rewrites the files without what was deleted. Fails with `no_space` on a full disk. */
+  async defragment(): Promise<void> {
+    if (this.makeRoom(0) !== Number.POSITIVE_INFINITY) {
+      throw storeError('no_space', 'the disk is full, and defragmenting needs room for new files');
+    }
     return guardAsync(() => this.#raw.defragment());
   }
 

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AlarmRequest } from '../../proto/generated/etcd/messages.ts';
 import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
@@ -23,7 +24,7 @@ import {
   type ToRaftThread,
   unpackBatch,
 } from './raft-thread-protocol.ts';
-import { storeCallStatus } from './store-error-table.ts';
+import { storeCallStatus, storeError } from './store-error-table.ts';
 
 /** The store's own thread: Raft, the log and apply, with nothing user-driven in it. */
 async function run(): Promise<void> {
@@ -92,7 +93,12 @@ async function run(): Promise<void> {
       installSnapshot: () => {
         const install = store.installSnapshot();
         return {
-          write: (piece) => install.write(piece),
+          write: async (chunk) => {
+            if (store.makeRoom(0) === Number.POSITIVE_INFINITY) return install.write(chunk);
+            // The leader sends the snapshot again as soon as this one fails.
+            await sleep(setup.electionTimeout);
+            throw storeError('no_space', `the disk of ${setup.name} is full`);
+          },
           discard: () => install.abort(),
           install: async (hardState) => {
             await install.finish({ ...hardState, vote: BigInt(hardState.vote) });

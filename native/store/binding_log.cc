@@ -1,5 +1,8 @@
 // The Raft log, applying, and the records of the layer above.
+#include <cmath>
+
 #include "store/binding.h"
+#include "store/reserve_file_system.h"
 
 namespace balsa {
 
@@ -25,6 +28,14 @@ napi_value AppendLog(napi_env env, napi_callback_info info) {
     rocksdb::Status status = store->AppendLog(entries, has_state ? &hard_state : nullptr, Plain(finish));
     if (!status.ok()) finish(status, nullptr);
   });
+}
+
+napi_value MakeRoom(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  auto store = arguments.OpenStore();
+  if (!store) return nullptr;
+  uint64_t room = ReserveFileSystem::Of(store->database()->db()).MakeRoom(static_cast<uint64_t>(arguments.Integer(0)));
+  return FromNumber(env, room == ReserveFileSystem::kUnlimited ? INFINITY : static_cast<double>(room));
 }
 
 napi_value LogStateOf(napi_env env, napi_callback_info info) {
@@ -161,7 +172,7 @@ void AddLogMethods(std::vector<napi_property_descriptor>* methods) {
                   {Method("appendLog", AppendLog), Method("logState", LogStateOf), Method("readLog", ReadLog),
                    Method("logTerm", LogTerm), Method("compactLog", CompactLog), Method("apply", Apply),
                    Method("state", State), Method("getMeta", GetMeta), Method("scanMeta", ScanMeta),
-                   Method("metaVersion", MetaVersion),
+                   Method("metaVersion", MetaVersion), Method("makeRoom", MakeRoom),
                    Method("writeMeta", WriteMeta)});
 }
 

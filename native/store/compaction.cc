@@ -1,6 +1,10 @@
 // Removing what a compaction leaves out: a few thousand keys of the index at a time, on the store's maintenance thread.
+#include <chrono>
+#include <thread>
+
 #include "store/coding.h"
 #include "store/meta_keys.h"
+#include "store/reserve_file_system.h"
 #include "store/store.h"
 
 namespace balsa {
@@ -9,6 +13,8 @@ namespace {
 
 /// Keys looked at under the writer's lock at once: some hundred microseconds.
 constexpr size_t kKeysPerStep = 2000;
+/// A step writes to the WAL. On a full disk it leaves this much of the reserve to requests.
+constexpr uint64_t kMinRoomBytes = uint64_t{4} << 20;
 
 }  // namespace
 
@@ -20,6 +26,11 @@ void Store::ScheduleCompaction() {
 }
 
 void Store::CompactStep(int64_t revision, std::string cursor) {
+  if (ReserveFileSystem::Of(this->database()->db()).MakeRoom(0) < kMinRoomBytes && !maintenance_.stopping()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    maintenance_.Post([this, revision, cursor = std::move(cursor)] { CompactStep(revision, cursor); });
+    return;
+  }
   std::vector<Revision> dropped;
   bool more;
   std::shared_ptr<Database> database;

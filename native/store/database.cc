@@ -7,13 +7,25 @@
 #include <rocksdb/version.h>
 
 #include <algorithm>
+#include <chrono>
+#include <filesystem>
 #include <limits>
+#include <thread>
 
+#include "store/info_log.h"
+#include "store/reserve_file_system.h"
 #include "store/sync_mark.h"
 
 namespace balsa {
 
 namespace {
+
+/// A size at which RocksDB never starts a flush by itself. `FlushIfDue` starts them, and only when the disk has room.
+constexpr size_t kNeverFlush = size_t{1} << 30;
+/// What a memtable needs for an entry besides its key and value.
+constexpr uint64_t kEntryOverheadBytes = 32;
+/// RocksDB stops all writes when a family has this many memtables waiting for a flush.
+constexpr int kMaxMemtables = 3;
 
 rocksdb::ColumnFamilyOptions FamilyOptions(const std::shared_ptr<rocksdb::Cache>& cache, size_t write_buffer) {
   rocksdb::ColumnFamilyOptions options;
@@ -25,8 +37,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const std::shared_ptr<rocksdb::Cache>
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  options.write_buffer_size = write_buffer;
-  options.max_write_buffer_number = 3;
+  options.write_buffer_size = kNeverFlush;
+  options.max_write_buffer_number = kMaxMemtables;
   // The arena's first block would otherwise be an eighth of the buffer, for each family, also when idle.
   options.arena_block_size = std::min<size_t>(256 << 10, write_buffer / 8);
   options.compression = rocksdb::kLZ4Compression;
@@ -44,6 +56,42 @@ std::shared_ptr<rocksdb::SstFileManager> GentleDeletion(rocksdb::Env* env) {
       rocksdb::NewSstFileManager(env, nullptr, "", kBytesPerSecond, true, nullptr, kTrashToTables, 1 << 20));
 }
 
+uint64_t WalBytes(const std::string& directory) {
+  uint64_t total = 0;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+    uint64_t size = entry.path().extension() == ".log" ? entry.file_size(error) : 0;
+    if (!error) total += size;
+  }
+  return total;
+}
+
+/// Whether one more flush would make RocksDB stop writes.
+bool FlushesLag(rocksdb::DB* db, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
+  uint64_t value = 0;
+  // After an error they never catch up, and the next write reports it.
+  if (db->GetIntProperty(rocksdb::DB::Properties::kBackgroundErrors, &value) && value > 0) return false;
+  return std::any_of(families.begin(), families.end(), [&](rocksdb::ColumnFamilyHandle* family) {
+    return db->GetIntProperty(family, rocksdb::DB::Properties::kNumImmutableMemTable, &value) && value + 1 >= kMaxMemtables;
+  });
+}
+
+/// Starts a new WAL and a background flush of all families. On a full disk the current WAL, which holds the reserve, stays.
+rocksdb::Status FlushIfDue(rocksdb::DB* db, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
+  ReserveFileSystem& files = ReserveFileSystem::Of(db);
+  while (files.FlushDue() && files.FlushFits()) {
+    if (FlushesLag(db, families)) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    } else if (files.ClaimFlush()) {
+      rocksdb::FlushOptions options;
+      options.wait = false;
+      options.allow_write_stall = true;
+      return db->Flush(options, {families.begin() + 1, families.end()});
+    }
+  }
+  return rocksdb::Status::OK();
+}
+
 }  // namespace
 
 rocksdb::Status Database::Open(const std::string& directory, const StoreOptions& options,
@@ -51,17 +99,22 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
   std::unique_ptr<Database> database(new Database());
   database->cache_ = rocksdb::NewLRUCache(options.block_cache_bytes, 2);
 
+  // The log and the revisions each fill one write buffer.
+  auto files = std::make_shared<ReserveFileSystem>(directory, 2 * options.write_buffer_bytes);
+  std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
+
   rocksdb::DBOptions db;
+  db.env = env.get();
   db.create_if_missing = options.create;
   db.create_missing_column_families = options.create;
   db.paranoid_checks = true;
   db.max_open_files = 512;
   db.max_background_jobs = 2;
-  db.max_total_wal_size = 8 * options.write_buffer_bytes;
+  db.max_total_wal_size = kNeverFlush;
   db.bytes_per_sync = 1 << 20;
   db.sst_file_manager = GentleDeletion(db.env);
+  db.info_log = NewInfoLog(directory);
   db.keep_log_file_num = 2;
-  db.max_log_file_size = 1 << 20;
   db.info_log_level = rocksdb::WARN_LEVEL;
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
@@ -79,20 +132,40 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
   };
   // Which there are before RocksDB has read and removed them.
   std::string logs = WriteAheadLogs(directory);
+  auto open = [&] {
 #if ROCKSDB_MAJOR >= 10
-  std::unique_ptr<rocksdb::DB> owned;
-  rocksdb::Status status = rocksdb::DB::Open(db, directory, families, &database->families_, &owned);
-  database->db_ = owned.release();
+    std::unique_ptr<rocksdb::DB> owned;
+    rocksdb::Status status = rocksdb::DB::Open(db, directory, families, &database->families_, &owned);
+    database->db_ = owned.release();
+    return status;
 #else
-  rocksdb::Status status = rocksdb::DB::Open(db, directory, families, &database->families_, &database->db_);
+    return rocksdb::DB::Open(db, directory, families, &database->families_, &database->db_);
 #endif
-  if (status.ok()) status = CheckSyncMark(directory, logs, database->db_->GetLatestSequenceNumber());
+  };
+  // Without room for tables, what the WALs hold stays in them and in memory.
+  uint64_t wal_bytes = WalBytes(directory);
+  db.avoid_flush_during_recovery = !files->FlushFits(wal_bytes);
+  rocksdb::Status status = open();
+  if (status.IsIOError() && !db.avoid_flush_during_recovery && !files->FlushFits(wal_bytes)) {
+    // The disk filled up meanwhile.
+    db.avoid_flush_during_recovery = true;
+    status = open();
+  }
+  if (!status.ok()) return status;
+  // The destructor deletes it, after the database.
+  static_cast<void>(env.release());
+  if (db.avoid_flush_during_recovery) files->AddUnflushed(wal_bytes);
+  files->MakeRoom(0);
+  files->StartWaiting();
+  status = CheckSyncMark(directory, logs, database->db_->GetLatestSequenceNumber());
   if (status.ok()) *opened = std::move(database);
   return status;
 }
 
 Database::~Database() {
   if (db_ == nullptr) return;
+  std::unique_ptr<rocksdb::Env> env(db_->GetEnv());
+  ReserveFileSystem::Of(db_).StopWaiting();
   for (rocksdb::ColumnFamilyHandle* family : families_) db_->DestroyColumnFamilyHandle(family);
   // Its status says what Sync would have said; whoever needed it has called that.
   db_->Close().PermitUncheckedError();
@@ -115,7 +188,9 @@ rocksdb::Status Database::Check(const rocksdb::Status& status) const {
 
 rocksdb::Status Database::Write(rocksdb::WriteBatch* batch) {
   rocksdb::Status status = health();
+  if (status.ok()) status = Check(FlushIfDue(db_, families_));
   if (!status.ok()) return status;
+  ReserveFileSystem::Of(db_).AddUnflushed(batch->GetDataSize() + kEntryOverheadBytes * batch->Count());
   return Check(db_->Write(rocksdb::WriteOptions(), batch));
 }
 

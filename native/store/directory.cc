@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "store/options.h"
+#include "store/spare_files.h"
 
 namespace balsa {
 
@@ -76,7 +77,7 @@ rocksdb::Status ReadActive(const std::string& path, std::string* name) {
 rocksdb::Status WriteActive(const std::string& path, const std::string& name) {
   std::string temporary = path + kActive + ".new";
   std::string line = std::to_string(kFormatVersion) + " " + name + "\n";
-  int fd = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  int fd = CreatePreallocated(path, temporary, kSpareSmall);
   if (fd < 0) return SystemError(temporary, errno);
   int failed = 0;
   if (::write(fd, line.data(), line.size()) != static_cast<ssize_t>(line.size()) || ::fsync(fd) != 0) {

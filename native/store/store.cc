@@ -9,6 +9,7 @@
 #include "store/directory.h"
 #include "store/load.h"
 #include "store/meta_keys.h"
+#include "store/reserve_file_system.h"
 
 namespace balsa {
 
@@ -32,6 +33,9 @@ rocksdb::Status Explain(const std::string& path, const rocksdb::Status& status) 
   std::string what = "cannot open the store in " + path + ": ";
   if (reason.find("Read-only file system") != std::string::npos || reason.find("Permission denied") != std::string::npos) {
     return rocksdb::Status::IOError(what + "it cannot be written to (" + reason + ")");
+  }
+  if (reason.find("No space left") != std::string::npos || reason.find("quota exceeded") != std::string::npos) {
+    return rocksdb::Status::IOError(what + "the disk is full; free 32 MiB and some inodes, then start again (" + reason + ")");
   }
   if (reason.find("lock") != std::string::npos && reason.find("LOCK") != std::string::npos) {
     return rocksdb::Status::IOError(what + "another process uses it (" + reason + ")");
@@ -83,6 +87,8 @@ Store::Store(std::string path, const StoreOptions& options)
       lessor_(options.min_lease_ttl) {}
 
 Store::~Store() {
+  // Maintenance may be waiting for a flush that waits for room.
+  if (auto open = database()) ReserveFileSystem::Of(open->db()).StopWaiting();
   if (watch_) watch_->Stop();
   maintenance_.Stop();
   sync_.Stop();

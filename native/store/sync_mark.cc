@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "store/coding.h"
+#include "store/spare_files.h"
 
 namespace balsa {
 
@@ -23,12 +24,13 @@ constexpr const char* kMark = "/synced";
 rocksdb::Status WriteSyncMark(const std::string& directory, uint64_t sequence) {
   std::string path = directory + kMark;
   int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  if (fd < 0) return rocksdb::Status::IOError(path, std::strerror(errno));
+  // The mark may be behind, so a full disk is no failure.
+  if (fd < 0) return IsDiskFull(errno) ? rocksdb::Status::OK() : rocksdb::Status::IOError(path, std::strerror(errno));
   char bytes[8];
   WriteLittle64(bytes, sequence);
   int failed = ::pwrite(fd, bytes, sizeof(bytes), 0) == static_cast<ssize_t>(sizeof(bytes)) ? 0 : errno != 0 ? errno : EIO;
   ::close(fd);
-  return failed == 0 ? rocksdb::Status::OK() : rocksdb::Status::IOError(path, std::strerror(failed));
+  return failed == 0 || IsDiskFull(failed) ? rocksdb::Status::OK() : rocksdb::Status::IOError(path, std::strerror(failed));
 }
 
 rocksdb::Status CheckSyncMark(const std::string& directory, const std::string& logs, uint64_t sequence) {

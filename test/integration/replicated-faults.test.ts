@@ -116,6 +116,24 @@ const etcdctl = (at: readonly number[], args: readonly string[], input = ''): Pr
   return clientHost.exec(['env', 'ETCDCTL_API=3', 'etcdctl', `--endpoints=${endpoints}`, ...args], { input });
 };
 
+/** The others take more than the member's reserve holds. It stays up, does not lead, and catches up once there is room. */
+async function withFullDisk(member: number, other: number): Promise<void> {
+  const filler = join(disks[member]!, 'filler');
+  spawnSync('dd', ['if=/dev/zero', `of=${filler}`, 'bs=1M'], { stdio: 'ignore' });
+  const large = 'x'.repeat(1024 * 1024);
+  for (let written = 0; written < 8; ) {
+    await etcdctl([other], ['put', 'large'], large).then(
+      () => written++,
+      () => moreAnswers(1),
+    );
+  }
+  await until(() => progress.leader !== undefined && progress.leader !== member);
+  await t.rejects(etcdctl([member], ['put', 'large'], large), /disk is full/);
+  await moreAnswers(20);
+  rmSync(filler);
+  t.equal(members[member]!.exitCode, null);
+}
+
 interface Member {
   readonly id: number;
   readonly name: string;
@@ -237,21 +255,8 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
     await moreAnswers(100);
     await replace(follower, [leader, 3 - leader - follower]);
   },
-  'the disk of a follower is full': async (leader, [follower]) => {
-    const ballast = join(disks[follower]!, 'ballast');
-    spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=1M'], { stdio: 'ignore' });
-    let ended = false;
-    const end = endOf(follower, /No space left/).finally(() => {
-      ended = true;
-    });
-    // The log has some space set aside.
-    const large = 'x'.repeat(1024 * 1024);
-    while (!ended) await etcdctl([leader], ['put', 'large'], large).catch(() => moreAnswers(1));
-    await end;
-    await moreAnswers(100);
-    rmSync(ballast);
-    restart(follower);
-  },
+  'the disk of a follower is full': (leader, [follower]) => withFullDisk(follower, leader),
+  'the disk of the leader is full': (leader, [follower]) => withFullDisk(leader, follower),
   'a majority is killed at once': async (leader, [other]) => {
     await Promise.all([kill(leader), kill(other)]);
     for (const member of [leader, other]) restart(member);

@@ -1,8 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { isDiskFull, replaceFile, writeNewFile } from '../../replace-file.ts';
 import { renewedCa } from './ca-renewal.ts';
 import { backdateMs, createAuthority, createSigningKey, issue, type KeyPair } from './certificate.ts';
 import { type AuthorityName, authorityRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
@@ -33,13 +34,13 @@ const draftOf = (path: string): string => `${path}.new`;
 
 function writeDraft(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeFileSync(draftOf(path), text, { mode: 0o600, flush: true });
+  writeNewFile(draftOf(path), text, 0o600);
 }
 
-/** Written beside the target and renamed over it, so that a crash leaves the old file or the new one, never half. */
+/** Replaces a file that only its owner may read, atomically. Writes nothing when the content is unchanged. */
 export function writeSecretFile(path: string, text: string): void {
-  writeDraft(path, text);
-  renameSync(draftOf(path), path);
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  replaceFile(path, text, 0o600);
 }
 
 const filesOf = (directory: string, name: string): { readonly cert: string; readonly key: string } => ({
@@ -95,11 +96,12 @@ function parse(file: string, pem: string): X509Certificate {
 const holderOf = (row: LeafRow, config: Config): { readonly node?: string } =>
   row.name === 'admin' ? {} : { node: config.nodeName };
 
-/** A leaf is kept while its issuer, its names and its time still fit; otherwise it is issued anew. */
-function stillGood(file: string, pair: KeyPair, authority: KeyPair, row: LeafRow, config: Config, now: Date): boolean {
-  const certificate = parse(file, pair.cert);
+const isValidAt = ({ validFrom, validTo }: X509Certificate, now: Date): boolean =>
+  Date.parse(validFrom) <= now.getTime() && now.getTime() < Date.parse(validTo);
+
+/** Whether a leaf still has the right issuer and names. */
+function stillFits(certificate: X509Certificate, authority: KeyPair, row: LeafRow, config: Config): boolean {
   if (!certificate.verify(new X509Certificate(authority.cert).publicKey)) return false;
-  if (isDue(certificate, now)) return false;
   const { node } = holderOf(row, config);
   if (node !== undefined && !certificate.subject.split('\n').includes(`OU=${node}`)) return false;
   const covers = (name: string) =>
@@ -137,7 +139,10 @@ export async function loadOrCreatePki(config: Config, now: Date = new Date(), is
   for (const row of leafRows as readonly (LeafRow & { name: LeafName })[]) {
     const authority = authorities[row.authority];
     const kept = readPair(directory, row.name);
-    if (kept !== undefined && stillGood(join(directory, `${row.name}.crt`), kept, authority, row, config, now)) {
+    const certificate = kept && parse(filesOf(directory, row.name).cert, kept.cert);
+    const usable =
+      certificate !== undefined && isValidAt(certificate, now) && stillFits(certificate, authority, row, config);
+    if (kept !== undefined && usable && !isDue(certificate, now)) {
       leaves[row.name] = kept;
       continue;
     }
@@ -150,8 +155,14 @@ export async function loadOrCreatePki(config: Config, now: Date = new Date(), is
       ...holderOf(row, config),
     };
     const pair = await issue(authority, request, issuedAt);
-    writePair(directory, row.name, pair);
-    leaves[row.name] = pair;
+    try {
+      writePair(directory, row.name, pair);
+      leaves[row.name] = pair;
+    } catch (error) {
+      // A renewal can wait for room on the disk; the next periodic check repeats it.
+      if (kept === undefined || !usable || !isDiskFull(error)) throw error;
+      leaves[row.name] = kept;
+    }
   }
   const serviceAccount = await signingKey;
   if (kept === undefined) {
