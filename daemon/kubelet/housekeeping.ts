@@ -32,6 +32,8 @@ export interface HousekeepingOptions {
   /** Undefined with another runtime. */
   readonly containerdSocket: string | undefined;
   readonly refreshNode: () => void;
+  /** Starts to take down the runtime's pods that neither the API nor a manifest has. */
+  readonly adoptOrphans: () => void;
   /** Takes volumes off the node that no pod has any more. */
   readonly releaseVolumes: () => Promise<void>;
 }
@@ -84,6 +86,7 @@ export class Housekeeping {
     });
     const chores: readonly Chore[] = [
       { name: 'remains of pods', everyMs: 2000, run: () => this.#removeRemains() },
+      { name: 'orphaned pods', everyMs: 20_000, run: async () => this.#options.adoptOrphans() },
       { name: 'shares of the CPU', everyMs: 10_000, run: () => this.#shareCpu() },
       { name: 'logs', everyMs: 10_000, run: () => rotateLogs(context.runtime) },
       { name: 'links to logs', everyMs: 60_000, run: () => removeDeadLogLinks(context.paths) },

@@ -167,7 +167,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   let synced = false;
   const lifecycle = new PodLifecycleEvents({ runtime, logger, metrics }, (pod) => {
     if (workers.get(pod.uid) !== undefined) workers.wake(pod.uid);
-    else if (synced && pod.states.size > 0) workers.adoptOrphan(pod);
+    else if (synced && pod.states.size > 0 && !staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
   });
 
   const server =
@@ -255,7 +255,10 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   staticPods?.mirror();
   synced = true;
   // What the runtime has and the API no longer knows was deleted while no kubelet ran.
-  for (const pod of lifecycle.pods.values()) if (workers.get(pod.uid) === undefined) workers.adoptOrphan(pod);
+  const adoptOrphans = (): void => {
+    for (const pod of lifecycle.pods.values()) if (!staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
+  };
+  adoptOrphans();
   const housekeeping = new Housekeeping({
     context,
     workers,
@@ -266,6 +269,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     containerdSocket: options.runtime === undefined && version.runtimeName === 'containerd' ? socket : undefined,
     dataDir: options.dataDir,
     refreshNode: () => void registration.refresh(),
+    adoptOrphans,
     releaseVolumes: () => storage.volumes.releaseUnused(),
   });
   housekeeping.start();

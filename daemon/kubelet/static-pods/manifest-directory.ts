@@ -11,6 +11,12 @@ const everyMs = 20_000;
 /** Who writes a file does so in several steps. */
 const settleMs = 100;
 
+/** A system call failed, and not because there is no such file. */
+const isReadError = (error: unknown): boolean => {
+  const { syscall, code } = error as NodeJS.ErrnoException;
+  return syscall !== undefined && code !== 'ENOENT';
+};
+
 export interface ManifestDirectoryOptions extends ManifestReader {
   readonly directory: string;
   readonly logger: Logger;
@@ -26,6 +32,7 @@ export class ManifestDirectory {
   #timer: NodeJS.Timeout | undefined;
   #looking: Promise<void> = Promise.resolve();
   #stopped = false;
+  #isComplete = false;
 
   constructor(options: ManifestDirectoryOptions) {
     this.#options = options;
@@ -34,6 +41,11 @@ export class ManifestDirectory {
   /** By `namespace/name`. */
   get pods(): ReadonlyMap<string, Pod> {
     return this.#pods;
+  }
+
+  /** Whether all could be read the last time: only then does a pod's absence mean that its file is gone. */
+  get isComplete(): boolean {
+    return this.#isComplete;
   }
 
   /** Resolves when it has been read once. */
@@ -59,6 +71,7 @@ export class ManifestDirectory {
 
   async #look(): Promise<void> {
     const { directory, logger, onChange } = this.#options;
+    let isComplete = true;
     try {
       this.#follow();
       const entries = await readdir(directory, { withFileTypes: true });
@@ -66,8 +79,9 @@ export class ManifestDirectory {
         .filter((entry) => !entry.isDirectory() && !entry.name.startsWith('.'))
         .map(({ name }) => name);
       for (const name of this.#read.keys()) if (!names.includes(name)) this.#read.delete(name);
-      for (const name of names.sort()) await this.#readFile(name);
+      for (const name of names.sort()) if (!(await this.#readFile(name))) isComplete = false;
     } catch (error) {
+      isComplete = !isReadError(error);
       // A directory that is not there holds no pods; what cannot be read now says nothing about them.
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#leave();
       else logger.warn({ err: error, directory }, 'cannot read the manifests of static pods');
@@ -77,6 +91,7 @@ export class ManifestDirectory {
     const changed = uids(pods) !== uids(this.#pods);
     this.#pods = pods;
     if (changed) onChange();
+    this.#isComplete = isComplete;
     this.#lookIn(everyMs);
   }
 
@@ -119,8 +134,8 @@ export class ManifestDirectory {
     this.#watcher = undefined;
   }
 
-  /** A file that makes no sense is told of once, and leaves the pod that it described before as it is. */
-  async #readFile(name: string): Promise<void> {
+  /** A file that makes no sense is told of once, and leaves the pod that it described before as it is. False: it could not be read. */
+  async #readFile(name: string): Promise<boolean> {
     const file = join(this.#options.directory, name);
     const { logger } = this.#options;
     const before = this.#read.get(name);
@@ -130,7 +145,7 @@ export class ManifestDirectory {
       if (!(await stat(file)).isFile()) throw new Error('it is not a regular file');
       const bytes = await readFile(file);
       content = bytes.toString('latin1');
-      if (before?.content === content) return;
+      if (before?.content === content) return true;
       this.#read.set(name, {
         content,
         pod: readManifest(bytes, file, this.#options, (warning) => logger.warn(warning)),
@@ -138,6 +153,8 @@ export class ManifestDirectory {
     } catch (error) {
       if (before?.content !== content) logger.warn({ err: error, file }, 'this manifest is no static pod');
       this.#read.set(name, { content, pod: before?.pod });
+      return !isReadError(error);
     }
+    return true;
   }
 }

@@ -81,6 +81,38 @@ t.test('one bad file harms only itself', async (t) => {
   );
 });
 
+t.test('a restart with manifests that cannot be read leaves their pods running', async (t) => {
+  const dataDir = t.testdir({ real: { 'web.yaml': manifest('app:v1') } });
+  const directory = join(dataDir, 'manifests');
+  const runtime = new HollowRuntime({ images: ['app:v1'] });
+  const start = (target: string) => {
+    rmSync(directory, { force: true });
+    symlinkSync(target, directory);
+    const manifests = { directory, decode: decodePod, complete: completePod };
+    const node = { nodeName: 'n1', nodeIp: '192.0.2.1', clusterDns: [], clusterDomain: 'cluster.local' };
+    return startKubelet({
+      ...node,
+      client: new FakeClient(),
+      dataDir,
+      runtimeEndpoint: '',
+      runtime,
+      manifests,
+      logger,
+    });
+  };
+  const running = async () => (await runtime.listContainers({ state: { state: 1 } })).map(({ id }) => id);
+  const first = await start('real');
+  while ((await running()).length === 0) await delay(10);
+  await first.stop();
+  const before = await running();
+  // A link to itself: ELOOP. Stopping waits for the steps that the start has begun.
+  await (await start('manifests')).stop();
+  t.same(await running(), before);
+  const third = await start('nowhere');
+  while ((await running()).length > 0) await delay(10);
+  await third.stop();
+});
+
 t.test('it runs without an API, is mirrored there, and goes with its file', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'balsa-static-'));
   const directory = join(dataDir, 'manifests');

@@ -77,6 +77,11 @@ export class StaticPods {
     await this.#queue.shutDown();
   }
 
+  /** Whether a pod of the runtime may be that of a manifest which cannot be read now. Their uids are MD5 hashes. */
+  mayOwn(uid: string): boolean {
+    return !this.#directory.isComplete && /^[0-9a-f]{32}$/.test(uid);
+  }
+
   /** The object in the API that stands for a static pod; undefined while there is none. */
   mirrorOf(pod: Pod): Pod | undefined {
     const mirror = this.#options.informer.lister.get(keyOf(pod));
