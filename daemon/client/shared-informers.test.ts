@@ -8,6 +8,7 @@ import { createLogger } from '../log/logger.ts';
 import { ManualClock } from './clock.ts';
 import { FakeClient } from './fake-client.ts';
 import { createSharedInformers } from './shared-informers.ts';
+import { unreadableCause } from './unreadable.ts';
 
 const logger = createLogger('test', 'silent');
 const map = (name: string, data: Record<string, string> = {}, namespace = 'x'): ConfigMap => ({
@@ -219,4 +220,20 @@ t.test('whatever happens, the cache comes to what the API holds', async () => {
     }),
     { numRuns: 60 },
   );
+});
+
+t.test('a list that cannot be read holds up an informer of pods, and not one of config maps', async (t) => {
+  const client = new FakeClient();
+  client.list = () =>
+    Promise.reject(apiError('InternalError', 'unreadable', { causes: [{ reason: unreadableCause }] }));
+  const stopping = new AbortController();
+  const informers = createSharedInformers(client, logger, { clock: new ManualClock(), signal: stopping.signal });
+  t.teardown(() => informers.stop());
+  informers.informer(configmaps);
+  await informers.start();
+  informers.informer(pods);
+  const started = informers.start();
+  await new Promise(setImmediate);
+  stopping.abort(new Error('stopping'));
+  await t.rejects(started, /stopping/);
 });

@@ -11,6 +11,8 @@ import { isUnreadableError } from './unreadable.ts';
 export interface SharedInformersOptions {
   readonly clock?: Clock;
   readonly random?: () => number;
+  /** Makes `start` reject instead of waiting any longer: a resource may stay unreadable, or too large, for days. */
+  readonly signal?: AbortSignal;
 }
 
 /** Delay between failed attempts: doubles from the first to the last, each with up to as much again of jitter. */
@@ -322,7 +324,16 @@ class InformerSet implements SharedInformers {
     for (const informer of informers) {
       informer.start();
     }
-    await Promise.all(informers.map((informer) => informer.synced));
+    const { signal } = this.#settings;
+    signal?.throwIfAborted();
+    await new Promise<void>((resolve, reject) => {
+      const abort = (): void => reject(signal?.reason);
+      signal?.addEventListener('abort', abort, { once: true });
+      void Promise.all(informers.map((informer) => informer.synced)).then(() => {
+        signal?.removeEventListener('abort', abort);
+        resolve();
+      });
+    });
   }
 
   async stop(): Promise<void> {

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import t from 'tap';
+import { apiError } from '../apimachinery/api-error.ts';
 import { ManualClock } from './clock.ts';
+import { storageLimitCause } from './storage-limit.ts';
 import { createWorkQueue } from './work-queue.ts';
 
 /** Lets everything that is ready to run do so. */
@@ -151,4 +153,24 @@ t.test('every key added is handled after its last addition', async () => {
     }),
     { numRuns: 50 },
   );
+});
+
+t.test('a key that the storage limit has refused rests, however often it is added', async (t) => {
+  const clock = new ManualClock();
+  const queue = createWorkQueue('test', { clock });
+  let attempts = 0;
+  queue.run(async (key) => {
+    attempts++;
+    queue.add(key);
+    throw apiError('Forbidden', 'full', { causes: [{ reason: storageLimitCause }] });
+  }, 1);
+  for (let second = 0; second < 60; second++) {
+    queue.add('a');
+    await turn();
+    clock.advance(1000);
+  }
+  t.equal(attempts, 7, 'after 0, 1, 3, 7, 15, 30 and 45 s');
+  await turn();
+  await queue.shutDown();
+  t.equal(clock.pending, 0);
 });

@@ -3,6 +3,7 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import type { Logger } from '../log/logger.ts';
 import { metrics } from '../metrics/metrics.ts';
 import { type Clock, systemClock } from './clock.ts';
+import { isStorageLimitError } from './storage-limit.ts';
 
 /**
  * A queue of keys with client-go's guarantees: a key is handled by one worker at a time, a key added while it is handled
@@ -68,6 +69,8 @@ const workDuration = new Histogram({
 
 /** Keys handled in a row may not hold the event loop longer than this. */
 const sliceMs = 10;
+/** How long a key rests after the storage limit has refused its reconcile: doubles from the first to the last. */
+const pauseMs = { first: 1000, last: 15_000 };
 
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
@@ -84,6 +87,8 @@ class KeyedWorkQueue implements WorkQueue {
   readonly #failures = new Map<string, number>();
   /** Keys that their own reconcile put back with `addRateLimited`. */
   readonly #putBack = new Set<string>();
+  /** Keys that nothing makes ready but the end of their pause: thousands of their pods may change meanwhile. */
+  readonly #paused = new Map<string, () => void>();
   #reconcile: ((key: string) => Promise<void>) | undefined;
   #workers = 0;
   #closed = false;
@@ -106,7 +111,7 @@ class KeyedWorkQueue implements WorkQueue {
   }
 
   add(key: string): void {
-    if (this.#closed) {
+    if (this.#closed || this.#paused.has(key)) {
       return;
     }
     if (this.#running.has(key)) {
@@ -180,6 +185,8 @@ class KeyedWorkQueue implements WorkQueue {
       cancel();
     }
     this.#waiting.clear();
+    for (const cancel of this.#paused.values()) cancel();
+    this.#paused.clear();
     this.#ready.clear();
     this.#again.clear();
     depth.labels(this.#name).set(0);
@@ -227,7 +234,8 @@ class KeyedWorkQueue implements WorkQueue {
       // A conflict only says that the cache was behind; the next try, milliseconds later, sees the newer object.
       const level = isApiError(error, 'Conflict') && failures < 5 ? 'debug' : 'warn';
       this.#logger?.[level]({ queue: this.#name, key, err: error, failures }, 'reconcile failed');
-      this.addRateLimited(key);
+      if (isStorageLimitError(error)) this.#pause(key, failures);
+      else this.addRateLimited(key);
     }
     const end = performance.now();
     workDuration.labels(this.#name).observe((end - start) / 1000);
@@ -244,6 +252,18 @@ class KeyedWorkQueue implements WorkQueue {
       depth.labels(this.#name).set(this.#ready.size);
     }
     this.#continue(end);
+  }
+
+  #pause(key: string, failures: number): void {
+    if (this.#closed) return;
+    this.#failures.set(key, failures);
+    this.#again.delete(key);
+    retries.labels(this.#name).inc();
+    const cancel = this.#clock.after(Math.min(pauseMs.first * 2 ** (failures - 1), pauseMs.last), () => {
+      this.#paused.delete(key);
+      this.add(key);
+    });
+    this.#paused.set(key, cancel);
   }
 
   /** Goes on at once, or after I/O has had its turn when keys have been handled back to back for long. */

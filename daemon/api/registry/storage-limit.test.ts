@@ -29,7 +29,13 @@ t.test('past the limit creates are refused, and what keeps the cluster going is 
   t.ok(created.length > 5 && created.length <= 20, `writes in flight count: ${created.length} fit`);
   t.match(
     burst.find(({ code }) => code !== 201),
-    { code: 403, body: { message: /storage limit of 2Mi is reached.*delete objects.*--max-stored-bytes/ } },
+    {
+      code: 403,
+      body: {
+        message: /storage limit of 2Mi is reached.*delete objects.*--max-stored-bytes/,
+        details: { causes: [{ reason: 'StorageLimitReached' }] },
+      },
+    },
   );
   while ((await http.post(path, configMap(`more-${Math.random()}`, 1e5))).code === 201);
   let small = 0;

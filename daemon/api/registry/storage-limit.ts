@@ -2,6 +2,7 @@ import { apiError } from '../../apimachinery/api-error.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Identity } from '../../client/api-client.ts';
+import { storageLimitCause } from '../../client/storage-limit.ts';
 import type { Logger } from '../../log/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
@@ -92,7 +93,9 @@ export class StorageLimit {
       this.#warnedAt = performance.now();
       this.#logger.warn({ storedBytes }, `writes are refused: ${message}`);
     }
-    throw forbidden(growth.row.handle, '', message);
+    const error = forbidden(growth.row.handle, '', message);
+    error.status.details = { ...error.status.details, causes: [{ reason: storageLimitCause, message }] };
+    throw error;
   }
 
   /** As `check`; the bytes count as stored until `release` is called with them. */
