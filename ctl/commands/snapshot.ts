@@ -124,9 +124,6 @@ async function restore(path: string, flags: RestoreFlags): Promise<void> {
     label !== undefined && !label.servers.includes(config.nodeName)
       ? `${config.nodeName} was no server of that cluster (${label.servers.join(', ')}): local volumes belong to a node by its name`
       : undefined,
-    label === undefined || label.keys.length === 0
-      ? 'the snapshot holds no cluster keys: kubeconfigs, tokens and agents of the old cluster will not be known to the new one'
-      : undefined,
     label?.encrypted === true && label.options === undefined
       ? 'Secrets are encrypted: start balsad with the same --encryption-provider-config as before'
       : undefined,

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createTestNodes, eventually, requireRoot, type TestNode } from './cluster/test-node.ts';
@@ -63,6 +63,21 @@ await t.test('Secrets are encrypted, and one command rotates the key on all serv
   const report = await balsactl(first, 'snapshot', 'save', join(first.directory, 'rotated.snapshot'), '-o', 'json');
   t.match(JSON.parse(report), { hasSecretsKey: true });
   t.notMatch(report, JSON.parse(readFileSync(join(first.dataDir, 'pki/secrets-keys.json'), 'utf8')).keys[0].secret);
+});
+
+await t.test('status shows a server that has lost the key, and a rotation gives it back', async (t) => {
+  await third.stop();
+  rmSync(join(third.dataDir, 'pki/secrets-keys.json'));
+  await third.start(startTimeoutMs);
+  const failing = new RegExp(`^${third.name} +storage-readable +secrets "default/db" cannot be decrypted`, 'm');
+  const { code } = await eventually('the check is shown', async () => {
+    const result = await first.balsactl('status');
+    return failing.test(result.stdout) && result;
+  });
+  t.equal(code, 1);
+  await balsactl(first, 'secrets-encrypt', 'rotate');
+  t.equal(await passwordAt(third), 'correct-horse');
+  await eventually('all is well', async () => (await first.balsactl('status')).code === 0);
 });
 
 await t.test('a reset is refused while the others have a quorum, and a rotation while a server is down', async (t) => {

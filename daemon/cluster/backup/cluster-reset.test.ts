@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
@@ -63,4 +63,13 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   t.match(configOf(elsewhere), { anonymousAuth: false, apiAddress: '10.9.8.7', auditPolicyFile: /^$/ });
   t.match(hints.join('\n'), /--audit-policy-file is not restored, as \S+lost.yaml is not here/);
   t.same(configOf(elsewhere, '--tls-san=c.example').tlsSan, ['c.example'], 'a flag wins');
+
+  const ca = readFileSync(join(elsewhere, 'pki/ca.key'), 'utf8');
+  for (const [name, bare] of Object.entries({ withoutKeys: { ...label!, keys: [] }, byEtcdctl: undefined })) {
+    const server = join(directory, name);
+    cpSync(elsewhere, server, { recursive: true, filter: (path) => !path.endsWith('/store/db') });
+    await restoreCluster({ snapshot, label: bare, config: configOf(server), servers, replace: true });
+    t.equal(readFileSync(join(server, 'pki/ca.key'), 'utf8'), ca, 'what the snapshot lacks stays as it is');
+    t.equal(configOf(server).apiAddress, '10.9.8.7');
+  }
 });

@@ -34,7 +34,7 @@ export interface ClusterLabel {
 }
 
 /** Every file of the PKI directory that belongs to the cluster, not to this node: certificates of nodes are made anew. */
-function sharedKeys(directory: string): ClusterLabel['keys'] {
+export function sharedKeys(directory: string): ClusterLabel['keys'] {
   const own = new Set(leafRows.flatMap(({ name }) => [`${name}.crt`, `${name}.key`]));
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })

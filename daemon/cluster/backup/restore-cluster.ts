@@ -5,12 +5,13 @@ import { optionRowOf, type RestoredOptions, restoredOptionsName } from '../../co
 import { restoreStore } from '../../store/restore.ts';
 import type { DeleteRangeRequest } from '../../store/store.ts';
 import { httpsUrl } from '../https-url.ts';
-import { writeMembership } from '../join/membership-file.ts';
+import { type ClusterConfig, readMembership, writeMembership } from '../join/membership-file.ts';
 import { writeSecretFile } from '../pki/pki.ts';
+import { holderOf } from '../run-dir.ts';
 import { addToKeyFile, keyFileOf, readKeyFile } from '../secrets-encryption/key-file.ts';
 import { writeStateFile } from '../state-file.ts';
 import { formerServerRecords } from './former-servers.ts';
-import type { ClusterLabel } from './label.ts';
+import { type ClusterLabel, sharedKeys } from './label.ts';
 import { replaceState } from './replace-state.ts';
 import { requireStoreClosed } from './store-holder.ts';
 
@@ -64,18 +65,22 @@ export async function draftStore(draft: string, options: RestoreClusterOptions):
   return revision;
 }
 
-/** Writes the cluster's settings to the draft. Returns a hint for each option that cannot be restored here. */
-function draftSettings(draft: string, label: ClusterLabel, { config, servers }: RestoreClusterOptions): string[] {
+function draftMembership(draft: string, settings: ClusterConfig, { config, servers }: RestoreClusterOptions): void {
   const { role, nodeName, nodeIp } = config;
   const apiServers = servers.map(({ address }) => httpsUrl(address, config.apiPort));
-  writeMembership(draft, { role, nodeName, nodeIp, settings: label.settings, apiServers });
+  writeMembership(draft, { role, nodeName, nodeIp, settings, apiServers });
+}
+
+/** Writes the cluster's options to the draft. Returns a hint for each one that cannot be restored here. */
+function draftOptions(draft: string, label: ClusterLabel, config: Config): string[] {
   const hints: string[] = [];
   const usable = Object.entries(label.options ?? {}).filter(([name, value]) => {
     const [row, flag] = [optionRowOf(name), `--${kebab(name)}`];
     if (row === undefined) hints.push(`${flag} is not restored: this version has no such option`);
     else if (row.kind === 'path' && !existsSync(String(value)))
       hints.push(`${flag} is not restored, as ${value} is not here: copy that file, and start balsad with ${flag}`);
-    else if (name === 'apiAddress' && value === nodeIp) hints.push(`${flag} is not restored: ${value} is this node's`);
+    else if (name === 'apiAddress' && value === config.nodeIp)
+      hints.push(`${flag} is not restored: ${value} is this node's`);
     else return true;
     return false;
   });
@@ -86,12 +91,21 @@ function draftSettings(draft: string, label: ClusterLabel, { config, servers }: 
   return [...hints, `${join(config.dataDir, restoredOptionsName)} sets ${flags}, unless balsad is given other values`];
 }
 
-/** A snapshot by etcdctl has no keys for its Secrets: those of this server may fit. Returns a hint when it has none. */
-function draftOwnSecretsKeys(draft: string, dataDir: string): string[] {
-  if (addToKeyFile(draft, readKeyFile(dataDir)).keys.length > 0) return [];
+/** Writes the snapshot's keys to the draft; where it has none, those of this server stay. Returns hints on what is missing. */
+function draftKeys(draft: string, { label, config: { dataDir } }: RestoreClusterOptions): string[] {
+  // Without the CA's key this is an agent's directory.
+  const hasOwn = existsSync(join(dataDir, 'pki/ca.key'));
+  const keys = label?.keys.length ? label.keys : hasOwn ? sharedKeys(join(dataDir, 'pki')) : [];
+  for (const { path, text } of keys) writeSecretFile(join(draft, 'pki', path), text);
+  const secretsKeys = addToKeyFile(draft, label?.secretsKeys ?? readKeyFile(dataDir));
   return [
-    `if the snapshot is of a Balsa cluster that encrypts its Secrets, copy ${keyFileOf(dataDir)} from one of its servers`,
-  ];
+    keys.length === 0
+      ? 'the snapshot holds no cluster keys: kubeconfigs, tokens and agents of the old cluster will not be known to the new one'
+      : [],
+    label === undefined && secretsKeys.keys.length === 0
+      ? `if the snapshot is of a Balsa cluster that encrypts its Secrets, copy ${keyFileOf(dataDir)} from one of its servers`
+      : [],
+  ].flat();
 }
 
 /**
@@ -108,13 +122,16 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
       `${join(dataDir, present)} is there already: stop balsad, move it away and restore again, or let --replace move it aside`,
     );
   requireStoreClosed(dataDir);
-  const names = [...clusterState, restoredOptionsName, 'removed'];
+  const isAgent = present !== undefined && !existsSync(join(dataDir, 'store'));
+  if (isAgent && holderOf(config.runDir) !== undefined) throw new Error('balsad is running here: stop it first');
+  // A snapshot by etcdctl has no settings: those of this server stay.
+  const names = [...clusterState, 'removed', ...(label === undefined ? [] : [restoredOptionsName])];
+  const settings = label?.settings ?? readMembership(dataDir)?.settings;
   const { result, keptIn } = await replaceState(dataDir, names, async (draft) => {
     const revision = await draftStore(draft, options);
-    for (const { path, text } of label?.keys ?? []) writeSecretFile(join(draft, 'pki', path), text);
-    if (label === undefined) return { revision, hints: draftOwnSecretsKeys(draft, dataDir) };
-    if (label.secretsKeys !== undefined) addToKeyFile(draft, label.secretsKeys);
-    return { revision, hints: draftSettings(draft, label, options) };
+    if (settings !== undefined) draftMembership(draft, settings, options);
+    const hints = [...draftKeys(draft, options), ...(label === undefined ? [] : draftOptions(draft, label, config))];
+    return { revision, hints };
   });
   return { ...result, keptIn };
 }
