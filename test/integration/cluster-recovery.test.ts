@@ -134,7 +134,7 @@ await t.test('the old members come back together, and are told what to do', asyn
   }
   await t.rejects(third.start(), /left its cluster on .*reset or restored/);
   t.match(await survivor.kubectl(['get', 'configmap', '-l', 'written=after']), 'while-it-was-away');
-  await third.balsad('--clean');
+  await third.balsad('--clean', '--keep-volumes');
   await joinAsServer(third, survivor);
   t.equal(await passwordAt(third), 'correct-horse', 'one of them joins again');
 });
