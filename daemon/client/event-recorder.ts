@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { formatMicroTime, formatTime } from '../apimachinery/time.ts';
@@ -30,7 +31,7 @@ export interface EventRecorder {
     message: string,
     details?: EventDetails,
   ): void;
-  /** Resolves once all that was recorded has been written or dropped. */
+  /** Resolves once all that was recorded has been written or dropped, or after five seconds. */
   flush(): Promise<void>;
 }
 
@@ -48,6 +49,7 @@ export interface EventRecorderOptions {
   readonly clock?: Clock;
 }
 
+const flushTimeoutMs = 5000;
 /** More than this many unwritten events are dropped. */
 const queueLimit = 1000;
 const maxAttempts = 12;
@@ -90,7 +92,8 @@ class CorrelatingRecorder implements EventRecorder {
   }
 
   async flush(): Promise<void> {
-    await this.#writing;
+    // A server that refuses events, as on a full disk, must not hold up a stop.
+    await Promise.race([this.#writing, delay(flushTimeoutMs, undefined, { ref: false })]);
   }
 
   #make(reference: ObjectReference, type: EventType, reason: string, message: string, details: EventDetails): Event {

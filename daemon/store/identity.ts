@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { MemberRecord } from './raft-thread-protocol.ts';
 
@@ -53,7 +53,7 @@ export function saveIdentity(file: string, identity: Identity): void {
   const text = `${JSON.stringify({ ...identity, clusterId: String(identity.clusterId) }, undefined, 2)}\n`;
   const draft = `${file}.new`;
   const descriptor = openSync(draft, 'w', 0o600);
-  writeSync(descriptor, text);
+  writeFileSync(descriptor, text);
   fsyncSync(descriptor);
   closeSync(descriptor);
   renameSync(draft, file);

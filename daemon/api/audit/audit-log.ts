@@ -19,6 +19,8 @@ import { type AuditDecision, type AuditPolicy, type AuditStage, decide } from '.
 /** Larger responses are left out: a record must not cost more than its request. */
 const maxResponseBytes = 1 << 20;
 
+const reopenDelayMs = 5000;
+
 export interface AuditLog {
   /** Begins the record of a request whose sender is known, or (undefined) has been refused as nobody. */
   begin(exchange: Exchange, info: RequestInfo, caller: Identity | undefined): AuditedRequest;
@@ -44,11 +46,23 @@ const nobody: Identity = { name: '', groups: [] };
 
 /** Writes `audit.k8s.io/v1` events, one JSON object in a line, as a policy says. */
 export function openAuditLog(policy: AuditPolicy, path: string, logger: Logger): AuditLog {
-  // Events are for administrators alone: they may hold what was written.
-  const file: WriteStream = createWriteStream(path, { flags: 'a', mode: 0o600 });
-  file.on('error', (error) => logger.error({ err: error, path }, 'the audit log cannot be written'));
+  const open = (): WriteStream =>
+    // Events are for administrators alone: they may hold what was written.
+    createWriteStream(path, { flags: 'a', mode: 0o600 }).on('error', (error) => {
+      failedAt = performance.now();
+      logger.error({ err: error, path }, 'the audit log cannot be written');
+    });
+  let failedAt: number | undefined;
+  let file = open();
   const write = (event: string): void => {
     countEvent();
+    // An error, such as a full disk, ends a stream for good.
+    if (failedAt !== undefined && performance.now() - failedAt > reopenDelayMs) {
+      failedAt = undefined;
+      file = open();
+      // The last line may be cut off.
+      file.write('\n');
+    }
     file.write(event, (error) => {
       if (error) countLostEvent();
     });
