@@ -34,7 +34,7 @@ const stacks: Record<string, Stack> = {
     testsIn('test/stacks', /./).map((file) => [/([^/]+)\.test\.ts$/.exec(file)![1], { path: () => [], files: [file] }]),
   ),
 };
-/** What CI runs; only when named. */
+/** Only when named. CI runs it, and `upgrade`. */
 const short: Stack = { path: () => [nodeDirectory(24)], files: [largeWrites] };
 
 async function run(name: string, { path, files }: Stack): Promise<{ passed: number; failed: number }> {
