@@ -19,6 +19,7 @@ import { writeNetworkRecord } from './network/network-record.ts';
 import { startNetworkPolicy } from './network/policy/network-policy.ts';
 import { startProxy } from './proxy/proxy.ts';
 import { reservedBy } from './proxy/reserved-addresses.ts';
+import { supervise } from './supervisor.ts';
 
 /** How long a node may take to become Ready before the log says, each time that long, what it waits for. */
 const readyPatienceMs = 10_000;
@@ -60,96 +61,111 @@ export async function startAgent(
   if (runtime !== undefined) started('containerd', { stop: () => runtime.stop() });
   started(
     'kubelet',
-    await startKubelet({
-      client: clients.kubelet,
-      nodeName: config.nodeName,
-      nodeIp: config.nodeIp,
-      secondNodeIp,
-      dataDir: config.dataDir,
-      podLogsDir: config.podLogsDir,
-      maxPods: config.maxPods,
-      allowedUnsafeSysctls: config.allowedUnsafeSysctls,
-      runtimeEndpoint: runtime?.endpoint ?? config.containerRuntimeEndpoint,
-      serving,
-      clusterDns: [config.clusterDns],
-      clusterDomain: config.clusterDomain,
-      ...(config.podManifestPath === undefined
-        ? {}
-        : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
-      nodeLabels: { [servingLabel]: servesIngress(config) ? 'true' : null },
-      logger: log('kubelet'),
-    }),
+    await supervise(['kubelet/'], log('kubelet'), () =>
+      startKubelet({
+        client: clients.kubelet,
+        nodeName: config.nodeName,
+        nodeIp: config.nodeIp,
+        secondNodeIp,
+        dataDir: config.dataDir,
+        podLogsDir: config.podLogsDir,
+        maxPods: config.maxPods,
+        allowedUnsafeSysctls: config.allowedUnsafeSysctls,
+        runtimeEndpoint: runtime?.endpoint ?? config.containerRuntimeEndpoint,
+        serving,
+        clusterDns: [config.clusterDns],
+        clusterDomain: config.clusterDomain,
+        ...(config.podManifestPath === undefined
+          ? {}
+          : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
+        nodeLabels: { [servingLabel]: servesIngress(config) ? 'true' : null },
+        logger: log('kubelet'),
+      }),
+    ),
   );
   const [network, policy, proxy, dns] = await Promise.all([
-    startNetwork({
-      // It follows every node's addresses, which a kubelet may not read.
-      client: clients['kube-proxy'],
-      nodeName: config.nodeName,
-      dataDir: config.dataDir,
-      cniConfDir: join(config.dataDir, 'cni/net.d'),
-      cniBinDir: config.cniBinDir,
-      clusterPodCidr: config.podCidr,
-      serviceCidr: config.serviceCidr,
-      logger: log('network'),
-    }),
-    startNetworkPolicy({
-      client: clients['balsa-network'],
-      nodeName: config.nodeName,
-      logger: log('network-policy'),
-    }),
-    startProxy({
-      client: clients['kube-proxy'],
-      nodeName: config.nodeName,
-      nodeIps,
-      clusterPodCidr: config.podCidr,
-      backend: config.proxyMode,
-      reserved: reservedBy(config, nodeIps),
-      health: { host: config.bindAddress, port: config.proxyHealthPort },
-      logger: log('proxy'),
-    }),
-    startDns({
-      client: clients.coredns,
-      listen: { host: config.clusterDns, port: 53 },
-      clusterDomain: config.clusterDomain,
-      logger: log('dns'),
-    }),
+    supervise(['network/'], log('network'), () =>
+      startNetwork({
+        // It follows every node's addresses, which a kubelet may not read.
+        client: clients['kube-proxy'],
+        nodeName: config.nodeName,
+        dataDir: config.dataDir,
+        cniConfDir: join(config.dataDir, 'cni/net.d'),
+        cniBinDir: config.cniBinDir,
+        clusterPodCidr: config.podCidr,
+        serviceCidr: config.serviceCidr,
+        logger: log('network'),
+      }),
+    ),
+    supervise(['network/policy/'], log('network-policy'), () =>
+      startNetworkPolicy({
+        client: clients['balsa-network'],
+        nodeName: config.nodeName,
+        logger: log('network-policy'),
+      }),
+    ),
+    supervise(['proxy/'], log('proxy'), () =>
+      startProxy({
+        client: clients['kube-proxy'],
+        nodeName: config.nodeName,
+        nodeIps,
+        clusterPodCidr: config.podCidr,
+        backend: config.proxyMode,
+        reserved: reservedBy(config, nodeIps),
+        health: { host: config.bindAddress, port: config.proxyHealthPort },
+        logger: log('proxy'),
+      }),
+    ),
+    supervise(['dns/'], log('dns'), () =>
+      startDns({
+        client: clients.coredns,
+        listen: { host: config.clusterDns, port: 53 },
+        clusterDomain: config.clusterDomain,
+        logger: log('dns'),
+      }),
+    ),
   ]);
   started('network', network);
   started('network-policy', policy);
   started('proxy', proxy);
   started('dns', dns);
-  await writeNetworkRecord(config.runDir, {
-    pid: process.pid,
-    podCidrs: config.podCidr.split(','),
-    serviceCidrs: config.serviceCidr.split(','),
-    clusterDns: config.clusterDns,
-    proxyMode: proxy.mode,
-    ipamDir: ipamDirOf(config.dataDir),
-  });
+  if (proxy.current !== undefined)
+    await writeNetworkRecord(config.runDir, {
+      pid: process.pid,
+      podCidrs: config.podCidr.split(','),
+      serviceCidrs: config.serviceCidr.split(','),
+      clusterDns: config.clusterDns,
+      proxyMode: proxy.current.mode,
+      ipamDir: ipamDirOf(config.dataDir),
+    });
   if (config.loadBalancerPool.length > 0)
     started(
       'announcer',
-      await startAnnouncer({
-        client: clients['kube-proxy'],
-        nodeName: config.nodeName,
-        nodeIps,
-        pool: config.loadBalancerPool,
-        healthPort: config.proxyHealthPort,
-        onSilence: (silentNodes) => proxy.avoid(silentNodes),
-        logger: log('announcer'),
-      }),
+      await supervise(['loadbalancer/announcer.ts', 'loadbalancer/peer-health.ts'], log('announcer'), () =>
+        startAnnouncer({
+          client: clients['kube-proxy'],
+          nodeName: config.nodeName,
+          nodeIps,
+          pool: config.loadBalancerPool,
+          healthPort: config.proxyHealthPort,
+          onSilence: (silentNodes) => proxy.current?.avoid(silentNodes),
+          logger: log('announcer'),
+        }),
+      ),
     );
   const ingress = servesIngress(config)
-    ? startIngress({
-        client: clients['balsa-ingress'],
-        nodeName: config.nodeName,
-        dataDir: config.dataDir,
-        runDir: config.runDir,
-        httpPort: config.ingressHttpPort,
-        httpsPort: config.ingressHttpsPort,
-        metricsPort: config.ingressMetricsPort,
-        logger: log('ingress'),
-      }).then((role) => void started('ingress', role))
+    ? supervise(['ingress/'], log('ingress'), () =>
+        startIngress({
+          client: clients['balsa-ingress'],
+          nodeName: config.nodeName,
+          dataDir: config.dataDir,
+          runDir: config.runDir,
+          httpPort: config.ingressHttpPort,
+          httpsPort: config.ingressHttpsPort,
+          metricsPort: config.ingressMetricsPort,
+          logger: log('ingress'),
+        }),
+      ).then((role) => void started('ingress', role))
     : undefined;
   await Promise.all([ingress, nodeReady(clients.kubelet, config.nodeName, log('node'))]);
 }

@@ -11,6 +11,7 @@ import { addConfigOptions, type Config, ConfigError, loadConfig } from './config
 import { startFollowingAddress } from './follow-address.ts';
 import { createLogger, type Logger } from './log/logger.ts';
 import { startNode } from './node.ts';
+import { catchUncaught, onUncaught } from './supervisor.ts';
 import { connectServiceManager } from './systemd/service-manager.ts';
 import { version } from './version.ts';
 
@@ -141,8 +142,12 @@ async function run(): Promise<void> {
 
   // All is loaded by now. Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
   Object.preventExtensions(Object.prototype);
-  // A bug in one reconcile must not pass unseen, but must not take the node's pods and store down either.
-  process.on('unhandledRejection', (error) => logger.error({ err: error }, 'unhandled rejection'));
+  catchUncaught(logger);
+  // An exception here may have cut off the delivery of committed writes, after which caches and answers could be wrong.
+  onUncaught(['store/raft-thread.ts', 'store/embedded-store.ts', 'store/native'], (uncaught) => {
+    logger.error(uncaught, 'uncaught error in the store');
+    if (uncaught.origin === 'uncaught exception') failWith(uncaught.err);
+  });
 }
 
 function failWith(error: unknown): never {

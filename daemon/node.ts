@@ -56,6 +56,7 @@ import { metrics } from './metrics/metrics.ts';
 import { startScheduler } from './scheduler/scheduler.ts';
 import { type RunningStore, type StoreTls, startEmbeddedStore } from './store/embedded.ts';
 import type { Store } from './store/store.ts';
+import { supervise } from './supervisor.ts';
 import { live } from './tls/live.ts';
 import { version } from './version.ts';
 
@@ -66,6 +67,13 @@ const serviceAccount = (name: string): Identity => ({
   groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
 });
 const retryMs = 500;
+/** The code of the leader's components, which are restarted together. */
+const leaderSources = [
+  'scheduler/',
+  'controllers/',
+  'ingress/ingress-status.ts',
+  'loadbalancer/load-balancer-controller.ts',
+];
 /** How long a start waits to hear from the other servers that this one was removed. */
 const membershipCheckTimeoutMs = 1500;
 
@@ -503,7 +511,11 @@ async function startServer(
 
   const leaderRoles = started(
     'leader roles',
-    whileLeading(running, () => startLeaderRoles(config, pki, store, api, logger), logger),
+    whileLeading(
+      running,
+      () => supervise(leaderSources, log('leader'), () => startLeaderRoles(config, pki, store, api, logger)),
+      logger,
+    ),
   );
   // What they publish and sign with is the authority as it was when they started.
   let authority = ca.cert;
