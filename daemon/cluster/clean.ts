@@ -29,6 +29,9 @@ export const addCleanOptions = (command: Command): Command =>
 
 /** What is left of a data directory after `--keep-volumes`, or on a disk of its own. */
 const leftovers = ['local-path', 'lost+found'];
+/** What balsad makes in a data directory: see docs/data-directory.md. */
+const ownEntries =
+  /^(store|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|logs|containerd|cni|ingress|audit\.log|(format|cluster|restored-options)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
 /** Directories that the host's other programs keep their files in. */
 const sharedDirectories = [
   '/',
@@ -59,10 +62,16 @@ async function removeExcept(directory: string, kept: readonly string[]): Promise
 }
 
 /** Removes one of balsad's directories. What is mounted in it is unmounted, never emptied; a disk mounted on it stays mounted. */
-export async function removeState(directory: string, volumes: readonly string[]): Promise<void> {
+export async function removeState(
+  directory: string,
+  volumes: readonly string[],
+  isOurs = (name: string): boolean => ownEntries.test(name),
+): Promise<void> {
   const root = await realPathOf(directory);
   const kept = [...volumes];
-  if (await isMountPoint(root)) kept.push(join(root, 'lost+found'));
+  // A whole disk may hold other people's files beside ours.
+  if (await isMountPoint(root))
+    kept.push(...(await namesIn(root)).filter((name) => !isOurs(name)).map((name) => join(root, name)));
   // A link to, or a mount of, the administrator's disk for volumes.
   const parent = defaultVolumesDirectory(root);
   if ((await isMountPoint(parent)) || (await realPathOf(parent)) !== parent) kept.push(parent);
@@ -109,8 +118,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   await removeAnnouncedAddresses(config.loadBalancerPool, [config.nodeIp]);
   endLeftHaproxy(dataDir, runDir);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
-  for (const directory of [dataDir, runDir]) {
-    logger.info({ directory }, 'removing');
-    await removeState(directory, volumes.kept);
-  }
+  logger.info({ dataDir, runDir }, 'removing');
+  await removeState(dataDir, volumes.kept);
+  await removeState(runDir, volumes.kept, (name) => /^(balsad|containerd|haproxy|ingress|network)\b/.test(name));
 }

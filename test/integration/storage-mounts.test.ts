@@ -63,11 +63,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   t.test(
-    'a data directory that is a mount point is emptied and stays mounted; a disk for a volume is kept',
+    "a data directory that is a mount point keeps other people's files and stays mounted; a disk for a volume is kept",
     async (t) => {
       const { at, file, disk } = sandbox(t);
       disk('data');
       file('data/pki/ca.key');
+      file('data/photos/holiday');
       file('data/local-path/pvc-1_default_a/file');
       disk('data/local-path/pvc-2_default_a');
       const precious = file('data/local-path/pvc-2_default_a/file');
@@ -75,7 +76,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       t.same(plan, { deleted: [at('data/local-path/pvc-1_default_a')], kept: [dirname(precious)] });
       await removeState(at('data'), plan.kept);
       t.ok(await isMountPoint(at('data')));
-      t.same(readdirSync(at('data')), ['local-path']);
+      t.same(readdirSync(at('data')), ['local-path', 'photos']);
       t.same(readdirSync(at('data/local-path')), ['pvc-2_default_a']);
       t.ok(existsSync(precious));
     },
