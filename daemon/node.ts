@@ -78,16 +78,23 @@ const leaderSources = [
 const membershipCheckTimeoutMs = 1500;
 
 /** Roles that run where the store's leader is: started when this member begins to lead, stopped when it no longer does. */
-function whileLeading(running: RunningStore, start: () => Promise<Role>, logger: Logger): Role & { restart(): void } {
+function whileLeading(
+  running: RunningStore,
+  start: (signal: AbortSignal) => Promise<Role>,
+  logger: Logger,
+): Role & { restart(): void } {
   const { store } = running;
   let wanted = false;
   let roles: Role | undefined;
+  // A start waits for its informers, which may wait for days on an unreadable object.
+  let starting = new AbortController();
   // Changes are handled one after the other: a stop never overtakes the start before it.
   let last: Promise<void> = Promise.resolve();
   const settle = async (): Promise<void> => {
     if (wanted && roles === undefined) {
       logger.info('leading: starting the scheduler and the controllers');
-      roles = await start();
+      starting = new AbortController();
+      roles = await start(starting.signal);
     } else if (!wanted && roles !== undefined) {
       logger.info('no longer leading: stopping the scheduler and the controllers');
       const role = roles;
@@ -98,6 +105,7 @@ function whileLeading(running: RunningStore, start: () => Promise<Role>, logger:
   let retry: NodeJS.Timeout | undefined;
   const follow = (leading: boolean): Promise<void> => {
     wanted = leading;
+    if (!leading) starting.abort();
     clearTimeout(retry);
     last = last.then(settle).catch((error: unknown) => {
       logger.warn({ err: error }, 'the scheduler and the controllers could not be started or stopped yet');
@@ -120,21 +128,28 @@ function whileLeading(running: RunningStore, start: () => Promise<Role>, logger:
   };
 }
 
-async function startLeaderRoles(config: Config, pki: Pki, store: Store, api: ApiServer, logger: Logger): Promise<Role> {
+async function startLeaderRoles(
+  config: Config,
+  pki: Pki,
+  store: Store,
+  api: ApiServer,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<Role> {
   // From here on nothing is written any more by who led before.
   const fence = await raiseFence(store);
   const clientFor = (identity: Identity): ApiClient => api.clientFor(identity, fence);
   const shown = showLeader(clientFor(administrator), config.nodeName, logger.child({ component: 'leader' }));
   const schedulerClient = clientFor(component('kube-scheduler'));
-  const schedulerInformers = createSharedInformers(schedulerClient, logger);
-  const managerInformers = createSharedInformers(clientFor(component('kube-controller-manager')), logger);
+  const schedulerInformers = createSharedInformers(schedulerClient, logger, { signal });
+  const managerInformers = createSharedInformers(clientFor(component('kube-controller-manager')), logger, { signal });
   const labelled = labelServers({
     client: clientFor(administrator),
     nodes: managerInformers.informer(nodes),
     serverNames: async () => (await store.members()).map(({ name }) => name),
     logger: logger.child({ component: 'leader' }),
   });
-  const [scheduler, controllers, ingressStatus, loadBalancers] = await Promise.all([
+  const outcomes = await Promise.allSettled([
     startScheduler({
       client: schedulerClient,
       informers: schedulerInformers,
@@ -172,19 +187,15 @@ async function startLeaderRoles(config: Config, pki: Pki, store: Store, api: Api
         })
       : undefined,
   ]);
-  return {
-    async stop() {
-      await Promise.all([
-        shown.stop(),
-        labelled.stop(),
-        scheduler.stop(),
-        controllers.stop(),
-        ingressStatus?.stop(),
-        loadBalancers?.stop(),
-      ]);
-      await Promise.all([schedulerInformers.stop(), managerInformers.stop()]);
-    },
+  const running = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? (outcome.value ?? []) : []));
+  const stop = async (): Promise<void> => {
+    await Promise.all([shown, labelled, ...running].map((role) => role.stop()));
+    await Promise.all([schedulerInformers.stop(), managerInformers.stop()]);
   };
+  const failed = outcomes.find((outcome) => outcome.status === 'rejected');
+  if (failed === undefined) return { stop };
+  await stop();
+  throw failed.reason;
 }
 
 /** Starts every role of this node, in the order in which they need each other; `stop` takes them down in reverse. */
@@ -513,7 +524,8 @@ async function startServer(
     'leader roles',
     whileLeading(
       running,
-      () => supervise(leaderSources, log('leader'), () => startLeaderRoles(config, pki, store, api, logger)),
+      (signal) =>
+        supervise(leaderSources, log('leader'), () => startLeaderRoles(config, pki, store, api, logger, signal)),
       logger,
     ),
   );

@@ -70,13 +70,17 @@ export async function startControllers(options: ControllersOptions): Promise<Con
     row.start(controller, row.workers);
     return controller;
   });
-  await options.informers.start();
-  for (const controller of running) controller.run();
-  return {
-    async stop() {
-      await Promise.all(running.map((controller) => controller.stop()));
-    },
+  const stop = async (): Promise<void> => {
+    await Promise.all(running.map((controller) => controller.stop()));
   };
+  try {
+    await options.informers.start();
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  for (const controller of running) controller.run();
+  return { stop };
 }
 
 function settingsOf(options: ControllersOptions): ControllerSettings {
