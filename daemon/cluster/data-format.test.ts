@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -14,8 +14,22 @@ t.test('data of a newer version is refused and left as it is', async (t) => {
   writeFileSync(file, JSON.stringify({ ...own, writtenBy: '0.0.1' }));
   claimDataFormat(directory);
   t.same(JSON.parse(readFileSync(file, 'utf8')), own);
-  const newer = JSON.stringify({ format: own.format + 1, writtenBy: '9.1.0' });
+  const newer = JSON.stringify({ format: 3, writtenBy: '9.1.0' });
   writeFileSync(file, newer);
   t.throws(() => claimDataFormat(directory), /written by balsad 9\.1\.0 in format .*: install 9\.1\.0 or a newer one/);
   t.equal(readFileSync(file, 'utf8'), newer);
+});
+
+t.test('a directory has format 2 once it has keys for Secrets, and never goes back', async (t) => {
+  const directory = t.testdir();
+  const claimed = () => {
+    claimDataFormat(directory);
+    return JSON.parse(readFileSync(join(directory, 'format.json'), 'utf8')).format;
+  };
+  t.equal(claimed(), 1);
+  mkdirSync(join(directory, 'pki'));
+  writeFileSync(join(directory, 'pki/secrets-keys.json'), '{}');
+  t.equal(claimed(), 2);
+  rmSync(join(directory, 'pki/secrets-keys.json'));
+  t.equal(claimed(), 2);
 });

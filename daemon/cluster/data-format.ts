@@ -1,24 +1,34 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDiskFull } from '../replace-file.ts';
 import { version } from '../version.ts';
 import { writeSecretFile } from './pki/pki.ts';
 
-/** Goes up by one with each change after which an older balsad would misread what is in the data directory. */
-const currentFormat = 1;
+/**
+ * Goes up by one with each change after which an older balsad would misread what is in the data directory. Format 2 is format 1
+ * with keys for Secrets: a balsad without them would take those Secrets for deleted.
+ */
+const newestFormat = 2;
 
 /**
- * Marks the data directory with the format of this version. Throws when a newer one has written it, before anything is touched:
- * what that version did cannot be known here.
+ * Marks the data directory with the oldest format that can hold what is in it. Throws when a newer balsad has written it, before
+ * anything is touched: what that version did cannot be known here.
  */
 export function claimDataFormat(dataDir: string): void {
   const file = join(dataDir, 'format.json');
-  if (existsSync(file)) {
-    const { format, writtenBy } = JSON.parse(readFileSync(file, 'utf8')) as { format: number; writtenBy: string };
-    if (format > currentFormat)
-      throw new Error(
-        `${dataDir} was written by balsad ${writtenBy} in format ${format}, and this one, ${version}, knows formats up to ${currentFormat}: install ${writtenBy} or a newer one`,
-      );
-    if (format === currentFormat && writtenBy === version) return;
+  const needed = existsSync(join(dataDir, 'pki/secrets-keys.json')) ? 2 : 1;
+  const { format = 0, writtenBy } = existsSync(file)
+    ? (JSON.parse(readFileSync(file, 'utf8')) as { format: number; writtenBy: string })
+    : {};
+  if (format > newestFormat)
+    throw new Error(
+      `${dataDir} was written by balsad ${writtenBy} in format ${format}, and this one, ${version}, knows formats up to ${newestFormat}: install ${writtenBy} or a newer one`,
+    );
+  if (format >= needed && writtenBy === version) return;
+  try {
+    writeSecretFile(file, `${JSON.stringify({ format: Math.max(format, needed), writtenBy: version })}\n`);
+  } catch (error) {
+    // Only the version's name is out of date, which must not keep a node with a full disk from starting.
+    if (format < needed || !isDiskFull(error)) throw error;
   }
-  writeSecretFile(file, `${JSON.stringify({ format: currentFormat, writtenBy: version })}\n`);
 }

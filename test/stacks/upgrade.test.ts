@@ -167,4 +167,18 @@ await t.test('three servers are upgraded one by one, and no acknowledged write i
     );
   }
   t.equal((await first.balsactl('status')).code, 0);
+
+  const format = () => JSON.parse(readFileSync(join(first.dataDir, 'format.json'), 'utf8')).format;
+  t.equal(format(), 1);
+  const rotated = await first.balsactl('secrets-encrypt', 'rotate');
+  t.equal(rotated.code, 0, rotated.stderr);
+  t.equal(format(), 2);
+  t.match(
+    await others[0].kubectl(['get', acknowledged[0]!, '-o', 'jsonpath={.data.n}']),
+    /^\S+$/,
+    'old Secrets are still read',
+  );
+  await first.stop();
+  use(released);
+  await t.rejects(first.start(), /in format 2/, 'the release does not open what it would misread');
 });

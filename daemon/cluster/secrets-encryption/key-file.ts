@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { claimDataFormat } from '../data-format.ts';
 import { writeStateFile } from '../state-file.ts';
 import { type KeySet, mergeKeys, noKeys, parseKeySet } from './key-set.ts';
 
@@ -19,7 +20,9 @@ export function readKeyFile(dataDir: string): KeySet {
 export function addToKeyFile(dataDir: string, added: KeySet): KeySet {
   const stored = readKeyFile(dataDir);
   const merged = mergeKeys(stored, added);
-  if (merged.keys.length > stored.keys.length || merged.active !== stored.active)
+  if (merged.keys.length > stored.keys.length || merged.active !== stored.active) {
     writeStateFile(keyFileOf(dataDir), merged);
+    claimDataFormat(dataDir);
+  }
   return merged;
 }
