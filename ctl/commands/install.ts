@@ -13,7 +13,7 @@ import {
   removeArchive,
   removeOldReleases,
 } from '../installation/archive.ts';
-import { placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
+import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
 import { readOptions, serviceOptionsFile, variablesOf, writeOptions } from '../installation/service-options.ts';
 import { jsonOption, type OutputFlags, tell } from '../output.ts';
 import { UsageError } from '../usage-error.ts';
@@ -64,7 +64,9 @@ function placeProgram(root: string): void {
   }
   if (root === '/') refuseBesideArchive();
   const tree = sourceTree(ownPath);
-  if (tree !== undefined) placeFiles(tree, root);
+  if (tree === undefined) return;
+  placeFiles(tree, root);
+  if (root === '/') linkNode(root, process.execPath);
 }
 
 /** `balsactl install [balsad's options]` and `balsactl uninstall`. */

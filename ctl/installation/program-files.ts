@@ -2,12 +2,15 @@ import {
   chmodSync,
   copyFileSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -47,6 +50,19 @@ export function placeFiles(tree: string, root: string): void {
     chmodSync(`${target}.new`, executable === true ? 0o755 : 0o644);
     renameSync(`${target}.new`, target);
   }
+}
+
+/** Where systemd finds programs. */
+const servicePath = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
+
+/** Has the service use `node` when systemd would find another or none, as with a Node from nvm or conda. */
+export function linkNode(root: string, node: string): void {
+  const link = join(root, 'usr/lib/balsa/node');
+  const found = servicePath.map((directory) => join(root, directory, 'node')).find((path) => existsSync(path));
+  // A file is the Debian package's own Node.
+  if (lstatSync(link, { throwIfNoEntry: false })?.isFile()) return;
+  rmSync(link, { force: true });
+  if (found === undefined || realpathSync(found) !== realpathSync(node)) symlinkSync(node, link);
 }
 
 /** Removes what `placeFiles` has put there, but for configuration. */
