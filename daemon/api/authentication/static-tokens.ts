@@ -14,7 +14,7 @@ export function staticTokens(text: string, path: string): TokenSource {
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     if (/^[\s,]*$/.test(line) || line.startsWith('#')) continue;
     if (line.split('"').length % 2 === 0) throw new Error(`${path}:${index + 1}: a quote is not closed`);
-    const [token = '', name = '', uid = '', groups = ''] = fieldsOf(line).map((field) => field.trim());
+    const [token = '', name = '', uid = '', groups = ''] = fieldsOf(line);
     if (name === '' || fieldsOf(line).length < 3) {
       throw new Error(`${path}:${index + 1}: a line has at least token, user name and user uid, separated by commas`);
     }
