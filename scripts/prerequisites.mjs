@@ -107,6 +107,7 @@ const prerequisites = [
   program('git', 'git', 'test'),
   program('openssl', 'openssl', 'test'),
   program('shellcheck', 'shellcheck', 'test'),
+  program('systemd-notify', 'systemd', 'test'),
   program('etcd', 'etcd-server', 'test'),
   program('etcdctl', 'etcd-client', 'test'),
   program('clang++', 'clang', 'test'),
