@@ -106,6 +106,7 @@ const prerequisites = [
   program('curl', 'curl', 'test'),
   program('git', 'git', 'test'),
   program('openssl', 'openssl', 'test'),
+  program('pgrep', 'procps', 'test'),
   program('shellcheck', 'shellcheck', 'test'),
   program('systemd-notify', 'systemd', 'test'),
   program('etcd', 'etcd-server', 'test'),

@@ -116,7 +116,8 @@ await t.test('containerd dies: it is started again, pods are still there', async
   const pid = (
     await node.namespace.exec(['sh', '-c', `pgrep -f '^(\\S*/)?containerd .*${node.directory}' | head -1`])
   ).trim();
-  t.match(pid, /^\d+$/);
+  // Process 0 would be the test runner and all its group.
+  if (!t.match(pid, /^\d+$/)) return;
   process.kill(Number(pid), 'SIGKILL');
   await eventually('containerd answers again', async () => (await runningContainers()).length === 3);
   t.same((await runningContainers()).map(({ id }) => id).sort(), before);
