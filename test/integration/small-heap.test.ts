@@ -6,6 +6,9 @@ import { builtPrograms, createTestNodesOf, eventually, requireRoot } from './clu
 requireRoot();
 t.setTimeout(900_000);
 
+// The test runner's own options would load its hooks and the bundle's source map into the small heap.
+delete process.env['NODE_OPTIONS'];
+
 const [node, ...balsad] = builtPrograms.balsad;
 const heap = (mebibytes: number) => `--max-old-space-size=${mebibytes}`;
 

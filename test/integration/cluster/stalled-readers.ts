@@ -30,14 +30,7 @@ const forms: readonly [path: string, accept?: string][] = [
   ['/api/v1/pods?watch=true'],
   ['/openapi/v2'],
 ];
-/** The reset of a stalled reader can overtake the headers. A server that has died fails the last list. */
-function unlessReset(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== 'ECONNRESET') throw error;
-}
-
-const asked = forms.flatMap((form) => Array.from({ length: 20 }, () => ask(...form).catch(unlessReset)));
-const stalled = (await Promise.all(asked)).filter((response) => response !== undefined);
-if (stalled.length < asked.length / 2) throw new Error(`only ${stalled.length} of ${asked.length} were answered`);
+const stalled = await Promise.all(forms.flatMap((form) => Array.from({ length: 20 }, () => ask(...form))));
 for (const response of stalled) {
   if (response.statusCode !== 200 && response.statusCode !== 429) throw new Error(`status ${response.statusCode}`);
   // The server disconnects some of them.
