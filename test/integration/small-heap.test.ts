@@ -6,9 +6,6 @@ import { builtPrograms, createTestNodesOf, eventually, requireRoot } from './clu
 requireRoot();
 t.setTimeout(900_000);
 
-// The test runner's own options would load its hooks and the bundle's source map into the small heap.
-delete process.env['NODE_OPTIONS'];
-
 const [node, ...balsad] = builtPrograms.balsad;
 const heap = (mebibytes: number) => `--max-old-space-size=${mebibytes}`;
 
@@ -29,7 +26,9 @@ const deployment = JSON.stringify({
 });
 
 await t.test('a server outlives a Deployment and readers that are too much for its heap', async (t) => {
-  const programs = { ...builtPrograms, balsad: [node!, heap(256), ...balsad] };
+  // The test runner sets NODE_OPTIONS for every child, which would load its hooks and source maps into the small heap.
+  const withHeap = (mebibytes: number) => ['env', '-u', 'NODE_OPTIONS', node!, heap(mebibytes), ...balsad];
+  const programs = { ...builtPrograms, balsad: withHeap(256) };
   const server = createTestNodesOf(t, programs, 1)[0]!;
   server.configure('--role=server');
   const pods = async () => (await server.kubectl(['get', 'pods', '--no-headers'])).match(/^huge-/gm)?.length ?? 0;
@@ -46,18 +45,22 @@ await t.test('a server outlives a Deployment and readers that are too much for i
   t.ok((await pods()) > 40, 'the limit is 32Mi');
   const before = peakMebibytes();
   const readers = fileURLToPath(new URL('cluster/stalled-readers.ts', import.meta.url));
-  await server.namespace.exec([node!, '--import=tsx', readers, server.kubeconfig], { timeout: 300_000 });
+  await server.namespace
+    .exec([node!, '--import=tsx', readers, server.kubeconfig], { timeout: 300_000 })
+    .catch((error) => {
+      throw new Error(`${error.message}\n${server.tail()}`);
+    });
   t.ok(peakMebibytes() - before < 250, `stalled readers took the peak from ${before} to ${peakMebibytes()} MiB`);
   await server.kubectl(['delete', 'deployment/huge']);
   await until('no pods', async () => (await pods()) === 0);
   await server.stop();
 
-  programs.balsad[1] = heap(2400);
+  programs.balsad = withHeap(2400);
   await server.start();
   await fill();
   t.ok((await pods()) * 500_000 > 256 * 2 ** 20, 'more is stored than the small heap holds');
   await server.kill();
-  programs.balsad[1] = heap(256);
+  programs.balsad = withHeap(256);
   await server.start();
   t.match((await server.tryKubectl(['create', 'configmap', 'a'])).stderr, /storage limit of 32Mi is reached, and pods/);
   await server.kubectl(['delete', 'deployment/huge']);
