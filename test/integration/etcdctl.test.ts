@@ -8,14 +8,10 @@ import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
 import { ExternalStore } from '../../daemon/store/external.ts';
 import { restoreStore } from '../../daemon/store/restore.ts';
 import { snapshotStatus } from '../../daemon/store/snapshot-file.ts';
-import { unpackPackages } from '../../scripts/lib/debian.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from './cluster/debian-etcd.ts';
 import { eventually } from './cluster/test-node.ts';
 
 // Debian's etcdctl 3.4 with the same commands against Balsa's store and against Debian's etcd: it must say the same.
-// Both are Debian 12's on every host, since versions of etcd differ from each other.
-const debian12 = unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] });
-process.env['PATH'] = `${join(debian12, 'usr/bin')}:${process.env['PATH']}`;
 
 t.setTimeout(600_000);
 const directory = mkdtempSync(join(tmpdir(), 'balsa-etcdctl-'));

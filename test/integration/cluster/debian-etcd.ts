@@ -4,6 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { unpackPackages } from '../../../scripts/lib/debian.ts';
+
+// Whoever compares with etcd gets Debian 12's etcd and etcdctl (3.4) on every host, since versions differ from each other.
+const debian12 = unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] });
+process.env['PATH'] = `${join(debian12, 'usr/bin')}:${process.env['PATH']}`;
 
 /** Ports of loopback that nobody listens on now. */
 export async function freePorts(count: number): Promise<number[]> {
