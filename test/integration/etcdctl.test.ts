@@ -435,8 +435,8 @@ t.test('commands that go on until they are told to end', async (t) => {
   ];
   for (const [command, input, last] of commands) {
     const [ours, theirs] = await Promise.all(sides.map((side) => printed(side, command, input, last)));
-    // Sessions are named after their leases.
-    const anonymous = (text?: string) => text?.replace(/\/[0-9a-f]{15,16}\b/g, '/LEASE');
+    // Sessions are named after their leases, which are random and printed without leading zeros.
+    const anonymous = (text?: string) => text?.replace(/^(resource|boss)\/[0-9a-f]+$/gm, '$1/LEASE');
     t.equal(anonymous(ours), anonymous(theirs), command);
   }
 });
