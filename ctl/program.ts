@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { version } from '../daemon/version.ts';
+import { version } from '../daemon/lib/version.ts';
 import { addApply } from './commands/apply.ts';
 import { addCa } from './commands/ca.ts';
 import { addCompletion } from './commands/completion.ts';

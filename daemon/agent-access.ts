@@ -8,14 +8,14 @@ import { changeMembership, type Membership } from './cluster/join/membership-fil
 import { learnSecondFamily } from './cluster/join/second-family.ts';
 import { followServers } from './cluster/join/server-list.ts';
 import { endRemoved } from './cluster/left-cluster.ts';
-import type { KeyPair } from './cluster/pki/certificate.ts';
 import type { AgentLeafName } from './cluster/pki/layout.ts';
 import type { Startup } from './cluster/startup.ts';
 import type { Config } from './config/config.ts';
 import type { ServingOptions } from './kubelet/server/server.ts';
-import type { Logger } from './log/logger.ts';
-import { live } from './tls/live.ts';
-import type { Renewals } from './tls/renewals.ts';
+import type { Logger } from './lib/logger.ts';
+import type { KeyPair } from './transport/tls/certificate.ts';
+import { live } from './transport/tls/live.ts';
+import type { Renewals } from './transport/tls/renewals.ts';
 
 export interface Role {
   stop(): Promise<void>;

@@ -5,7 +5,7 @@ const withStack = (...frames: string[]) =>
   Object.assign(new Error('x'), { stack: ['Error: x', ...frames.map((frame) => `    at ${frame}`)].join('\n') });
 
 t.test('frames are traced to their sources, in a bundle too', async (t) => {
-  const bundle = ['// node_modules/a/index.js', '', '// daemon/dns/dns.ts', '', '// daemon/client/clock.ts', ''];
+  const bundle = ['// node_modules/a/index.js', '', '// daemon/dns/dns.ts', '', '// daemon/lib/clock.ts', ''];
   const url = `file://${t.testdir({ 'balsad.js': bundle.join('\n') })}/balsad.js`;
   const error = withStack(
     `f (${url}:2:1)`,

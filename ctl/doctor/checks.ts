@@ -1,6 +1,6 @@
-import { isPlausibleTime, setClockAdvice } from '../../daemon/cluster/pki/plausible-clock.ts';
 import { cniPluginNames } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, kebab } from '../../daemon/config/options.ts';
+import { isPlausibleTime, setClockAdvice } from '../../daemon/lib/plausible-clock.ts';
 import { formatBytes } from '../columns.ts';
 import type { HostFacts } from './host-facts.ts';
 

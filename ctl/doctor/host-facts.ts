@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
-import { loadAddon } from '../../daemon/native-addon.ts';
+import { loadAddon } from '../../daemon/lib/native-addon.ts';
 import { gatherNodeFacts, type NodeFacts } from './node-facts.ts';
 
 /** What a probe of the kernel came to: undefined when it worked, else what the kernel or the tool said. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { certifiedAddress } from '../../daemon/cluster/pki/certified-address.ts';
 import { authorityRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
 import { defaultNodeIp } from '../../daemon/config/host-facts.ts';
-import { certificatesOf } from '../../daemon/tls/bundle.ts';
+import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
 
 export interface CaFact {
   readonly file: string;

@@ -1,7 +1,7 @@
 import { readTextFile } from '../apimachinery/text-file.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { KubeconfigContext } from '../client/kubeconfig.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { type Authenticator, AuthenticatorChain } from './authentication/authenticator.ts';
 import { BearerAuthenticator, BearerTokens, type TokenSource } from './authentication/bearer-token.ts';
 import { bootstrapTokens } from './authentication/bootstrap-token.ts';

@@ -7,7 +7,7 @@ import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { controllerRows } from '../controllers/controller-table.ts';
 import { startControllers } from '../controllers/controllers.ts';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { MemoryStore } from '../store/memory.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';

@@ -1,5 +1,5 @@
 import type { Event } from '../apimachinery/types/core-v1.ts';
-import type { Clock } from './clock.ts';
+import type { Clock } from '../lib/clock.ts';
 
 /** Distinct messages of one reason about one object, within the interval, before they are combined into one event. */
 const aggregateLimit = 10;

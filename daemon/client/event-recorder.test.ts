@@ -2,7 +2,7 @@ import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { Event } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
-import { ManualClock } from './clock.ts';
+import { ManualClock } from '../lib/clock.ts';
 import { createEventRecorder } from './event-recorder.ts';
 import { FakeClient } from './fake-client.ts';
 

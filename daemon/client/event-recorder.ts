@@ -4,9 +4,9 @@ import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { formatMicroTime, formatTime } from '../apimachinery/time.ts';
 import type { Event, ObjectReference } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
-import type { Logger } from '../log/logger.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { ApiClient } from './api-client.ts';
-import { type Clock, systemClock } from './clock.ts';
 import { EventCorrelator } from './event-correlator.ts';
 
 export type EventType = 'Normal' | 'Warning';

@@ -5,6 +5,7 @@ import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type ObjectList, type Resource } from '../apimachinery/resource.ts';
 import type { Binding, Pod } from '../apimachinery/types/core-v1.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
 import type {
   ApiClient,
   DeleteOptions,
@@ -17,7 +18,6 @@ import type {
   WatchOptions,
   WriteOptions,
 } from './api-client.ts';
-import { type Clock, systemClock } from './clock.ts';
 import {
   conflict,
   exists,

@@ -7,7 +7,7 @@ import {
   type OutgoingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 
 export interface Http2PoolOptions {
   /** Such as `https://10.0.0.1:6443`; asked in order, the next when one cannot be reached. */

@@ -3,7 +3,7 @@ import type { ClientHttp2Stream } from 'node:http2';
 import { ApiError, apiError, type StatusReason, statusReasons } from '../apimachinery/api-error.ts';
 import { type KubernetesObject, type ObjectList, type Resource, withItemTypes } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type {
   ApiClient,
   DeleteOptions,

@@ -5,7 +5,6 @@ import type { Fence } from '../api/registry/fence.ts';
 import { storeFailure } from '../api/registry/object-store.ts';
 import { costOf } from '../api/registry/resource-cache.ts';
 import { selectionOf } from '../api/registry/selection.ts';
-import { inTurns } from '../api/registry/turns.ts';
 import type { WriteRequest } from '../api/registry/write-request.ts';
 import type { ResourceApi } from '../api/resource-api.ts';
 import type { ResourceRow } from '../api/resources/resource-row.ts';
@@ -18,6 +17,7 @@ import {
   type Resource,
 } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
+import { inTurns } from '../lib/time-slices.ts';
 import { StoreError } from '../store/store.ts';
 import type {
   ApiClient,

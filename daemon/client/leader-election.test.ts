@@ -1,8 +1,8 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { leases } from '../apimachinery/types/resources.ts';
-import { createLogger } from '../log/logger.ts';
-import { ManualClock } from './clock.ts';
+import { ManualClock } from '../lib/clock.ts';
+import { createLogger } from '../lib/logger.ts';
 import { FakeClient } from './fake-client.ts';
 import { startLeaderElection } from './leader-election.ts';
 

@@ -2,9 +2,9 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import { formatMicroTime, parseTime } from '../apimachinery/time.ts';
 import type { Lease } from '../apimachinery/types/coordination-v1.ts';
 import { leases } from '../apimachinery/types/resources.ts';
-import type { Logger } from '../log/logger.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { ApiClient } from './api-client.ts';
-import { type Clock, systemClock } from './clock.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
 export interface LeaderElectionOptions {

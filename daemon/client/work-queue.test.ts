@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
-import { ManualClock } from './clock.ts';
+import { ManualClock } from '../lib/clock.ts';
 import { storageLimitCause } from './storage-limit.ts';
 import { createWorkQueue } from './work-queue.ts';
 

@@ -1,8 +1,8 @@
 import { Counter, Gauge, Histogram } from 'prom-client';
 import { isApiError } from '../apimachinery/api-error.ts';
-import type { Logger } from '../log/logger.ts';
-import { metrics } from '../metrics/metrics.ts';
-import { type Clock, systemClock } from './clock.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import { metrics } from '../lib/metrics/metrics.ts';
 import { isStorageLimitError } from './storage-limit.ts';
 
 /**

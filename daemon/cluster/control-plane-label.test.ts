@@ -2,7 +2,7 @@ import t from 'tap';
 import { nodes } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/fake-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { labelServers } from './control-plane-label.ts';
 
 const label = 'node-role.kubernetes.io/control-plane';

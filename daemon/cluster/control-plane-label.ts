@@ -3,7 +3,7 @@ import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 
 /** By this `kubectl get nodes` names a node's role, and workloads choose servers. Kubelets may not set it (NodeRestriction). */
 const label = 'node-role.kubernetes.io/control-plane';

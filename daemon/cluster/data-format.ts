@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDiskFull } from '../replace-file.ts';
-import { version } from '../version.ts';
+import { isDiskFull } from '../lib/replace-file.ts';
+import { version } from '../lib/version.ts';
 import { writeSecretFile } from './pki/pki.ts';
 
 /**

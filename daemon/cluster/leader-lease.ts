@@ -5,7 +5,7 @@ import type { Lease } from '../apimachinery/types/coordination-v1.ts';
 import { leases } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 
 /** The Leases that people and dashboards look at to see who leads, and whom the event of a change comes from. */
 const eventSources = { 'kube-controller-manager': 'kube-controller-manager', 'kube-scheduler': 'default-scheduler' };

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { storeError } from '../store/store-error-table.ts';
 import { waitForQuorum } from './quorum.ts';
 

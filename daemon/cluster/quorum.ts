@@ -1,4 +1,4 @@
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { type Store, StoreError, type StoreErrorCode } from '../store/store.ts';
 import type { Startup } from './startup.ts';
 

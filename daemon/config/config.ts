@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { InputError, readTextFile } from '../apimachinery/text-file.ts';
 import { readSingleMap } from '../apimachinery/yaml-reader.ts';
-import { AddressPool } from '../loadbalancer/address-pool.ts';
+import { AddressPool } from '../lib/address-pool.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir, nthAddress } from './host-facts.ts';
 import { type Config, environmentName, kebab, type OptionRow, optionRows } from './options.ts';

@@ -1,10 +1,10 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { Clock } from '../client/clock.ts';
 import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
-import type { KeyPair } from '../cluster/pki/certificate.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import type { KeyPair } from '../transport/tls/certificate.ts';
 import type { EvictionLimits } from './node/zone-disruption.ts';
 
 /** What the operator of the cluster chose, as far as controllers care. */

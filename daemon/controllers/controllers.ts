@@ -1,9 +1,9 @@
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { type Clock, systemClock } from '../client/clock.ts';
 import type { SharedInformers } from '../client/informer.ts';
-import type { KeyPair } from '../cluster/pki/certificate.ts';
-import type { Logger } from '../log/logger.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import type { KeyPair } from '../transport/tls/certificate.ts';
 import type { ControllerRow, ControllerSettings } from './controller-context.ts';
 import { controllerRows } from './controller-table.ts';
 import { defaultEvictionLimits, type EvictionLimits } from './node/zone-disruption.ts';

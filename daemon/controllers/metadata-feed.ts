@@ -1,8 +1,8 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { Clock } from '../client/clock.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
 import { messageOf } from './workload/pod-control.ts';
 
 const firstDelayMs = 1_000;

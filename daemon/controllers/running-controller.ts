@@ -1,11 +1,11 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import { apiVersionOf } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { Clock } from '../client/clock.ts';
 import { createEventRecorder, type EventRecorder } from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { ControllerContext, ControllerSettings, EventType } from './controller-context.ts';
 
 export interface RunningControllerOptions {

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Answer, DecodedPacket } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { AnswerCache } from './answer-cache.ts';
 import type { ClusterZone, ZoneAnswer } from './cluster-zone.ts';
 import type { Forwarder } from './forwarder.ts';

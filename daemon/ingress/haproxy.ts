@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { assignSlots, type HaproxySettings, renderHaproxy, type Slots, slotsFor } from './haproxy-config.ts';
 import type { Endpoint, Routing } from './routing.ts';
 import { isRefusal, runtimeCommand } from './stats-socket.ts';

@@ -4,7 +4,7 @@ import { ingressclasses, ingresses, nodes } from '../apimachinery/types/resource
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { internalIpsOf } from '../network/routes.ts';
 import { className, controllerName, isOurs, servingLabel } from './ingress-class.ts';
 

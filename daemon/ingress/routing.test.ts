@@ -6,7 +6,7 @@ import t from 'tap';
 import type { Secret, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { HTTPIngressPath, Ingress, IngressSpec } from '../apimachinery/types/networking-v1.ts';
-import { createAuthority } from '../cluster/pki/certificate.ts';
+import { createAuthority } from '../transport/tls/certificate.ts';
 import { assignSlots, renderHaproxy, slotsFor } from './haproxy-config.ts';
 import { isOurs } from './ingress-class.ts';
 import { desiredRouting, type Routing } from './routing.ts';

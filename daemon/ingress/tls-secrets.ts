@@ -5,7 +5,7 @@ import { secrets } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 
 /** A Secret that cannot be read holds up the other Ingresses this long, once. */
 const firstReadTimeoutMs = 3000;

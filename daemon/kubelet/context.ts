@@ -1,6 +1,6 @@
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { BackOff } from './back-off.ts';
 import type { CgroupHost } from './container/cgroups.ts';
 import type { ClusterDns } from './container/dns.ts';

@@ -6,7 +6,7 @@ import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { configmaps, events, leases, nodes, pods } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/fake-client.ts';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { type HollowOptions, HollowRuntime } from './hollow-runtime.ts';
 import { type Kubelet, startKubelet } from './kubelet.ts';
 import type { ContainerRuntime } from './runtime.ts';

@@ -1,12 +1,12 @@
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import type { Logger } from '../log/logger.ts';
+import { AddressPool, fullPrefix } from '../lib/address-pool.ts';
+import type { Logger } from '../lib/logger.ts';
+import { SyncLoop } from '../lib/sync-loop.ts';
 import { internalIpsOf } from '../network/routes.ts';
 import { uplinkOf } from '../network/uplink.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
-import { SyncLoop } from '../proxy/sync-loop.ts';
-import { AddressPool, fullPrefix } from './address-pool.ts';
 import { announcingNode, candidatesFor, eligibleNodes, endpointNodes, succession } from './announcing-node.ts';
 import { addressesOf, wantsAddress } from './load-balancer-class.ts';
 import { PeerHealth } from './peer-health.ts';

@@ -1,9 +1,9 @@
-import type { Logger } from '../log/logger.ts';
+import { fullPrefix } from '../lib/address-pool.ts';
+import type { Logger } from '../lib/logger.ts';
+import { SyncLoop } from '../lib/sync-loop.ts';
 import { uplinkOf } from '../network/uplink.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
-import { SyncLoop } from '../proxy/sync-loop.ts';
 import type { Store } from '../store/store.ts';
-import { fullPrefix } from './address-pool.ts';
 import { virtualAddress } from './virtual-address.ts';
 
 /** How often the address is announced again: a neighbour may have missed it, or heard another server meanwhile. */

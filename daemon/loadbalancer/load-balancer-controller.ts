@@ -4,8 +4,8 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
-import type { Logger } from '../log/logger.ts';
-import { AddressPool } from './address-pool.ts';
+import { AddressPool } from '../lib/address-pool.ts';
+import type { Logger } from '../lib/logger.ts';
 import { addressesOf, wantsAddress } from './load-balancer-class.ts';
 
 export interface LoadBalancerControllerOptions {

@@ -5,8 +5,8 @@ import type { Node, Service, ServiceSpec } from '../apimachinery/types/core-v1.t
 import { events, services } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/fake-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { createLogger } from '../log/logger.ts';
-import { AddressPool } from './address-pool.ts';
+import { AddressPool } from '../lib/address-pool.ts';
+import { createLogger } from '../lib/logger.ts';
 import { announcingNode, candidatesFor, eligibleNodes } from './announcing-node.ts';
 import { addressesOf } from './load-balancer-class.ts';
 import { startLoadBalancerController } from './load-balancer-controller.ts';

@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { type Answer, askHealth, PeerHealth } from './peer-health.ts';
 
 const logger = createLogger('test', 'silent');

@@ -1,5 +1,5 @@
 import { request } from 'node:http';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 
 /**
  * What became of one question to a node. `healthy`: its service proxy says that it takes traffic. `alive`: its kernel answers,

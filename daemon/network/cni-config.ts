@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { replaceFile } from '../replace-file.ts';
+import { replaceFile } from '../lib/replace-file.ts';
 
 export interface CniConfigOptions {
   /** Directory the runtime reads. */

@@ -1,14 +1,14 @@
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
+import { SyncLoop } from '../lib/sync-loop.ts';
 import { IptablesCommands, isMissingProgram } from '../proxy/iptables/commands.ts';
 import { pollLegacyTables } from '../proxy/iptables/legacy-tables.ts';
 import { hasJump, parseRule, parseSavedTable, type SavedTable } from '../proxy/iptables/saved-table.ts';
 import { touchesTable, watchKernel } from '../proxy/kernel-watch.ts';
 import type { Netlink } from '../proxy/netlink.ts';
 import type { IpFamily } from '../proxy/service-rules.ts';
-import { SyncLoop } from '../proxy/sync-loop.ts';
 import { cniVersion, networkName, portmapPlugin } from './cni-config.ts';
 import { type PodAttachment, readPodAttachments } from './pod-attachments.ts';
 

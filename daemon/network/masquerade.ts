@@ -1,7 +1,7 @@
+import { type Prefix, parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
 import { ipFamilies } from '../proxy/ip-families.ts';
 import { touchesTable } from '../proxy/kernel-watch.ts';
 import type { KernelEvent, Netlink, NftablesExpression, NftablesFamily, NftablesOperation } from '../proxy/netlink.ts';
-import { type Prefix, parsePrefix, prefixContains } from '../proxy/nftables/addresses.ts';
 import {
   accept,
   concatenatedType,

@@ -1,5 +1,5 @@
+import { parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
 import type { Link, Route } from '../proxy/netlink.ts';
-import { parsePrefix, prefixContains } from '../proxy/nftables/addresses.ts';
 import { routeProtocol } from './route-changes.ts';
 
 export interface ClusterRanges {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Node } from '../apimachinery/types/core-v1.ts';
+import { parsePrefix } from '../lib/ip-prefix.ts';
 import { isNetlinkError, type Link, type Netlink, type RouteChange } from '../proxy/netlink.ts';
-import { parsePrefix } from '../proxy/nftables/addresses.ts';
 import { applyRouteChanges, routeProtocol } from './route-changes.ts';
 import { serviceLinkName } from './service-address.ts';
 import { isOnLink, type Uplink } from './uplink.ts';

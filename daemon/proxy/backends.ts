@@ -1,4 +1,4 @@
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { IptablesBackend } from './iptables/iptables-backend.ts';
 import { IpvsBackend } from './ipvs/ipvs-backend.ts';
 import { isNetlinkError, type Netlink } from './netlink.ts';

@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { HealthCheck } from './service-rules.ts';
 
 /** How old the state of the kernel may get before the proxy calls itself unhealthy, in milliseconds. */

@@ -1,4 +1,4 @@
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { KernelEvent, Netlink } from './netlink.ts';
 
 export interface KernelWatchOptions {

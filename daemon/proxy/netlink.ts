@@ -1,4 +1,4 @@
-import { loadAddon } from '../native-addon.ts';
+import { loadAddon } from '../lib/native-addon.ts';
 
 /**
  * The typed binding of `native/netlink`. Every call runs off the main thread, in the network namespace the process is in,

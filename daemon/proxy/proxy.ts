@@ -7,8 +7,9 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import type { Logger } from '../log/logger.ts';
-import { serveMetrics } from '../metrics/metrics-server.ts';
+import type { Logger } from '../lib/logger.ts';
+import { serveMetrics } from '../lib/metrics/metrics-server.ts';
+import { SyncLoop } from '../lib/sync-loop.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../network/sysctls.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
 import { HealthCheckServers, healthzListener, ProxyHealth } from './health-server.ts';
@@ -20,7 +21,6 @@ import { ServiceRoutes } from './service-routes.ts';
 import { internalEndpoints, type RuleBackend, type ServiceRules } from './service-rules.ts';
 import { ServiceTable } from './service-table.ts';
 import { forgetStaleConnections } from './stale-connections.ts';
-import { SyncLoop } from './sync-loop.ts';
 
 export interface ProxyOptions {
   readonly client: ApiClient;

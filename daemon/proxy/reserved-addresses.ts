@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
-import { formatIp, IpRange, parseIp } from '../apimachinery/ip-range.ts';
 import type { Config } from '../config/config.ts';
+import { formatIp, IpRange, parseIp } from '../lib/ip-range.ts';
 import { vxlanPort } from '../network/routes.ts';
 import type { ServicePortRule } from './service-rules.ts';
 

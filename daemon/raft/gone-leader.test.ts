@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap';
-import { statusOf } from '../grpc/status.ts';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
+import { statusOf } from '../transport/grpc/status.ts';
 import { type Message, message } from './message.ts';
 import { connectPeers, type PeerServer } from './peer-transport.ts';
 import { RaftNode } from './raft-node.ts';

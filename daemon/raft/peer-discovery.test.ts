@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { PeerDiscovery } from './peer-discovery.ts';
 
 const url = (host: string): string => `https://${host}:2380`;

@@ -1,6 +1,6 @@
 import { PeerLocation } from '../../proto/generated/raft/messages.ts';
-import { GrpcSession } from '../grpc/client.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
+import { GrpcSession } from '../transport/grpc/client.ts';
 
 const tickMs = 250;
 /** Between two searches while a peer is reported unreachable, and while one merely has not been found. */

@@ -6,10 +6,10 @@ import {
   MessageBatch,
   SnapshotPiece,
 } from '../../proto/generated/raft/messages.ts';
-import { GrpcSession, type GrpcUpload } from '../grpc/client.ts';
-import type { Logger } from '../log/logger.ts';
-import type { Revocations } from '../tls/revocations.ts';
-import { version } from '../version.ts';
+import type { Logger } from '../lib/logger.ts';
+import { version } from '../lib/version.ts';
+import { GrpcSession, type GrpcUpload } from '../transport/grpc/client.ts';
+import type { Revocations } from '../transport/tls/revocations.ts';
 import { entryBytes, type Message } from './message.ts';
 import { toWire } from './wire-message.ts';
 

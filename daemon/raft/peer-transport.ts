@@ -9,12 +9,18 @@ import {
   SnapshotEnd,
   SnapshotPiece,
 } from '../../proto/generated/raft/messages.ts';
-import { type Caller, type GrpcCall, type GrpcMethod, type GrpcServer, startGrpcServer } from '../grpc/server.ts';
-import { type CallStatus, GrpcError, grpcStatus } from '../grpc/status.ts';
-import type { Logger } from '../log/logger.ts';
-import type { Renewals } from '../tls/renewals.ts';
-import { version } from '../version.ts';
-import { skewProblem } from '../version-skew.ts';
+import type { Logger } from '../lib/logger.ts';
+import { version } from '../lib/version.ts';
+import { skewProblem } from '../lib/version-skew.ts';
+import {
+  type Caller,
+  type GrpcCall,
+  type GrpcMethod,
+  type GrpcServer,
+  startGrpcServer,
+} from '../transport/grpc/server.ts';
+import { type CallStatus, GrpcError, grpcStatus } from '../transport/grpc/status.ts';
+import type { Renewals } from '../transport/tls/renewals.ts';
 import { notLeading } from './leader-question.ts';
 import type { ConfigState, Message } from './message.ts';
 import { callLocate, type DiscoveryOptions, PeerDiscovery } from './peer-discovery.ts';

@@ -1,5 +1,5 @@
 import { Counter, Gauge, Histogram } from 'prom-client';
-import { metrics } from '../metrics/metrics.ts';
+import { metrics } from '../lib/metrics/metrics.ts';
 
 const registers = [metrics];
 const profile = 'default-scheduler';

@@ -1,6 +1,6 @@
-import { own } from '../apimachinery/own-keys.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
+import { own } from '../lib/own-keys.ts';
 import type { HostPort } from './host-ports.ts';
 import { type PodInfo, type Resources, resourcesOf } from './pod-info.ts';
 

@@ -1,5 +1,5 @@
-import { own } from '../apimachinery/own-keys.ts';
 import type { Node, NodeSelectorRequirement, NodeSelectorTerm, Pod } from '../apimachinery/types/core-v1.ts';
+import { own } from '../lib/own-keys.ts';
 
 const integer = /^[+-]?[0-9]+$/;
 

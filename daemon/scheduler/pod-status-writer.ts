@@ -4,8 +4,8 @@ import { formatTime } from '../apimachinery/time.ts';
 import type { Pod, PodCondition } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { Clock } from '../client/clock.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
 
 export interface PodStatusChange {
   readonly condition?: Pick<PodCondition, 'type' | 'status' | 'reason' | 'message'>;

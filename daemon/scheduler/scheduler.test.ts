@@ -14,10 +14,10 @@ import {
   pods,
   storageclasses,
 } from '../apimachinery/types/resources.ts';
-import { ManualClock } from '../client/clock.ts';
 import { FakeClient } from '../client/fake-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { createLogger } from '../log/logger.ts';
+import { ManualClock } from '../lib/clock.ts';
+import { createLogger } from '../lib/logger.ts';
 import { startScheduler } from './scheduler.ts';
 
 const logger = createLogger('test', 'silent');

@@ -15,10 +15,10 @@ import {
   storageclasses,
 } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { type Clock, systemClock } from '../client/clock.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
-import type { Logger } from '../log/logger.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
 import { watchCluster } from './cluster-watcher.ts';
 import { NominatedPods } from './nominated-pods.ts';
 import type { SchedulerPlugin } from './plugin.ts';

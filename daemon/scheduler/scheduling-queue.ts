@@ -1,5 +1,5 @@
 import type { Pod } from '../apimachinery/types/core-v1.ts';
-import type { Clock } from '../client/clock.ts';
+import type { Clock } from '../lib/clock.ts';
 import { type ClusterEvent, type ClusterEventKind, clusterEventKinds } from './cluster-event.ts';
 import { Heap } from './heap.ts';
 import { incomingPods, pendingPods } from './metrics.ts';

@@ -3,7 +3,7 @@ import { startTestingServer } from '../api/testing-server.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { events, namespaces, nodes, pods, serviceaccounts } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { startScheduler } from './scheduler.ts';
 
 const namespace = 'x';

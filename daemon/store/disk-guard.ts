@@ -1,5 +1,5 @@
 import { PutRequest, TxnRequest } from '../../proto/generated/etcd/messages.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { diskBytesOf } from '../raft/disk-budget.ts';
 import type { NativeStore, RequestKind } from './native.ts';
 import { storeError } from './store-error-table.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../lib/logger.ts';
 import { startEmbeddedStore } from './embedded.ts';
 import { storeContract } from './store-contract.ts';
 

@@ -1,11 +1,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { startGrpcServer } from '../grpc/server.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { PeerOptions } from '../raft/peer-transport.ts';
-import type { Renewals } from '../tls/renewals.ts';
-import type { Revocations } from '../tls/revocations.ts';
+import { startGrpcServer } from '../transport/grpc/server.ts';
+import type { Renewals } from '../transport/tls/renewals.ts';
+import type { Revocations } from '../transport/tls/revocations.ts';
 import type { Retention } from './auto-compaction.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
 import { migrateAuth } from './etcd/auth-migration.ts';

@@ -13,7 +13,7 @@ import {
   TxnRequest as WireTxnRequest,
   TxnResponse as WireTxnResponse,
 } from '../../proto/generated/etcd/messages.ts';
-import { writeMessage } from '../protobuf-writer.ts';
+import { writeMessage } from '../lib/protobuf-writer.ts';
 import type {
   Compare,
   DeleteRangeRequest,

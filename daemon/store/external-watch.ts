@@ -5,7 +5,7 @@ import type {
   WatchResponse,
   WatchRequest as WireRequest,
 } from '../../proto/generated/etcd/messages.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { keyValueFromWire } from './etcd-messages.ts';
 import type { WatchEvent, Watcher, WatchHandler, WatchRequest } from './store.ts';
 import { StoreError } from './store.ts';

@@ -20,7 +20,7 @@ import {
   StatusResponse,
 } from '../../proto/generated/etcd/messages.ts';
 import { LeaseClient, MaintenanceClient, WatchClient } from '../../proto/generated/etcd/rpc.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import {
   decodeDeleteRange,
   decodePut,

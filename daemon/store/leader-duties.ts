@@ -1,5 +1,5 @@
 import { AlarmRequest, LeaseCheckpointRequest } from '../../proto/generated/etcd/messages.ts';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { MemberState } from '../raft/driver.ts';
 import { notLeading } from '../raft/leader-question.ts';
 import { type AutoCompaction, autoCompaction } from './auto-compaction.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
-import { GrpcError, grpcStatus } from '../grpc/status.ts';
 import type { ConfigChangeStep } from '../raft/config-change.ts';
+import { GrpcError, grpcStatus } from '../transport/grpc/status.ts';
 import { deriveMemberId } from './identity.ts';
 import type { RaftThread } from './raft-thread.ts';
 import type { MemberRecord } from './raft-thread-protocol.ts';

@@ -1,4 +1,4 @@
-import { loadAddon } from '../native-addon.ts';
+import { loadAddon } from '../lib/native-addon.ts';
 import type { DiskEntry } from '../raft/disk-log.ts';
 import { decodeLog, packLog } from '../raft/packed-log.ts';
 import {

@@ -1,12 +1,12 @@
 import type { Worker } from 'node:worker_threads';
 import type { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
-import { afterMicrotasks } from '../after-microtasks.ts';
-import { InFlight } from '../in-flight.ts';
-import type { Logger } from '../log/logger.ts';
-import { recentLines } from '../log/recent-lines.ts';
-import { Buckets } from '../metrics/buckets.ts';
+import { afterMicrotasks } from '../lib/after-microtasks.ts';
+import { InFlight } from '../lib/in-flight.ts';
+import type { Logger } from '../lib/logger.ts';
+import { Buckets } from '../lib/metrics/buckets.ts';
+import { recentLines } from '../lib/recent-log-lines.ts';
+import { startWorker } from '../lib/worker-thread.ts';
 import type { MemberState } from '../raft/driver.ts';
-import { startWorker } from '../worker-thread.ts';
 import type { AppliedCommand, NativeStore, RequestKind } from './native.ts';
 import { encodeCommand } from './native.ts';
 import {

@@ -1,4 +1,4 @@
-import { type CallStatus, grpcStatus, statusOf } from '../grpc/status.ts';
+import { type CallStatus, grpcStatus, statusOf } from '../transport/grpc/status.ts';
 import { StoreError, type StoreErrorCode } from './store.ts';
 
 /** What a client of etcd sees for each failure: clients match on the status and on the words. */

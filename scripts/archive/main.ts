@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { version } from '../../daemon/version.ts';
+import { version } from '../../daemon/lib/version.ts';
 import { installOnHost, unpackPackages } from '../lib/debian.ts';
 import { buildAddons } from './addons.ts';
 import { addApplication } from './application.ts';

@@ -16,7 +16,7 @@ import {
 } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/fake-client.ts';
 import { createSharedInformers } from '../../daemon/client/shared-informers.ts';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startScheduler } from '../../daemon/scheduler/scheduler.ts';
 
 type Kind = 'plain' | 'spread' | 'affinity';

@@ -1,7 +1,7 @@
 // The embedded store against Debian's etcd, in the same run, under the same load: `npm run bench -- store [--only put,fanout]
 // [--nodes 1,3] [--clients 64] [--profile directory]`.
 import { parseArgs } from 'node:util';
-import { GrpcSession } from '../../daemon/grpc/client.ts';
+import { GrpcSession } from '../../daemon/transport/grpc/client.ts';
 import { LeaseGrantRequest, WatchRequest } from '../../proto/generated/etcd/messages.ts';
 import {
   type Cluster,

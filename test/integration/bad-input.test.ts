@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createAuthority, issue } from '../../daemon/cluster/pki/certificate.ts';
+import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
 /** Each mistake a user or a machine makes gets the answer Kubernetes gives, and nothing is lost. */

@@ -3,8 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createAuthority, issue } from '../../daemon/cluster/pki/certificate.ts';
 import { writePair } from '../../daemon/cluster/pki/pki.ts';
+import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { MovableClock } from './cluster/movable-clock.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot, type TestNode } from './cluster/test-node.ts';
 

@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { issue } from '../../daemon/cluster/pki/certificate.ts';
 import { writePair } from '../../daemon/cluster/pki/pki.ts';
+import { issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNodes, eventually, kubectls, requireRoot, type TestNode } from './cluster/test-node.ts';
 
 /** From one server to three, and on without the one that led. */

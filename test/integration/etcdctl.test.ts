@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
 import { ExternalStore } from '../../daemon/store/external.ts';
 import { restoreStore } from '../../daemon/store/restore.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { ExternalStore } from '../../daemon/store/external.ts';
 import { storeContract } from '../../daemon/store/store-contract.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from './cluster/debian-etcd.ts';

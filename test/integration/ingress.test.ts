@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createAuthority, issue } from '../../daemon/cluster/pki/certificate.ts';
+import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
 /** Ingresses and LoadBalancer Services of one node, asked with curl from its network namespace. */

@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { isDiskFull, replaceFile } from '../../daemon/replace-file.ts';
+import { isDiskFull, replaceFile } from '../../daemon/lib/replace-file.ts';
 
 t.test('on a full disk a file keeps its content, and writing the same content succeeds', async (t) => {
   const disk = mkdtempSync(join(tmpdir(), 'balsa-replace-'));

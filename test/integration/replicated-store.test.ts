@@ -4,8 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import type { Caller } from '../../daemon/grpc/server.ts';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { type EmbeddedStoreOptions, type RunningStore, startEmbeddedStore } from '../../daemon/store/embedded.ts';
 import type { EmbeddedStore } from '../../daemon/store/embedded-store.ts';
 import { authMethods } from '../../daemon/store/etcd/auth.ts';
@@ -15,6 +14,7 @@ import { encodeRange } from '../../daemon/store/etcd-messages.ts';
 import { openStore } from '../../daemon/store/native.ts';
 import { piecesOf, recordsOf, type SnapshotRecord } from '../../daemon/store/snapshot-pieces.ts';
 import { storeContract } from '../../daemon/store/store-contract.ts';
+import type { Caller } from '../../daemon/transport/grpc/server.ts';
 import { Permission_Type } from '../../proto/generated/etcd/auth.ts';
 import {
   AuthRoleAddRequest,

@@ -1,6 +1,6 @@
 // Writes to an embedded store as fast as it can and says what was acknowledged, until it is killed (store-crash.test.ts).
 import { writeSync } from 'node:fs';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
 
 const [dataDir, round] = process.argv.slice(2);

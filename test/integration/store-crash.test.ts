@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
 
 const writer = fileURLToPath(new URL('store-crash-writer.ts', import.meta.url));

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
 import type { EmbeddedStore } from '../../daemon/store/embedded-store.ts';
 import { flipBit, largest } from './cluster/store-files.ts';

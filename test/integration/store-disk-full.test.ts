@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { createLogger } from '../../daemon/log/logger.ts';
-import { isDiskFull } from '../../daemon/replace-file.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
+import { isDiskFull } from '../../daemon/lib/replace-file.ts';
 import { type RunningStore, startEmbeddedStore } from '../../daemon/store/embedded.ts';
 import { openStore } from '../../daemon/store/native.ts';
 

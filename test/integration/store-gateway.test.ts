@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { createAuthority, issue } from '../../daemon/cluster/pki/certificate.ts';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
+import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { startDebianEtcd } from './cluster/debian-etcd.ts';
 import { eventually } from './cluster/test-node.ts';
 

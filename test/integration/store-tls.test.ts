@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { createAuthority, issue } from '../../daemon/cluster/pki/certificate.ts';
-import { createLogger } from '../../daemon/log/logger.ts';
+import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
 import { ExternalStore } from '../../daemon/store/external.ts';
+import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 
 // Both listeners with mutual TLS: members find each other, clients need a certificate of the store's own authority.
 

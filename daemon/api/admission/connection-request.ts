@@ -1,5 +1,5 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
 import { isTrue, type RequestInfo } from '../http/request-info.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createSigningRequest } from '../../cluster/pki/certificate.ts';
+import { createSigningRequest } from '../../transport/tls/certificate.ts';
 import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
 

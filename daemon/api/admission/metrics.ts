@@ -1,7 +1,7 @@
 import { Counter, Histogram } from 'prom-client';
-import { Buckets } from '../../metrics/buckets.ts';
-import { metrics } from '../../metrics/metrics.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 
 /** Changing objects, or looking at the final ones. */
 export type AdmissionStep = 'admit' | 'validate';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import t from 'tap';
-import { createAuthority, issue } from '../../cluster/pki/certificate.ts';
+import { createAuthority, issue } from '../../transport/tls/certificate.ts';
 import { type Answer, TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
 

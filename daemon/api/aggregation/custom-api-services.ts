@@ -1,6 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { ensure, selfWrite } from '../bootstrap/bootstrap.ts';
 import { customPriorities } from '../discovery/priorities.ts';
 import { copyJson } from '../patch/json-value.ts';

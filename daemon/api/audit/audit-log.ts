@@ -6,7 +6,7 @@ import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { Identity } from '../../client/api-client.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { isLongRunning, type RequestInfo } from '../http/request-info.ts';
 import { auditIdOf } from '../http/response.ts';

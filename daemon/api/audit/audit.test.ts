@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { namespaces } from '../../apimachinery/types/resources.ts';
-import { metrics } from '../../metrics/metrics.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 import { parseRequest } from '../http/request-info.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing-http.ts';

@@ -1,5 +1,5 @@
 import { Counter } from 'prom-client';
-import { metrics } from '../../metrics/metrics.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 import type { AuditDecision } from './policy.ts';
 
 const events = new Counter({

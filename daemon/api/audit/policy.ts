@@ -1,6 +1,6 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
 import type { Identity } from '../../client/api-client.ts';
+import { own } from '../../lib/own-keys.ts';
 import type { AuthorizedResource } from '../authorization/authorizer.ts';
 import { type RequestInfo, selectedResource } from '../http/request-info.ts';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import t, { type Test } from 'tap';
-import { createAuthority, issue, type KeyPair } from '../../cluster/pki/certificate.ts';
+import { createAuthority, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import type { Credentials } from './authenticator.ts';
 import { ClientCertificateAuthenticator } from './client-certificate.ts';
 import { RequestHeaderAuthenticator } from './request-header.ts';

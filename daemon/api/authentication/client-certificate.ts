@@ -1,10 +1,10 @@
 import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { Identity } from '../../client/api-client.ts';
-import { Buckets } from '../../metrics/buckets.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
-import { certificatesOf } from '../../tls/bundle.ts';
-import { commonNameOf, valuesOf } from '../../tls/subject.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
+import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import {
   type Authenticated,
   type Authenticator,

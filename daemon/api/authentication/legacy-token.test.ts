@@ -3,7 +3,7 @@ import t from 'tap';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { startControllers } from '../../controllers/controllers.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { type Answer, TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
 import { serviceAccountIdentity } from './service-account-token.ts';

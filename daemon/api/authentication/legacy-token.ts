@@ -2,7 +2,7 @@ import { timingSafeEqual } from 'node:crypto';
 import { legacyClaim, legacyIssuer } from '../../apimachinery/legacy-token.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
 import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';

@@ -1,6 +1,6 @@
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { certificatesOf } from '../../tls/bundle.ts';
-import { commonNameOf } from '../../tls/subject.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
+import { commonNameOf } from '../../transport/tls/subject.ts';
 import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
 import { chainValidity, isWithin, type Validity } from './certificate-chain.ts';
 import { extraKey } from './impersonation.ts';

@@ -1,5 +1,5 @@
 import { selectedValue } from '../../apimachinery/field-selector.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import type { Attributes, Authorizer, Decision } from './authorizer.ts';
 import { nodeRules } from './default-roles.ts';
 import { type CacheOf, NodeReferences } from './node-references.ts';

@@ -1,5 +1,5 @@
 import type { ResourceAttributes, SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ReviewWebhook } from '../authentication/review-webhook.ts';
 import type { Attributes, AuthorizedResource, Authorizer, Decision } from './authorizer.ts';
 import { fieldRequirements, labelRequirements } from './selector-attributes.ts';

@@ -4,7 +4,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { autoUpdateAnnotation, mandatory, suggested } from '../flowcontrol/default-objects.ts';
 import { changesSpec } from '../flowcontrol/priority-and-fairness.ts';
 import { applyServerSide } from '../patch/apply.ts';

@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { Registry } from '../registry/registry.ts';
 import { clusterIpsOf } from '../resources/service-allocation.ts';
 import { selfWrite } from './bootstrap.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { serviceUnavailable, timeout } from '../status-errors.ts';
 import { startStep } from './start-step.ts';
 

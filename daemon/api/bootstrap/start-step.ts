@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isUnreadableError } from '../../client/unreadable.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 const retryMs = 500;
 

@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { spend } from './cost.ts';
 import { fail } from './errors.ts';
 import { CelMap, isList, longTypeName, typeOfValue, Uint, type Value } from './values.ts';

@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { patternProblem } from './go-pattern.ts';
 import { templateProblem } from './library/string-format.ts';
 import { readDuration, readTimestamp } from './library/times.ts';

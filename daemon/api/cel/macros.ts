@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { call, type Expression, type Loop, literal, SyntaxProblem } from './syntax.ts';
 
 /**

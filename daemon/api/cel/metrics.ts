@@ -1,5 +1,5 @@
-import { Buckets } from '../../metrics/buckets.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 
 function durations(of: string): Buckets {
   const name = `apiserver_cel_${of}_duration_seconds`;

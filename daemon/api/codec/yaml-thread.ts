@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Worker } from 'node:worker_threads';
-import { startWorker } from '../../worker-thread.ts';
+import { startWorker } from '../../lib/worker-thread.ts';
 import { type ConvertedYaml, yamlToJson } from './yaml-to-json.ts';
 
 /** A megabyte of YAML can take seconds to read, and hundreds of times its size in memory. Longer texts than this are left to a thread. */

@@ -1,5 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { fail } from '../cel/errors.ts';
 import { JsonMap, toCel } from '../cel/json-values.ts';
 import { readDuration, readTimestamp } from '../cel/library/times.ts';

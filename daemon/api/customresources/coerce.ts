@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { copyJson } from '../patch/json-value.ts';
 import { fieldPath, isJsonObject, type JsonSchema, propertySchema, schemasBelow } from './json-schema.ts';
 

@@ -1,5 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { equalJson } from '../patch/json-value.ts';
 import { isJsonObject, type JsonSchema } from './json-schema.ts';
 

@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { type CelType, dyn, typeNamed } from '../cel/types.ts';
 import { propertyNamed } from './cel-value.ts';
 import type { JsonSchema } from './json-schema.ts';

@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { type Errors, forbidden, invalid, notSupported, required } from '../validation/field-error.ts';
 import { type JsonSchema, schemasBelow } from './json-schema.ts';
 

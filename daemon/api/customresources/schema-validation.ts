@@ -1,5 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { compileGoPattern, patternProblem } from '../cel/go-pattern.ts';
 import { goFloat } from '../codec/go-value.ts';
 import { equalJson } from '../patch/json-value.ts';

@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { patternProblem } from '../cel/go-pattern.ts';
 import { equalJson } from '../patch/json-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';

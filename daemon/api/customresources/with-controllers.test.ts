@@ -6,7 +6,7 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { startControllers } from '../../controllers/controllers.ts';
 import { builtInResources } from '../../controllers/served-resources.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { startTestingServer } from '../testing-server.ts';
 
 const boxes: Resource = {

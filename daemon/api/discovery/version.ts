@@ -1,5 +1,5 @@
 import { Gauge } from 'prom-client';
-import { metrics } from '../../metrics/metrics.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 import { servedVersion } from './discovery.ts';
 
 const { major, minor } = servedVersion();

@@ -1,4 +1,4 @@
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type {
   KeyValue,

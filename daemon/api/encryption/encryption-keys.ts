@@ -1,5 +1,5 @@
 import { readTextFile } from '../../apimachinery/text-file.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { type KeyringFor, parseEncryptionConfiguration } from './configuration.ts';
 import type { Keyring } from './transformer.ts';

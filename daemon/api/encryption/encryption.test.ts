@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import type { Resource } from '../../apimachinery/resource.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory.ts';
 import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';

@@ -1,5 +1,5 @@
 import type { Identity } from '../../client/api-client.ts';
-import { Buckets } from '../../metrics/buckets.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
 import type { RequestInfo } from '../http/request-info.ts';
 import type { PriorityLevel } from './priority-level.ts';
 

@@ -1,7 +1,7 @@
 import { Counter, Gauge } from 'prom-client';
-import type { Buckets } from '../../metrics/buckets.ts';
-import { metrics } from '../../metrics/metrics.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import type { Buckets } from '../../lib/metrics/buckets.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import type { FlowCounts } from './flow.ts';
 import type { PriorityLevel } from './priority-level.ts';
 

@@ -1,5 +1,5 @@
 import { Counter } from 'prom-client';
-import { metrics } from '../../metrics/metrics.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 
 /** Plain numbers, which the counters read when they are asked for. */
 export const attempts = {

@@ -1,4 +1,4 @@
-import { nextTurn } from '../registry/turns.ts';
+import { nextTurn } from '../../lib/time-slices.ts';
 
 /**
  * The code of one write is larger than a processor's caches: a request that runs through it alone finds nothing where the one before left it.

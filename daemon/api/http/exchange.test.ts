@@ -6,8 +6,8 @@ import { request } from 'node:https';
 import { buffer, text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import t, { type Test } from 'tap';
-import { createAuthority, issue } from '../../cluster/pki/certificate.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { createAuthority, issue } from '../../transport/tls/certificate.ts';
 import { clientWentAway, type Exchange } from './exchange.ts';
 import { listen } from './tls-listener.ts';
 

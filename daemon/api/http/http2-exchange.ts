@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { errorCode } from '../../http2/frames.ts';
-import { type Headers, valuesOf } from '../../http2/headers.ts';
-import { encodeHeaders } from '../../http2/hpack.ts';
-import { ReceivedBytes } from '../../http2/received-bytes.ts';
-import type { Http2Stream, StreamHandler } from '../../http2/stream.ts';
+import { errorCode } from '../../transport/http2/frames.ts';
+import { type Headers, valuesOf } from '../../transport/http2/headers.ts';
+import { encodeHeaders } from '../../transport/http2/hpack.ts';
+import { ReceivedBytes } from '../../transport/http2/received-bytes.ts';
+import type { Http2Stream, StreamHandler } from '../../transport/http2/stream.ts';
 import { entityTooLarge } from '../status-errors.ts';
 import { clientWentAway, type Exchange, type ResponseHeaders, type ResponseStream } from './exchange.ts';
 

@@ -1,5 +1,5 @@
+import { Turns } from '../../lib/time-slices.ts';
 import type { ByteText } from '../codec/byte-text.ts';
-import { Turns } from '../registry/turns.ts';
 import type { ResponseBody } from './response.ts';
 
 /** What is made at a time, in bytes: joining many small texts costs less than sending them. */

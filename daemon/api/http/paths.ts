@@ -1,4 +1,4 @@
-import { metrics } from '../../metrics/metrics.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 import type { ServiceAccountTokens } from '../authentication/service-account-token.ts';
 import { builtInGroups } from '../codec/schema.ts';
 import type { Discovery } from '../discovery/discovery.ts';

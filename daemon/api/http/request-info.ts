@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { type AuthorizedResource, selecting } from '../authorization/authorizer.ts';
 
 /** What a request is about, read from its method, path and query (`request.RequestInfo`). */

@@ -1,8 +1,8 @@
 import { Counter, Gauge } from 'prom-client';
-import { own } from '../../apimachinery/own-keys.ts';
-import { Buckets } from '../../metrics/buckets.ts';
-import { metrics } from '../../metrics/metrics.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
+import { own } from '../../lib/own-keys.ts';
 import { mediaTypeOf } from './body.ts';
 import type { Exchange } from './exchange.ts';
 import { isConnection, type RequestInfo, type ResourceRequest } from './request-info.ts';

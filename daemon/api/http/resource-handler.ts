@@ -1,7 +1,7 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import type { Identity } from '../../client/api-client.ts';
+import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
 import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody } from '../codec/decode-body.ts';

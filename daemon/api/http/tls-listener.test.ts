@@ -4,8 +4,8 @@ import { Agent, get } from 'node:https';
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import t from 'tap';
-import { createAuthority, issue } from '../../cluster/pki/certificate.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { createAuthority, issue } from '../../transport/tls/certificate.ts';
 import { type Listener, listen } from './tls-listener.ts';
 
 const now = new Date();

@@ -2,12 +2,12 @@ import { createServer as createHttp1Server, type IncomingMessage, ServerResponse
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { Counter } from 'prom-client';
-import { afterMicrotasks } from '../../after-microtasks.ts';
-import { Http2Connection } from '../../http2/connection.ts';
-import type { Logger } from '../../log/logger.ts';
-import { metrics } from '../../metrics/metrics.ts';
-import { followRenewals, type Renewals } from '../../tls/renewals.ts';
-import { publicTlsOptions, type TlsVersion } from '../../tls/versions.ts';
+import { afterMicrotasks } from '../../lib/after-microtasks.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
+import { Http2Connection } from '../../transport/http2/connection.ts';
+import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
+import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
 import type { Exchange } from './exchange.ts';
 import { Http1Exchange } from './http1-exchange.ts';
 import { Http2Exchange } from './http2-exchange.ts';

@@ -1,8 +1,8 @@
 import { Counter } from 'prom-client';
 import type { Resource } from '../../apimachinery/resource.ts';
-import { Buckets } from '../../metrics/buckets.ts';
-import { metrics } from '../../metrics/metrics.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 
 const events = new Counter({
   name: 'apiserver_watch_events_total',

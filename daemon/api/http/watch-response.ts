@@ -1,5 +1,5 @@
+import { inComingTurn } from '../../lib/time-slices.ts';
 import { protobufWatchType } from '../protobuf/envelope.ts';
-import { inComingTurn } from '../registry/turns.ts';
 import type { WatchFrames } from '../registry/watch-groups.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';

@@ -2,7 +2,7 @@ import type { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
 import type { Node, ObjectReference, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
-import { liveAgent } from '../../tls/live-agent.ts';
+import { liveAgent } from '../../transport/tls/live-agent.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { getText } from '../http/get-text.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';

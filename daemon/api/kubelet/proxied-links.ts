@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { type Duplex, pipeline, type Readable } from 'node:stream';
 import { createDeflateRaw, createGunzip, createGzip, createInflateRaw } from 'node:zlib';
 import { RewritingStream } from 'parse5-html-rewriting-stream';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 
 /** Where a browser finds what is proxied: pages that know nothing of it link to paths of their own server. */
 export interface ProxiedPlace {

@@ -1,4 +1,4 @@
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { emptySet, type FieldSet, isMember } from './field-set.ts';
 import { copyJson, isObject, type JsonObject } from './json-value.ts';
 import { elementOf, elementsOf } from './owned-fields.ts';

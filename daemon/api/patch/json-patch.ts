@@ -1,6 +1,6 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
+import { own } from '../../lib/own-keys.ts';
 import { copyJson, equalJson, isObject, isTooDeep, type JsonObject, jsonKind } from './json-value.ts';
 
 /** The most operations one JSON patch may hold (`maxJSONPatchOperations`). */

@@ -1,5 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { copyJson, isObject, type JsonObject, jsonKind } from './json-value.ts';
 
 /** Throws the BadRequest that Go's decoder words for a patch body that is no JSON object. */

@@ -1,5 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { elementText, emptySet, type FieldSet, makeNode } from './field-set.ts';
 import { equalJson, isObject, type JsonObject } from './json-value.ts';
 import { TypedPatchError } from './typed-patch.ts';

@@ -1,5 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { goValue } from '../codec/go-value.ts';
 import { unexplained } from '../status-errors.ts';
 import { copyJson, isObject, type JsonObject } from './json-value.ts';

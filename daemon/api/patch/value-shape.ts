@@ -1,5 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { isAtomicStruct } from '../codec/atomic-structs.ts';
 import { customDefinition } from '../codec/custom-definitions.ts';
 import { goFields } from '../codec/go-fields.ts';

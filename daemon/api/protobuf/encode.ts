@@ -1,6 +1,6 @@
 import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { parseTime } from '../../apimachinery/time.ts';
-import { writeMessage } from '../../protobuf-writer.ts';
+import { writeMessage } from '../../lib/protobuf-writer.ts';
 import { isRawJson, type WireField, wireLayout } from '../codec/protobuf-layout.ts';
 import type { FieldType } from '../codec/schema.ts';
 

@@ -1,6 +1,6 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { writeMessage } from '../../protobuf-writer.ts';
+import { writeMessage } from '../../lib/protobuf-writer.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from '../codec/protobuf.ts';
 import { definitionOfKind } from '../codec/schema.ts';
 import { fillMessage } from './encode.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { configmaps, services } from '../../apimachinery/types/resources.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
 import { defineRow } from '../resources/define-row.ts';

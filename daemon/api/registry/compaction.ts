@@ -1,4 +1,4 @@
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { Store } from '../../store/store.ts';
 
 const compactEveryMs = 5 * 60_000;

@@ -1,5 +1,5 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { InFlight } from '../../in-flight.ts';
+import { InFlight } from '../../lib/in-flight.ts';
 import type { KeyValue } from '../../store/store.ts';
 import { type ByteText, bytesOf } from '../codec/byte-text.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';

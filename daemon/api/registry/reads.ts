@@ -1,3 +1,4 @@
+import { inTurns } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
@@ -9,7 +10,6 @@ import type { ResourceCache } from './resource-cache.ts';
 import { looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
 import { storePages } from './store-pages.ts';
 import { cacheKey, type StoredObject, viewOf, viewsOf } from './stored-object.ts';
-import { inTurns } from './turns.ts';
 import { UnreadableObject } from './unreadable-object.ts';
 
 export interface ListQuery {

@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import { memoryBudget } from '../memory-budget.ts';

@@ -3,7 +3,7 @@ import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Identity } from '../../client/api-client.ts';
 import { storageLimitCause } from '../../client/storage-limit.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';

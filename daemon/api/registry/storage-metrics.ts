@@ -1,8 +1,8 @@
 import { Counter, Gauge } from 'prom-client';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
-import { Buckets } from '../../metrics/buckets.ts';
-import { metrics } from '../../metrics/metrics.ts';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';

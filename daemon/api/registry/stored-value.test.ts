@@ -1,5 +1,5 @@
 import t from 'tap';
-import { recentLines } from '../../log/recent-lines.ts';
+import { recentLines } from '../../lib/recent-log-lines.ts';
 import { MemoryStore } from '../../store/memory.ts';
 import { encodeObject } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing-http.ts';

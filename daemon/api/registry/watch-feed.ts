@@ -1,8 +1,8 @@
+import { nextTurn, Turns } from '../../lib/time-slices.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import type { CacheEvent } from './resource-cache.ts';
 import { type SelectedEvent, type Selection, selectEvent, selects } from './selection.ts';
 import type { StoredObject } from './stored-object.ts';
-import { nextTurn, Turns } from './turns.ts';
 import { batchBytes, bytesOfEvents, type WatchBatch } from './watch-groups.ts';
 
 /** What is handed on in one turn of the event loop. */

@@ -1,7 +1,7 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Container, Pod, PodCondition, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { adoptAppArmorAnnotations } from './app-armor.ts';
 import { podQosClass } from './pod-qos.ts';
 import type { WriteContext } from './resource-row.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { formatIp, parseIp } from '../../apimachinery/ip-range.ts';
 import type { Service, ServiceSpec } from '../../apimachinery/types/core-v1.ts';
+import { formatIp, parseIp } from '../../lib/ip-range.ts';
 import { defaultService } from './defaults/service.ts';
 import { ServiceAllocator } from './service-allocation.ts';
 import { prepareServiceForCreate } from './service-strategy.ts';

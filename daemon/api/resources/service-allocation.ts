@@ -1,5 +1,5 @@
-import { formatIp, parseIp } from '../../apimachinery/ip-range.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
+import { formatIp, parseIp } from '../../lib/ip-range.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
 import { validateServiceFamilies } from '../validation/service.ts';
 import type { FieldError } from './resource-row.ts';

@@ -1,4 +1,3 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { HorizontalPodAutoscaler as AutoscalerV1 } from '../../apimachinery/types/autoscaling-v1.ts';
 import type {
@@ -9,6 +8,7 @@ import type {
   MetricSpec,
   MetricTarget,
 } from '../../apimachinery/types/autoscaling-v2.ts';
+import { own } from '../../lib/own-keys.ts';
 import { autoscalersStoredAsV2 } from '../resources/autoscaler-storage.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { aboveZero, dns1123Label, notNegative, pathSegment, positive } from './names.ts';

@@ -1,5 +1,5 @@
-import { formatIp, parseIp } from '../../apimachinery/ip-range.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import { formatIp, parseIp } from '../../lib/ip-range.ts';
 import { ipErrors } from './addresses.ts';
 import * as policies from './admission-policies.ts';
 import * as autoscaling from './autoscaling.ts';

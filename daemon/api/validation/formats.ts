@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { parseDuration } from '../../apimachinery/duration.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 import { isCidr } from './names.ts';
 import { parseRequestUri } from './request-uri.ts';
 

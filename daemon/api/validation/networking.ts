@@ -1,4 +1,3 @@
-import { IpRange } from '../../apimachinery/ip-range.ts';
 import type {
   IPAddress,
   NetworkPolicy,
@@ -6,6 +5,7 @@ import type {
   NetworkPolicyPort,
   ServiceCIDR,
 } from '../../apimachinery/types/networking-v1.ts';
+import { IpRange } from '../../lib/ip-range.ts';
 import { canonicalCidr, cidrErrors } from './addresses.ts';
 import {
   type Errors,

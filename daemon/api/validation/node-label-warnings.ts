@@ -1,6 +1,6 @@
 import { labelValueErrors } from '../../apimachinery/label-syntax.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 
 /** Labels of nodes that have a successor, or none. */
 const deprecated: Readonly<Record<string, string>> = {

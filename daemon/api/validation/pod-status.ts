@@ -1,5 +1,4 @@
 import { mayRestart, mayRestartAll } from '../../apimachinery/container-restart.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import type {
   Container,
   ContainerStatus,
@@ -8,6 +7,7 @@ import type {
   PodSpec,
   PodStatus,
 } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { ipErrors, repeatsFamily } from './addresses.ts';
 import {
   type Errors,

@@ -1,7 +1,7 @@
 import { labelKeyErrors } from '../../apimachinery/label-syntax.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { LimitRange, LimitRangeItem, ResourceQuota, ResourceQuotaSpec } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { duplicate, type Errors, forbidden, immutableMessage, invalid, invalidAll, required } from './field-error.ts';
 import {
   isExtended,

@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { createAuthority } from '../../cluster/pki/certificate.ts';
+import { createAuthority } from '../../transport/tls/certificate.ts';
 import { resourceRows } from '../resources/table.ts';
 
 function warnings(resource: string, object: object, group = ''): string[] {

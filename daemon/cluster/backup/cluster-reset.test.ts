@@ -2,7 +2,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { startEmbeddedStore } from '../../store/embedded.ts';
 import { encodePut } from '../../store/etcd-messages.ts';
 import { encodeCommand, openStore } from '../../store/native.ts';

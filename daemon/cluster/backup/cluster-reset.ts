@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Metadata } from '@grpc/grpc-js';
 import { ControlClient, type StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import type { Config } from '../../config/options.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { type RunningStore, startEmbeddedStore } from '../../store/embedded.ts';
 import { commitWholeLog } from '../../store/restore.ts';
 import { snapshotLabel } from '../../store/snapshot-file.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { startEmbeddedStore } from '../../store/embedded.ts';
 import type { ClusterLabel } from './label.ts';
 import { isTakenBy, scheduleOf } from './schedule-config.ts';

@@ -2,7 +2,7 @@ import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/options.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
 import {
   isTakenBy,

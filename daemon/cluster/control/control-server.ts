@@ -38,11 +38,11 @@ import type { ClientTrust } from '../../api/authentication/client-certificate.ts
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../client/api-client.ts';
 import type { Config } from '../../config/options.ts';
-import { GrpcError } from '../../grpc/status.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
 import { StoreError } from '../../store/store.ts';
-import { commonNameOf } from '../../tls/subject.ts';
+import { GrpcError } from '../../transport/grpc/status.ts';
+import { commonNameOf } from '../../transport/tls/subject.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
 import { authorityHash, formatToken } from '../join/token.ts';

@@ -6,7 +6,7 @@ import type {
   DaemonLogsRequest,
   DaemonLogsResponse,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { recentLines } from '../../log/recent-lines.ts';
+import { recentLines } from '../../lib/recent-log-lines.ts';
 
 /** `CN=a\nO=b` as one line. */
 const oneLine = (name: string): string => name.replaceAll('\n', ', ');

@@ -4,7 +4,7 @@ import { WebSocket } from 'ws';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { Identity } from '../../client/api-client.ts';
-import { liveAgent } from '../../tls/live-agent.ts';
+import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface RestRequest {
   readonly method: 'GET' | 'PATCH' | 'DELETE' | 'POST';

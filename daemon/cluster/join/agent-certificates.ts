@@ -5,8 +5,8 @@ import type {
   CertificateRequest,
   JoinAgentResponse,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
-import { commonNameOf } from '../../tls/subject.ts';
-import { createSigningRequest, type KeyPair, sign } from '../pki/certificate.ts';
+import { createSigningRequest, type KeyPair, sign } from '../../transport/tls/certificate.ts';
+import { commonNameOf } from '../../transport/tls/subject.ts';
 import { type AgentLeafRow, agentLeafRows } from '../pki/layout.ts';
 import { writePair, writeSecretFile } from '../pki/pki.ts';
 

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { createServer, get } from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import t from 'tap';
-import { createLogger } from '../../log/logger.ts';
-import { createAuthority, issue } from '../pki/certificate.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { createAuthority, issue } from '../../transport/tls/certificate.ts';
 import { startApiRelay } from './api-relay.ts';
 
 t.test('connections go to servers that are ready, and end when theirs is not any more', async (t) => {

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { request } from 'node:https';
 import { connect, createServer, type Socket } from 'node:net';
-import type { Logger } from '../../log/logger.ts';
-import { liveAgent } from '../../tls/live-agent.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface ApiRelayOptions {
   /** On the loopback address; 0 takes any that is free. */

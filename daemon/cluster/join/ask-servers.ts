@@ -1,4 +1,4 @@
-import { certificatesOf, isValidAt } from '../../tls/bundle.ts';
+import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import { hostOf } from '../https-url.ts';
 import { authorityOf } from './authority-check.ts';
 import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';

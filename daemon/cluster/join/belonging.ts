@@ -1,7 +1,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
-import type { Logger } from '../../log/logger.ts';
-import type { KeyPair } from '../pki/certificate.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers } from './ask-servers.ts';
 import type { JoinAddress } from './join-call.ts';

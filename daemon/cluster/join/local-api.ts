@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { writeKubeconfig } from '../../client/kubeconfig.ts';
 import type { Config } from '../../config/options.ts';
-import type { Renewals } from '../../tls/renewals.ts';
+import type { Renewals } from '../../transport/tls/renewals.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { type ApiRelayOptions, startApiRelay } from './api-relay.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { joinedCluster } from './join-client.ts';
 import { writeMembership } from './membership-file.ts';
 import { learnSecondFamily } from './second-family.ts';

@@ -1,4 +1,4 @@
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { type ClusterConfig, changeMembership, readMembership } from './membership-file.ts';
 
 type Ranges = Pick<ClusterConfig, 'podCidr' | 'serviceCidr'>;

@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
-import { certificatesOf, isValidAt } from '../../tls/bundle.ts';
-import { extendAuthority, type KeyPair } from './certificate.ts';
+import { isPlausibleTime } from '../../lib/plausible-clock.ts';
+import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
+import { extendAuthority, type KeyPair } from '../../transport/tls/certificate.ts';
 import { isOwnCa } from './layout.ts';
-import { isPlausibleTime } from './plausible-clock.ts';
 
 /** Long enough for agents and kubeconfigs to get the renewed CA with their own next certificates. */
 const renewBeforeMs = 365 * 86_400_000;

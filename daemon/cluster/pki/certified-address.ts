@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { certificatesOf } from '../../tls/bundle.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
 
 /** The IPv4 address that the node had at its last start, by its kubelet's certificate; undefined when there is none. */
 export function certifiedAddress(dataDir: string): string | undefined {

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
-import { createLogger } from '../../log/logger.ts';
-import { followRenewals } from '../../tls/renewals.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { followRenewals } from '../../transport/tls/renewals.ts';
 import { openPki } from './live-pki.ts';
 import { readPair, writePair } from './pki.ts';
 

@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { lookRegularly } from '../../client/regular-look.ts';
 import type { Config } from '../../config/options.ts';
-import type { Logger } from '../../log/logger.ts';
-import { live } from '../../tls/live.ts';
-import type { Renewals } from '../../tls/renewals.ts';
-import type { KeyPair } from './certificate.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { lookRegularly } from '../../lib/periodic.ts';
+import type { KeyPair } from '../../transport/tls/certificate.ts';
+import { live } from '../../transport/tls/live.ts';
+import type { Renewals } from '../../transport/tls/renewals.ts';
 import { type AuthorityName, authorityRows } from './layout.ts';
 import { loadOrCreatePki, type Pki, readPair } from './pki.ts';
 

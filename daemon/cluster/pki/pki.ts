@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/options.ts';
-import { isDiskFull, replaceFile, writeNewFile } from '../../replace-file.ts';
+import { requirePlausibleTime } from '../../lib/plausible-clock.ts';
+import { isDiskFull, replaceFile, writeNewFile } from '../../lib/replace-file.ts';
+import { backdateMs, createAuthority, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
-import { backdateMs, createAuthority, createSigningKey, issue, type KeyPair } from './certificate.ts';
 import { type AuthorityName, authorityRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
-import { requirePlausibleTime } from './plausible-clock.ts';
 
 /** Days that a certificate for people lives, who keep copies of it; the others' lifetime is configured. */
 const adminDays = 365;

@@ -7,10 +7,10 @@ import t from 'tap';
 import { FakeClient } from '../../client/fake-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { configFromArguments } from '../../config/config.ts';
-import { startGrpcServer } from '../../grpc/server.ts';
-import { createLogger } from '../../log/logger.ts';
-import { live } from '../../tls/live.ts';
-import { backdateMs } from './certificate.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { startGrpcServer } from '../../transport/grpc/server.ts';
+import { backdateMs } from '../../transport/tls/certificate.ts';
+import { live } from '../../transport/tls/live.ts';
 import { loadOrCreatePki, type Pki } from './pki.ts';
 import { RemovedNodes, revokeCertificatesOf, writeRemovedNodes } from './removed-nodes.ts';
 

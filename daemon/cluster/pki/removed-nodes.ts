@@ -7,9 +7,9 @@ import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
-import type { Logger } from '../../log/logger.ts';
-import type { Revocations } from '../../tls/revocations.ts';
-import { backdateMs } from './certificate.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { backdateMs } from '../../transport/tls/certificate.ts';
+import type { Revocations } from '../../transport/tls/revocations.ts';
 import { RenewalNews } from './live-pki.ts';
 import { writeSecretFile } from './pki.ts';
 

@@ -7,14 +7,14 @@ import { endpointslices, nodes, secrets } from '../../apimachinery/types/resourc
 import { FakeClient } from '../../client/fake-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { configFromArguments } from '../../config/config.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
-import { certificatesOf } from '../../tls/bundle.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
+import { createAuthority } from '../../transport/tls/certificate.ts';
 import { rotateAuthorities } from '../control/authority-rotation.ts';
 import { requestCertificates, signCertificates, writeCertificates } from '../join/agent-certificates.ts';
 import { openAgentPki } from '../join/agent-pki.ts';
 import { startJoinServer } from '../join/join-server.ts';
-import { createAuthority } from './certificate.ts';
 import { openPki } from './live-pki.ts';
 import { RemovedNodes } from './removed-nodes.ts';
 import { authorityIn, phases, RotationFollower, readRotation, rotationKey, stepOf } from './rotation.ts';

@@ -4,9 +4,9 @@ import type { ConfigMap, Secret } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
-import type { Logger } from '../../log/logger.ts';
-import { certificatesOf } from '../../tls/bundle.ts';
-import type { KeyPair } from './certificate.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
+import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { LivePki } from './live-pki.ts';
 import { readPair, writePair } from './pki.ts';
 

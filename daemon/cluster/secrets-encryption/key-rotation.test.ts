@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { encryptedStore } from '../../api/encryption/encrypted-store.ts';
 import { aesCbc, identityTransformer, Keyring } from '../../api/encryption/transformer.ts';
 import { configFromArguments } from '../../config/config.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Member, Store } from '../../store/store.ts';

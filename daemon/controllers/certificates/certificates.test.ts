@@ -7,7 +7,7 @@ import type { CertificateSigningRequest } from '../../apimachinery/types/certifi
 import { certificatesigningrequests, clusterrolebindings } from '../../apimachinery/types/resources.ts';
 import type { Identity } from '../../client/api-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
-import { createAuthority, createSigningRequest } from '../../cluster/pki/certificate.ts';
+import { createAuthority, createSigningRequest } from '../../transport/tls/certificate.ts';
 import { controllerRows } from '../controller-table.ts';
 import { startControllers } from '../controllers.ts';
 import { silentLogger, TestCluster } from '../testing/test-cluster.ts';

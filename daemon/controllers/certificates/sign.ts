@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import { randomBytes, webcrypto } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
-import type { KeyPair } from '../../cluster/pki/certificate.ts';
+import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { ParsedRequest } from './request.ts';
 
 // Node's WebCrypto is the standard one; its types differ from the DOM's only in name.

@@ -1,6 +1,6 @@
 import { CronExpressionParser } from 'cron-parser';
 import { parseDuration } from '../../apimachinery/duration.ts';
-import { own } from '../../apimachinery/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
 
 /** A schedule that cannot be read. */
 export class ScheduleError extends Error {

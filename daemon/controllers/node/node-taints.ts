@@ -1,6 +1,6 @@
-import { own } from '../../apimachinery/own-keys.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Node, Taint } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import type { Readiness } from './node-health.ts';
 
 export const notReadyTaint = 'node.kubernetes.io/not-ready';

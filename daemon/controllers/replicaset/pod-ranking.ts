@@ -1,7 +1,7 @@
 import { findCondition, isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 
 export const podDeletionCostAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
 

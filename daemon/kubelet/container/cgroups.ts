@@ -2,7 +2,7 @@ import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { removeSlices, setSlice } from '../../systemd/slice.ts';
+import { removeSlices, setSlice } from '../../lib/systemd/slice.ts';
 import { ifMissing } from '../files.ts';
 import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties } from './cgroup-settings.ts';
 import { uidOf } from './labels.ts';

@@ -1,6 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import type { ConfigMap, Container, EnvVarSource, Pod, Secret, Service } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { type DownwardFacts, fieldValue, resourceValue } from './downward.ts';
 import { envFileValue } from './env-file.ts';
 import { expand } from './expansion.ts';

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { csinodes, nodes } from '../../apimachinery/types/resources.ts';
 import type { CSINode, CSINodeDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { own } from '../../lib/own-keys.ts';
 
 const nodeIdAnnotation = 'csi.volume.kubernetes.io/nodeid';
 const MAX_COUNT = 2_147_483_647n;

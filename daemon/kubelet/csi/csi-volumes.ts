@@ -8,7 +8,7 @@ import type { SecretReference } from '../../apimachinery/types/core-v1.ts';
 import { csidrivers, nodes, persistentvolumeclaims, volumeattachments } from '../../apimachinery/types/resources.ts';
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
 import { type PluginInfo as Info, RegistrationService } from '../../../proto/generated/pluginregistration/v1/api.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { type PluginInfo, PluginRegistry } from './plugin-registry.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'balsa-registry-'));

@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RegistrationService as Registration } from '../../../proto/generated/pluginregistration/v1/api.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { BackOff } from '../back-off.ts';
 import { connectUnary } from '../unary-client.ts';
 

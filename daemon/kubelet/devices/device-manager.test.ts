@@ -13,7 +13,7 @@ import {
   RegistrationClient,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { DeviceManager } from './device-manager.ts';
 
 const logger = createLogger('test', 'silent');

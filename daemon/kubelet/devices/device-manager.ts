@@ -10,7 +10,7 @@ import {
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
 import { DeviceAssignments } from './device-assignments.ts';

@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ContainerRuntime, Image } from '../runtime.ts';
 
 export interface ImageGcPolicy {

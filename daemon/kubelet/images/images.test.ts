@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { BackOff } from '../back-off.ts';
 import type { KubeletEvents } from '../events.ts';
 import { HollowRuntime } from '../hollow-runtime.ts';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 
 const run = promisify(execFile);

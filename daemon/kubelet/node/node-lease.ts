@@ -3,7 +3,7 @@ import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import { leases } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 const NAMESPACE = 'kube-node-lease';
 const DURATION_SECONDS = 40;

@@ -1,5 +1,5 @@
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { annotations } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';

@@ -1,4 +1,4 @@
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { labels } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';

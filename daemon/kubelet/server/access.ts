@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
-import { own } from '../../apimachinery/own-keys.ts';
 import type { TokenReview } from '../../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import { subjectaccessreviews, tokenreviews } from '../../apimachinery/types/resources.ts';
 import type { ApiClient, Identity } from '../../client/api-client.ts';
-import { commonNameOf, valuesOf } from '../../tls/subject.ts';
+import { own } from '../../lib/own-keys.ts';
+import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { HttpError } from './http-error.ts';
 
 const REMEMBER_MS = { yes: 300_000, no: 30_000 };

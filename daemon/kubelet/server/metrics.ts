@@ -1,6 +1,6 @@
 import { Gauge, Registry } from 'prom-client';
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { metrics } from '../../metrics/metrics.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 import type { KubeletContext } from '../context.ts';
 import { countersOf } from './counters.ts';
 import { nodeUsage } from './node-usage.ts';

@@ -3,7 +3,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { type ManifestReader, readManifest } from './manifest.ts';
 
 /** The directory is looked at this often even when the kernel tells of no change; it may not even be there yet. */

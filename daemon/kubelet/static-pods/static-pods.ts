@@ -5,7 +5,7 @@ import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../../client/work-queue.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import type { StatusManager } from '../status/status-manager.ts';

@@ -2,7 +2,7 @@ import { isTooLate } from '../../apimachinery/api-error.ts';
 import type { Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { BackOff } from '../back-off.ts';
 import { uidOf } from '../container/labels.ts';
 import { resizeConditions } from './conditions.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../apimachinery/local-path.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/fake-client.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { LocalPathVolumes } from './local-path-reclaim.ts';
 
 function setUp(t: Test) {

@@ -11,7 +11,7 @@ import {
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { removeTree } from '../files.ts';
 import { migrateRecords, recordDirectory, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import type { VolumeSources } from './plugin.ts';

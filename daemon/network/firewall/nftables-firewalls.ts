@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { parsePrefix, prefixContains } from '../../lib/ip-prefix.ts';
 import { isMissingProgram } from '../../proxy/iptables/commands.ts';
-import { parsePrefix, prefixContains } from '../../proxy/nftables/addresses.ts';
 import { vxlanPort } from '../routes.ts';
 
 /** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */

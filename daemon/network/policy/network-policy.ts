@@ -3,11 +3,11 @@ import { namespaces, networkpolicies, pods } from '../../apimachinery/types/reso
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { SyncLoop } from '../../lib/sync-loop.ts';
 import { ipFamilies } from '../../proxy/ip-families.ts';
 import { touchesTable, watchKernel } from '../../proxy/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../../proxy/netlink.ts';
-import { SyncLoop } from '../../proxy/sync-loop.ts';
 import { policyRules } from './policy-rules.ts';
 import { PolicyTable, tableName } from './policy-table.ts';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
+import { addressBytes, parsePrefix } from '../../lib/ip-prefix.ts';
 import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } from '../../proxy/netlink.ts';
-import { addressBytes, parsePrefix } from '../../proxy/nftables/addresses.ts';
 import { protocolNumbers } from '../../proxy/nftables/elements.ts';
 import {
   accept,

@@ -1,4 +1,4 @@
-import type { Logger } from '../../log/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { ipFamilies } from '../ip-families.ts';
 import { touchesTable } from '../kernel-watch.ts';
 import { type KernelEvent, loadNetlink, type Netlink } from '../netlink.ts';

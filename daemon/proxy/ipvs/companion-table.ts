@@ -1,5 +1,5 @@
+import { addressBytes, type Prefix, parsePrefix } from '../../lib/ip-prefix.ts';
 import type { Netlink, NftablesExpression, NftablesOperation } from '../netlink.ts';
-import { addressBytes, type Prefix, parsePrefix } from '../nftables/addresses.ts';
 import {
   anyBit,
   concatenatedType,

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import type { Logger } from '../../log/logger.ts';
+import { parsePrefix } from '../../lib/ip-prefix.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../../network/sysctls.ts';
 import { ipFamilies } from '../ip-families.ts';
 import { touchesTable } from '../kernel-watch.ts';
@@ -11,7 +12,6 @@ import {
   type KernelEvent,
   type Netlink,
 } from '../netlink.ts';
-import { parsePrefix } from '../nftables/addresses.ts';
 import type { Applied, IpFamily, RuleBackend, ServiceRules } from '../service-rules.ts';
 import { CompanionTable, tableName } from './companion-table.ts';
 import { type IpvsRules, ipvsRules, type VirtualService } from './virtual-services.ts';

@@ -1,3 +1,4 @@
+import { addressBytes, parsePrefix, prefixContains } from '../../lib/ip-prefix.ts';
 import {
   externalEndpoints,
   internalEndpoints,
@@ -5,7 +6,6 @@ import {
   type RuleEndpoint,
   type ServicePortRule,
 } from '../service-rules.ts';
-import { addressBytes, parsePrefix, prefixContains } from './addresses.ts';
 import { hostOrder } from './expressions.ts';
 import {
   chooseChain,

@@ -1,6 +1,6 @@
+import { type Prefix, parsePrefix } from '../../lib/ip-prefix.ts';
 import type { NftablesExpression, NftablesOperation, NftablesVerdict } from '../netlink.ts';
 import type { IpFamily } from '../service-rules.ts';
-import { type Prefix, parsePrefix } from './addresses.ts';
 import {
   anyBit,
   bitwise,

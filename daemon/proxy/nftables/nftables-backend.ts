@@ -1,4 +1,5 @@
-import type { Logger } from '../../log/logger.ts';
+import { parsePrefix } from '../../lib/ip-prefix.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { ipFamilies } from '../ip-families.ts';
 import { touchesTable } from '../kernel-watch.ts';
 import {
@@ -9,7 +10,6 @@ import {
   type NftablesOperation,
 } from '../netlink.ts';
 import type { Applied, IpFamily, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
-import { parsePrefix } from './addresses.ts';
 import { affinityTargets } from './elements.ts';
 import { Layout } from './layout.ts';
 import { type SetName, tableName } from './table.ts';

@@ -1,7 +1,7 @@
 import { LabelMatcher, labelSelectorMatcher, matchLabels, newRequirement } from '../../apimachinery/label-selector.ts';
-import { own } from '../../apimachinery/own-keys.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Pod, TopologySpreadConstraint } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { type ClusterEvent, podsOf } from '../cluster-event.ts';
 import type { NodeInfo } from '../node-info.ts';
 import { nodeMatchesPod } from '../node-selector.ts';

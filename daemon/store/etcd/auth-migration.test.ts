@@ -1,8 +1,8 @@
 import t from 'tap';
 import { MetaUpdate } from '../../../proto/generated/balsa/store/store.ts';
 import { AuthenticateRequest, PutRequest, RangeRequest } from '../../../proto/generated/etcd/messages.ts';
-import type { Caller } from '../../grpc/server.ts';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
+import type { Caller } from '../../transport/grpc/server.ts';
 import { type RunningStore, startEmbeddedStore } from '../embedded.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import { authMethods } from './auth.ts';

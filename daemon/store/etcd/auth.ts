@@ -30,7 +30,7 @@ import {
   AuthUserRevokeRoleRequest,
   AuthUserRevokeRoleResponse,
 } from '../../../proto/generated/etcd/messages.ts';
-import type { UnaryMethod } from '../../grpc/server.ts';
+import type { UnaryMethod } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { type AuthChanges, authError, noPasswordUser, rootName, StaleRecords } from './auth-records.ts';

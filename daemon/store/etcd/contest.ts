@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
-import type { Caller, UnaryMethod } from '../../grpc/server.ts';
-import { GrpcError, grpcStatus } from '../../grpc/status.ts';
+import type { Caller, UnaryMethod } from '../../transport/grpc/server.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import { encodeRange, encodeTxn } from '../etcd-messages.ts';
 import type { KeyValue, RangeRequest, RangeResult, TxnRequest, TxnResult, WatchRequest } from '../store.ts';

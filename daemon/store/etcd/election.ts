@@ -9,7 +9,7 @@ import {
   ResignRequest,
   ResignResponse,
 } from '../../../proto/generated/etcd/election.ts';
-import type { GrpcCall } from '../../grpc/server.ts';
+import type { GrpcCall } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import { keyValueToWire } from '../etcd-messages.ts';
 import type { KeyValue } from '../store.ts';

@@ -10,9 +10,9 @@ import {
 } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { etcdDescriptors } from '../../../proto/generated/etcd/descriptors.ts';
-import { own } from '../../apimachinery/own-keys.ts';
-import type { Caller, GrpcCall, GrpcMethod, PlainRequest, PlainResponse } from '../../grpc/server.ts';
-import { GrpcError, grpcStatus } from '../../grpc/status.ts';
+import { own } from '../../lib/own-keys.ts';
+import type { Caller, GrpcCall, GrpcMethod, PlainRequest, PlainResponse } from '../../transport/grpc/server.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { maxRequestBytes } from '../embedded-store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import { sendJson } from './plain.ts';

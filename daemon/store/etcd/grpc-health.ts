@@ -1,5 +1,5 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { GrpcError, grpcStatus } from '../../grpc/status.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import type { ServiceMethods } from './services.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { PlainRequest, PlainResponse } from '../../grpc/server.ts';
+import type { PlainRequest, PlainResponse } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 
 /**

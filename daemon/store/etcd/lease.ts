@@ -7,7 +7,7 @@ import {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
 } from '../../../proto/generated/etcd/messages.ts';
-import type { GrpcCall } from '../../grpc/server.ts';
+import type { GrpcCall } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import { StoreError } from '../store.ts';
 import type { AuthGate } from './auth-gate.ts';

@@ -12,8 +12,8 @@ import {
   SnapshotResponse,
   StatusResponse,
 } from '../../../proto/generated/etcd/messages.ts';
-import type { GrpcCall } from '../../grpc/server.ts';
-import { GrpcError, grpcStatus } from '../../grpc/status.ts';
+import type { GrpcCall } from '../../transport/grpc/server.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { type EmbeddedStore, etcdVersion } from '../embedded-store.ts';
 import { storeError } from '../store-error-table.ts';
 import type { AuthGate } from './auth-gate.ts';

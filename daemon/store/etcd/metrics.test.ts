@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createLogger } from '../../log/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { startEmbeddedStore } from '../embedded.ts';
 
 const running = await startEmbeddedStore({

@@ -1,5 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
-import { publishHistogram } from '../../metrics/read-histogram.ts';
+import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 
 interface Figure {

@@ -1,4 +1,4 @@
-import { answerNotFound, type GrpcMethod, type PlainHandler, type PlainResponse } from '../../grpc/server.ts';
+import { answerNotFound, type GrpcMethod, type PlainHandler, type PlainResponse } from '../../transport/grpc/server.ts';
 import { type EmbeddedStore, etcdVersion } from '../embedded-store.ts';
 import { serveHealth } from './health.ts';
 

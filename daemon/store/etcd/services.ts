@@ -1,4 +1,4 @@
-import type { GrpcMethod, StreamMethod, UnaryMethod } from '../../grpc/server.ts';
+import type { GrpcMethod, StreamMethod, UnaryMethod } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded-store.ts';
 import { authMethods } from './auth.ts';
 import { AuthGate } from './auth-gate.ts';

@@ -1,7 +1,7 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { ResponseHeader, type WatchCreateRequest, WatchRequest } from '../../../proto/generated/etcd/messages.ts';
-import { frame } from '../../grpc/framing.ts';
-import type { GrpcCall } from '../../grpc/server.ts';
+import { frame } from '../../transport/grpc/framing.ts';
+import type { GrpcCall } from '../../transport/grpc/server.ts';
 import { type EmbeddedStore, maxRequestBytes } from '../embedded-store.ts';
 import type { NativeWatchEvent, NativeWatchHub } from '../native.ts';
 import type { StoreError } from '../store.ts';

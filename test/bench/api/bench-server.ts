@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { startTestingServer, type TestingServer } from '../../../daemon/api/testing-server.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
-import { createLogger } from '../../../daemon/log/logger.ts';
+import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded.ts';
 import { EmbeddedStore } from '../../../daemon/store/embedded-store.ts';
 import { MemoryStore } from '../../../daemon/store/memory.ts';

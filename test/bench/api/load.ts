@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
-import { Http2Connection } from '../../../daemon/http2/connection.ts';
-import { encodeHeaders } from '../../../daemon/http2/hpack.ts';
-import { ignoring } from '../../../daemon/http2/stream.ts';
+import { Http2Connection } from '../../../daemon/transport/http2/connection.ts';
+import { encodeHeaders } from '../../../daemon/transport/http2/hpack.ts';
+import { ignoring } from '../../../daemon/transport/http2/stream.ts';
 
 /**
  * The load generator of the API bench, in a process of its own: it takes a task from its parent, keeps so many requests

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { HpackDecoder } from '../../../daemon/http2/hpack.ts';
+import { HpackDecoder } from '../../../daemon/transport/http2/hpack.ts';
 
 // The client side of HTTP/2 as far as gRPC calls to a server that is known to behave need it, on a bare socket: a call costs
 // the load generator a few microseconds, so that what is measured on a shared machine is the server.

@@ -1,6 +1,6 @@
 // One member of the embedded store by itself, for benches and tests of crashes:
 // `data-directory client-port [peer-port port,port,... | peer-port {what MemberAdd answered}]`.
-import { createLogger } from '../../../daemon/log/logger.ts';
+import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded.ts';
 
 const [dataDir, clientPort, peerPort, cluster = peerPort] = process.argv.slice(2);

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
-import { frame, Unframer } from '../../../daemon/grpc/framing.ts';
-import { GrpcError } from '../../../daemon/grpc/status.ts';
+import { frame, Unframer } from '../../../daemon/transport/grpc/framing.ts';
+import { GrpcError } from '../../../daemon/transport/grpc/status.ts';
 import { chunked, chunksOf, refusing } from '../inputs.ts';
 
 export const seeds = [chunked(2, frame(Buffer.from('one')), frame(Buffer.alloc(0)), frame(Buffer.from('three')))];

@@ -1,4 +1,4 @@
-import { encodeHeaders, HpackDecoder, HpackError } from '../../../daemon/http2/hpack.ts';
+import { encodeHeaders, HpackDecoder, HpackError } from '../../../daemon/transport/http2/hpack.ts';
 import { chunked, chunksOf, refusing } from '../inputs.ts';
 
 export const seeds = [

@@ -1,8 +1,15 @@
-import { Http2Connection } from '../../../daemon/http2/connection.ts';
-import { errorCode, frameFlag, frameType, Http2Error } from '../../../daemon/http2/frames.ts';
-import { encodeHeaders } from '../../../daemon/http2/hpack.ts';
-import { ignoring } from '../../../daemon/http2/stream.ts';
-import { frame, greeting, numberFrame, ping, request, settings } from '../../../daemon/http2/testing-frames.ts';
+import { Http2Connection } from '../../../daemon/transport/http2/connection.ts';
+import { errorCode, frameFlag, frameType, Http2Error } from '../../../daemon/transport/http2/frames.ts';
+import { encodeHeaders } from '../../../daemon/transport/http2/hpack.ts';
+import { ignoring } from '../../../daemon/transport/http2/stream.ts';
+import {
+  frame,
+  greeting,
+  numberFrame,
+  ping,
+  request,
+  settings,
+} from '../../../daemon/transport/http2/testing/frames.ts';
 import { chunked, chunksOf, SilentSocket } from '../inputs.ts';
 
 // Otherwise every closed connection would be kept by its timer until the fuzzer ends.

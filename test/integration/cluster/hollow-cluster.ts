@@ -8,7 +8,7 @@ import { startControllers } from '../../../daemon/controllers/controllers.ts';
 import { builtInResources } from '../../../daemon/controllers/served-resources.ts';
 import { HollowRuntime } from '../../../daemon/kubelet/hollow-runtime.ts';
 import { startKubelet } from '../../../daemon/kubelet/kubelet.ts';
-import { createLogger } from '../../../daemon/log/logger.ts';
+import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startScheduler } from '../../../daemon/scheduler/scheduler.ts';
 
 export interface HollowCluster {

@@ -12,7 +12,7 @@ import { type Containerd, startContainerd } from '../../../daemon/kubelet/contai
 import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import { type Kubelet, startKubelet } from '../../../daemon/kubelet/kubelet.ts';
 import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
-import { createLogger } from '../../../daemon/log/logger.ts';
+import { createLogger } from '../../../daemon/lib/logger.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
 

@@ -1,10 +1,10 @@
-import { own } from '../../../apimachinery/own-keys.ts';
 import type {
   MatchCondition,
   MutatingAdmissionPolicy,
   ValidatingAdmissionPolicy,
   Variable,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
+import { own } from '../../../lib/own-keys.ts';
 import { CelCompileError } from '../../cel/errors.ts';
 import { Program, tryCompile } from '../../cel/program.ts';
 import { type CelType, dyn, typeText } from '../../cel/types.ts';

@@ -1,6 +1,6 @@
 import { isApiError } from '../../../apimachinery/api-error.ts';
 import type { ValidatingAdmissionPolicy } from '../../../apimachinery/types/admissionregistration-v1.ts';
-import type { Logger } from '../../../log/logger.ts';
+import type { Logger } from '../../../lib/logger.ts';
 import { copyJson } from '../../patch/json-value.ts';
 
 import type { Registry } from '../../registry/registry.ts';

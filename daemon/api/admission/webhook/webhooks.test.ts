@@ -1,7 +1,7 @@
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { createAuthority, issue } from '../../../cluster/pki/certificate.ts';
+import { createAuthority, issue } from '../../../transport/tls/certificate.ts';
 import { TestingHttp } from '../../testing-http.ts';
 import { startTestingServer } from '../../testing-server.ts';
 

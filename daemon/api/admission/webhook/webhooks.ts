@@ -9,7 +9,7 @@ import type {
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../../apimachinery/written-numbers.ts';
-import type { Logger } from '../../../log/logger.ts';
+import type { Logger } from '../../../lib/logger.ts';
 import { DecodeError } from '../../codec/decode.ts';
 import { parseJson } from '../../http/body.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';

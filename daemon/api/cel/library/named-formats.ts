@@ -1,5 +1,5 @@
 import { labelValueErrors } from '../../../apimachinery/label-syntax.ts';
-import { own } from '../../../apimachinery/own-keys.ts';
+import { own } from '../../../lib/own-keys.ts';
 import { matchesFormat } from '../../validation/formats.ts';
 import { asPrefix, dns1035Label, dns1123Label, dns1123Subdomain, qualifiedName } from '../../validation/names.ts';
 import { parseRequestUri } from '../../validation/request-uri.ts';

@@ -1,5 +1,5 @@
-import { own } from '../../../apimachinery/own-keys.ts';
 import type { Container, HTTPGetAction, LifecycleHandler, Probe } from '../../../apimachinery/types/core-v1.ts';
+import { own } from '../../../lib/own-keys.ts';
 import { defaultPullPolicy } from './image-reference.ts';
 
 function defaultHttpGet(action: HTTPGetAction | undefined): void {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import t from 'tap';
-import { Patience, within } from './patience.ts';
+import { Patience, within } from './adaptive-timeout.ts';
 
 t.test('a side that answers soon is given up soon', async (t) => {
   const patience = new Patience();

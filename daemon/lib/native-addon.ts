@@ -10,7 +10,7 @@ const bundled = !import.meta.url.endsWith('.ts');
  * sanitizer.
  */
 export function loadAddon<T>(name: 'store' | 'netlink'): T {
-  const built = fileURLToPath(new URL(bundled ? './native' : '../build/Release', import.meta.url));
+  const built = fileURLToPath(new URL(bundled ? './native' : '../../build/Release', import.meta.url));
   const directory = process.env['BALSA_NATIVE_DIR'] ?? built;
   return createRequire(import.meta.url)(join(directory, `${name}.node`)) as T;
 }

@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import { addressBytes, parsePrefix } from '../proxy/nftables/addresses.ts';
+import { addressBytes, parsePrefix } from './ip-prefix.ts';
 
 /** The prefix length that names one host alone. */
 export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32);

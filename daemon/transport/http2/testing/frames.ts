@@ -1,6 +1,6 @@
-import { frameFlag, frameHeaderBytes, frameType, preface } from './frames.ts';
-import { encodeHeaders, type OutgoingHeaders } from './hpack.ts';
-import { encodeSettings, type Settings } from './settings.ts';
+import { frameFlag, frameHeaderBytes, frameType, preface } from '../frames.ts';
+import { encodeHeaders, type OutgoingHeaders } from '../hpack.ts';
+import { encodeSettings, type Settings } from '../settings.ts';
 
 // For tests: frames made by hand, which may be as wrong as a test likes.
 

@@ -4,7 +4,7 @@ import { generateKeyPair as makeKeyPair, randomBytes, webcrypto } from 'node:cry
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
 import * as x509 from '@peculiar/x509';
-import { isPlausibleTime, requirePlausibleTime } from './plausible-clock.ts';
+import { isPlausibleTime, requirePlausibleTime } from '../../lib/plausible-clock.ts';
 
 // Node's WebCrypto is the standard one; its types differ from the DOM's only in name.
 x509.cryptoProvider.set('default', webcrypto as never);

@@ -5,8 +5,8 @@ import { errorCode } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
+import { Patience, within } from './adaptive-timeout.ts';
 import { frame, Unframer } from './framing.ts';
-import { Patience, within } from './patience.ts';
 import { GrpcError, grpcStatus } from './status.ts';
 
 export interface GrpcSessionOptions {

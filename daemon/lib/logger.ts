@@ -1,6 +1,6 @@
 import { type Logger, pino } from 'pino';
 
-import { recentLines } from './recent-lines.ts';
+import { recentLines } from './recent-log-lines.ts';
 
 export type { Logger } from 'pino';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { addressBytes, parsePrefix, prefixContains } from './addresses.ts';
+import { addressBytes, parsePrefix, prefixContains } from './ip-prefix.ts';
 
 t.test('addresses to bytes', async (t) => {
   const hex = (address: string) => addressBytes(address).toString('hex');

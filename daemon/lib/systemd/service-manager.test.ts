@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createLogger } from '../log/logger.ts';
+import { createLogger } from '../logger.ts';
 import { connectServiceManager, type Send } from './service-manager.ts';
 
 const logger = createLogger('test', 'silent');

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../logger.ts';
 
 /** What systemd is told of this process, in the protocol of sd_notify(3). Without systemd every call does nothing. */
 export interface ServiceManager {

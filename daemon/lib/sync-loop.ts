@@ -1,4 +1,4 @@
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from './logger.ts';
 
 export interface SyncLoopOptions {
   readonly sync: () => Promise<void>;

@@ -6,7 +6,7 @@ import { Http2Connection } from './connection.ts';
 import { errorCode, frameFlag, frameType, largestWindow } from './frames.ts';
 import { encodeHeaders, type OutgoingHeaders } from './hpack.ts';
 import { ignoring } from './stream.ts';
-import { frame, framesIn, greeting, numberFrame, request, requestFields, settings } from './testing-frames.ts';
+import { frame, framesIn, greeting, numberFrame, request, requestFields, settings } from './testing/frames.ts';
 
 // What RFC 9113 and RFC 7541 allow and forbid. nghttp2, in Node's own server, is asked the same, as a second reading of them.
 

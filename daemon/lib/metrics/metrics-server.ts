@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
-import type { Logger } from '../log/logger.ts';
+import type { Logger } from '../logger.ts';
 import { processMetricsText } from './metrics.ts';
 
 export interface MetricsServerOptions {

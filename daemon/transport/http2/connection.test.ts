@@ -7,7 +7,7 @@ import { Http2Connection } from './connection.ts';
 import { errorCode, frameFlag, frameType, Http2Error } from './frames.ts';
 import { encodeHeaders } from './hpack.ts';
 import { type Http2Stream, ignoring } from './stream.ts';
-import { type Frame, frame, framesIn, greeting, numberFrame, ping, request, settings } from './testing-frames.ts';
+import { type Frame, frame, framesIn, greeting, numberFrame, ping, request, settings } from './testing/frames.ts';
 
 const { data, reset, windowUpdate, goAway } = frameType;
 const ok = encodeHeaders({ ':status': 200 });

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { inComingTurn, turnMs } from './turns.ts';
+import { inComingTurn, turnMs } from './time-slices.ts';
 
 t.test('tasks that take long together run in order, and let others in between', async (t) => {
   const indexes = [...Array(64).keys()];
