@@ -2,6 +2,10 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { optionRows } from '../../daemon/config/options.ts';
+import { IptablesCommands, isMissingProgram } from '../../daemon/netlink/iptables/commands.ts';
+import { hasJump, parseSavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
+import { loadNetlink } from '../../daemon/netlink/netlink.ts';
+import { differingSysctls, forwardingSysctls } from '../../daemon/netlink/sysctls.ts';
 import { acceptChainOf, builtInChains, deniesByDefault } from '../../daemon/network/firewall/accept-rules.ts';
 import { findFilterTables } from '../../daemon/network/firewall/filter-tables.ts';
 import { readFilterTable } from '../../daemon/network/firewall/firewall.ts';
@@ -10,10 +14,6 @@ import { podsWithoutHostPorts } from '../../daemon/network/host-ports.ts';
 import { type NetworkRecord, readNetworkRecord } from '../../daemon/network/network-record.ts';
 import { type ClusterRanges, describeOverlaps, findOverlaps } from '../../daemon/network/overlap.ts';
 import { readPodAttachments } from '../../daemon/network/pod-attachments.ts';
-import { differingSysctls, forwardingSysctls } from '../../daemon/network/sysctls.ts';
-import { IptablesCommands, isMissingProgram } from '../../daemon/proxy/iptables/commands.ts';
-import { hasJump, parseSavedTable } from '../../daemon/proxy/iptables/saved-table.ts';
-import { loadNetlink } from '../../daemon/proxy/netlink.ts';
 import type { Finding } from './checks.ts';
 
 export interface NetworkTarget {

@@ -5,7 +5,7 @@ import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../lib/logger.ts';
 import { serveMetrics } from '../lib/metrics/metrics-server.ts';
-import { addServiceAddress, keepServiceAddress } from '../network/service-address.ts';
+import { addServiceAddress, keepServiceAddress } from '../netlink/service-address.ts';
 import { AnswerCache } from './answer-cache.ts';
 import { InformedClusterView } from './cluster-view.ts';
 import { ClusterZone } from './cluster-zone.ts';

@@ -1,11 +1,11 @@
 import { isApiError } from '../apimachinery/api-error.ts';
+import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../lib/logger.ts';
-import { internalIpsOf } from '../network/routes.ts';
 import { className, controllerName, isOurs, servingLabel } from './ingress-class.ts';
 
 const balsaClass: IngressClass = {

@@ -1,16 +1,16 @@
+import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { AddressPool, fullPrefix } from '../lib/address-pool.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { internalIpsOf } from '../network/routes.ts';
-import { uplinkOf } from '../network/uplink.ts';
-import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { isNetlinkError, loadNetlink, type Netlink } from '../netlink/netlink.ts';
+import { uplinkOf } from '../netlink/uplink.ts';
+import { virtualAddress } from '../netlink/virtual-address.ts';
 import { announcingNode, candidatesFor, eligibleNodes, endpointNodes, succession } from './announcing-node.ts';
 import { addressesOf, wantsAddress } from './load-balancer-class.ts';
 import { PeerHealth } from './peer-health.ts';
-import { virtualAddress } from './virtual-address.ts';
 
 export interface AnnouncerOptions {
   /** Acts as `system:kube-proxy`. */

@@ -3,12 +3,12 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { IptablesCommands, isMissingProgram } from '../proxy/iptables/commands.ts';
-import { pollLegacyTables } from '../proxy/iptables/legacy-tables.ts';
-import { hasJump, parseRule, parseSavedTable, type SavedTable } from '../proxy/iptables/saved-table.ts';
-import { touchesTable, watchKernel } from '../proxy/kernel-watch.ts';
-import type { Netlink } from '../proxy/netlink.ts';
-import type { IpFamily } from '../proxy/service-rules.ts';
+import type { IpFamily } from '../netlink/ip-families.ts';
+import { IptablesCommands, isMissingProgram } from '../netlink/iptables/commands.ts';
+import { pollLegacyTables } from '../netlink/iptables/legacy-tables.ts';
+import { hasJump, parseRule, parseSavedTable, type SavedTable } from '../netlink/iptables/saved-table.ts';
+import { touchesTable, watchKernel } from '../netlink/kernel-watch.ts';
+import type { Netlink } from '../netlink/netlink.ts';
 import { cniVersion, networkName, portmapPlugin } from './cni-config.ts';
 import { type PodAttachment, readPodAttachments } from './pod-attachments.ts';
 

@@ -1,4 +1,4 @@
-import { elementFlags } from '../proxy/nftables/expressions.ts';
+import { elementFlags } from '../netlink/nftables/expressions.ts';
 
 /** Addresses from first to last, both included, in network order. */
 export interface AddressRange {

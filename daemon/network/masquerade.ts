@@ -1,7 +1,13 @@
 import { type Prefix, parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
-import { ipFamilies } from '../proxy/ip-families.ts';
-import { touchesTable } from '../proxy/kernel-watch.ts';
-import type { KernelEvent, Netlink, NftablesExpression, NftablesFamily, NftablesOperation } from '../proxy/netlink.ts';
+import { ipFamilies } from '../netlink/ip-families.ts';
+import { touchesTable } from '../netlink/kernel-watch.ts';
+import type {
+  KernelEvent,
+  Netlink,
+  NftablesExpression,
+  NftablesFamily,
+  NftablesOperation,
+} from '../netlink/netlink.ts';
 import {
   accept,
   concatenatedType,
@@ -13,8 +19,8 @@ import {
   priorities,
   setFlags,
   verdict,
-} from '../proxy/nftables/expressions.ts';
-import { PacketFields } from '../proxy/nftables/packet-fields.ts';
+} from '../netlink/nftables/expressions.ts';
+import { PacketFields } from '../netlink/nftables/packet-fields.ts';
 import { intervalElements } from './intervals.ts';
 
 export const tableName = 'balsa-network';

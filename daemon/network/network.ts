@@ -1,3 +1,4 @@
+import { internalIpsOf, podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -6,8 +7,12 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { watchKernel } from '../proxy/kernel-watch.ts';
-import { type KernelEvent, loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { watchKernel } from '../netlink/kernel-watch.ts';
+import { type KernelEvent, loadNetlink, type Netlink } from '../netlink/netlink.ts';
+import { removeServiceLink } from '../netlink/service-address.ts';
+import { applySysctls, differingSysctls, forwardingSysctls, type Sysctls } from '../netlink/sysctls.ts';
+import { isOnLink, uplinkOf } from '../netlink/uplink.ts';
+import { vxlanOverhead } from '../netlink/vxlan.ts';
 import { ipamDirOf, writeCniConfig } from './cni-config.ts';
 import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { keepHostPorts } from './host-ports.ts';
@@ -16,10 +21,7 @@ import { describeOverlaps, findOverlaps } from './overlap.ts';
 import { readPodAttachments } from './pod-attachments.ts';
 import { restorePodLinks } from './pod-links.ts';
 import { removeNetworkPolicy } from './policy/network-policy.ts';
-import { internalIpsOf, peersOf, podCidrsOf, removeRoutes, syncRoutes, vxlanOverhead } from './routes.ts';
-import { removeServiceLink } from './service-address.ts';
-import { applySysctls, differingSysctls, forwardingSysctls, type Sysctls } from './sysctls.ts';
-import { isOnLink, uplinkOf } from './uplink.ts';
+import { peersOf, removeRoutes, syncRoutes } from './routes.ts';
 
 export interface NetworkOptions {
   readonly client: ApiClient;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import type { Link, Route } from '../proxy/netlink.ts';
+import type { Link, Route } from '../netlink/netlink.ts';
 import { findOverlaps } from './overlap.ts';
 
 const links = [

@@ -1,6 +1,6 @@
 import { parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
-import type { Link, Route } from '../proxy/netlink.ts';
-import { routeProtocol } from './route-changes.ts';
+import type { Link, Route } from '../netlink/netlink.ts';
+import { routeProtocol } from '../netlink/route-changes.ts';
 
 export interface ClusterRanges {
   readonly podCidrs: readonly string[];

@@ -1,6 +1,6 @@
-import { isNetlinkError, type Netlink } from '../proxy/netlink.ts';
+import { isNetlinkError, type Netlink } from '../netlink/netlink.ts';
+import { mainTable } from '../netlink/route-changes.ts';
 import type { PodAttachment } from './pod-attachments.ts';
-import { mainTable } from './route-changes.ts';
 
 /** `RTPROT_BOOT`, as on the routes that the CNI plugin writes. */
 const pluginProtocol = 3;

@@ -1,30 +1,15 @@
 import { createHash } from 'node:crypto';
+import { internalIpsOf, podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { parsePrefix } from '../lib/ip-prefix.ts';
-import { isNetlinkError, type Link, type Netlink, type RouteChange } from '../proxy/netlink.ts';
-import { applyRouteChanges, routeProtocol } from './route-changes.ts';
-import { serviceLinkName } from './service-address.ts';
-import { isOnLink, type Uplink } from './uplink.ts';
+import { isNetlinkError, type Link, type Netlink, type RouteChange } from '../netlink/netlink.ts';
+import { applyRouteChanges, routeProtocol } from '../netlink/route-changes.ts';
+import { serviceLinkName } from '../netlink/service-address.ts';
+import { isOnLink, type Uplink } from '../netlink/uplink.ts';
+import { vxlanOverhead, vxlanPort } from '../netlink/vxlan.ts';
 
 const vxlanName = 'balsa-vxlan';
 const vxlanId = 1;
-/** The kernel's own default, which the field uses for pod networks; IANA's 4789 is often taken by the fabric below. */
-export const vxlanPort = 8472;
-/** Outer Ethernet, IPv4, UDP and VXLAN headers. */
-export const vxlanOverhead = 50;
-
-export function podCidrsOf(node: Node): string[] {
-  const cidrs = node.spec?.podCIDRs ?? [];
-  if (cidrs.length > 0) return cidrs;
-  return node.spec?.podCIDR === undefined || node.spec.podCIDR === '' ? [] : [node.spec.podCIDR];
-}
-
-export function internalIpsOf(node: Node): string[] {
-  return (node.status?.addresses ?? [])
-    .filter((address) => address.type === 'InternalIP')
-    .map((address) => address.address);
-}
-
 export interface RoutesOptions {
   readonly netlink: Netlink;
   readonly own: Node;

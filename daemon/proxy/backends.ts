@@ -1,7 +1,7 @@
 import type { Logger } from '../lib/logger.ts';
+import { isNetlinkError, type Netlink } from '../netlink/netlink.ts';
 import { IptablesBackend } from './iptables/iptables-backend.ts';
 import { IpvsBackend } from './ipvs/ipvs-backend.ts';
-import { isNetlinkError, type Netlink } from './netlink.ts';
 import { NftablesBackend } from './nftables/nftables-backend.ts';
 import type { RuleBackend } from './service-rules.ts';
 

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import type { Config } from '../config/config.ts';
 import { formatIp, IpRange, parseIp } from '../lib/ip-range.ts';
-import { vxlanPort } from '../network/routes.ts';
+import { vxlanPort } from '../netlink/vxlan.ts';
 import type { ServicePortRule } from './service-rules.ts';
 
 /** What the cluster itself needs, and no Service may capture. Ports are written as `6443/TCP`. */

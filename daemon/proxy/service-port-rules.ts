@@ -1,7 +1,9 @@
 import { isIP } from 'node:net';
 import type { Service, ServicePort } from '../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import type { HealthCheck, IpFamily, Protocol, RuleEndpoint, ServicePortRule } from './service-rules.ts';
+import type { IpFamily } from '../netlink/ip-families.ts';
+import type { Protocol } from '../netlink/protocols.ts';
+import type { HealthCheck, RuleEndpoint, ServicePortRule } from './service-rules.ts';
 
 /** What the node itself contributes to the rules. */
 export interface NodeTopology {

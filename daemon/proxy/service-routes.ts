@@ -1,6 +1,6 @@
-import { applyRouteChanges, routeProtocol } from '../network/route-changes.ts';
-import { ensureServiceLink, serviceLinkName } from '../network/service-address.ts';
-import type { KernelEvent, Netlink, RouteChange } from './netlink.ts';
+import type { KernelEvent, Netlink, RouteChange } from '../netlink/netlink.ts';
+import { applyRouteChanges, routeProtocol } from '../netlink/route-changes.ts';
+import { ensureServiceLink, serviceLinkName } from '../netlink/service-address.ts';
 import type { ServiceRules } from './service-rules.ts';
 
 /**

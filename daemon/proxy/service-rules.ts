@@ -1,4 +1,6 @@
-import type { KernelEvent } from './netlink.ts';
+import type { IpFamily } from '../netlink/ip-families.ts';
+import type { KernelEvent } from '../netlink/netlink.ts';
+import type { Protocol } from '../netlink/protocols.ts';
 
 /**
  * What the kernel of one node should do for Services: the desired state that every `RuleBackend` programs. Plain data in
@@ -9,9 +11,6 @@ export interface ServiceRules {
   /** By `namespace/name:port name/PROTOCOL/family`. */
   readonly ports: ReadonlyMap<string, ServicePortRule>;
 }
-
-export type IpFamily = 'ip' | 'ip6';
-export type Protocol = 'TCP' | 'UDP' | 'SCTP';
 
 export interface RuleEndpoint {
   readonly ip: string;

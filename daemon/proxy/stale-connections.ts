@@ -1,5 +1,6 @@
-import type { ConntrackTuple, Netlink } from './netlink.ts';
-import type { IpFamily, ServicePortRule, ServiceRules } from './service-rules.ts';
+import type { IpFamily } from '../netlink/ip-families.ts';
+import type { ConntrackTuple, Netlink } from '../netlink/netlink.ts';
+import type { ServicePortRule, ServiceRules } from './service-rules.ts';
 
 const udp = 17;
 

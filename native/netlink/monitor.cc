@@ -19,7 +19,7 @@ namespace balsa::netlink {
 
 namespace {
 
-// Kind and name of each event, as `KernelEvent` in daemon/proxy/netlink.ts has them.
+// Kind and name of each event, as `KernelEvent` in daemon/netlink/netlink.ts has them.
 using Events = std::set<std::pair<std::string, std::string>>;
 
 constexpr int kSocketBuffer = 2 * 1024 * 1024;

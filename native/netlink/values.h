@@ -13,7 +13,7 @@
 namespace balsa::netlink {
 
 // Properties of one JavaScript object. A missing or mistyped property yields the default: the typed binding
-// (daemon/proxy/netlink.ts) is the only caller.
+// (daemon/netlink/netlink.ts) is the only caller.
 class Properties {
  public:
   explicit Properties(Napi::Object object) : object_(object) {}

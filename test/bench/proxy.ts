@@ -1,8 +1,8 @@
 // What Services cost: to write them to the kernel, to change one, and to connect through one when there are many. The peer is kube-proxy's
 // way: its chains, by iptables-restore (our own iptables backend), with the legacy and the nf_tables kernel side.
 import { pino } from 'pino';
+import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { IptablesBackend } from '../../daemon/proxy/iptables/iptables-backend.ts';
-import { loadNetlink } from '../../daemon/proxy/netlink.ts';
 import { NftablesBackend } from '../../daemon/proxy/nftables/nftables-backend.ts';
 import { serviceRules } from '../../daemon/proxy/service-port-rules.ts';
 import type { RuleBackend, ServicePortRule, ServiceRules } from '../../daemon/proxy/service-rules.ts';

@@ -15,7 +15,7 @@ t.teardown(() => {
   wires.destroy();
 });
 
-const netlinkModule = fileURLToPath(new URL('../../daemon/proxy/netlink.ts', import.meta.url));
+const netlinkModule = fileURLToPath(new URL('../../daemon/netlink/netlink.ts', import.meta.url));
 /** Calls netlink on a host. */
 const netlink = (
   host: typeof client,

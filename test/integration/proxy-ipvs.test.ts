@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import t from 'tap';
+import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { IpvsBackend } from '../../daemon/proxy/ipvs/ipvs-backend.ts';
-import { loadNetlink } from '../../daemon/proxy/netlink.ts';
 import { Lab, nodeIp, podCidr, podCidr6, run } from './network-lab/lab.ts';
 import { inPrivateNetwork } from './network-lab/private-network.ts';
 import { proxyContract } from './network-lab/proxy-contract.ts';

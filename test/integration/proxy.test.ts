@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { pino } from 'pino';
 import t from 'tap';
+import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { IptablesBackend } from '../../daemon/proxy/iptables/iptables-backend.ts';
-import { loadNetlink } from '../../daemon/proxy/netlink.ts';
 import { NftablesBackend } from '../../daemon/proxy/nftables/nftables-backend.ts';
 import { rulesOf, type ServiceFixture } from './network-lab/fixtures.ts';
 import { Lab, nodeIp, podCidr, podCidr6, run } from './network-lab/lab.ts';

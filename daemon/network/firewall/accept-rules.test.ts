@@ -1,5 +1,5 @@
 import t from 'tap';
-import { parseSavedTable } from '../../proxy/iptables/saved-table.ts';
+import { parseSavedTable } from '../../netlink/iptables/saved-table.ts';
 import { acceptRules, deniesByDefault, installLines, removeLines } from './accept-rules.ts';
 
 const rules = acceptRules('10.244.0.0/16', []);

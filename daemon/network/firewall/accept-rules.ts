@@ -1,6 +1,6 @@
-import { parseRule, type SavedTable } from '../../proxy/iptables/saved-table.ts';
-import { masqueradeMark } from '../../proxy/nftables/packet-fields.ts';
-import { vxlanPort } from '../routes.ts';
+import { parseRule, type SavedTable } from '../../netlink/iptables/saved-table.ts';
+import { masqueradeMark } from '../../netlink/nftables/packet-fields.ts';
+import { vxlanPort } from '../../netlink/vxlan.ts';
 
 export const builtInChains = ['INPUT', 'FORWARD', 'OUTPUT'] as const;
 export type BuiltInChain = (typeof builtInChains)[number];

@@ -1,8 +1,8 @@
-import { ipFamilies } from '../../proxy/ip-families.ts';
-import { IptablesCommands } from '../../proxy/iptables/commands.ts';
-import { hasLegacyTable } from '../../proxy/iptables/legacy-tables.ts';
-import type { Netlink } from '../../proxy/netlink.ts';
-import type { IpFamily } from '../../proxy/service-rules.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import { ipFamilies } from '../../netlink/ip-families.ts';
+import { IptablesCommands } from '../../netlink/iptables/commands.ts';
+import { hasLegacyTable } from '../../netlink/iptables/legacy-tables.ts';
+import type { Netlink } from '../../netlink/netlink.ts';
 
 /** A filter table of iptables. A host may have one of each variant, and a packet has to pass both. */
 export interface FilterTable {

@@ -1,10 +1,10 @@
 import type { Logger } from '../../lib/logger.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
-import type { IptablesCommands } from '../../proxy/iptables/commands.ts';
-import { pollLegacyTables } from '../../proxy/iptables/legacy-tables.ts';
-import { parseSavedTable, type SavedTable } from '../../proxy/iptables/saved-table.ts';
-import { touchesTable, watchKernel } from '../../proxy/kernel-watch.ts';
-import type { Netlink } from '../../proxy/netlink.ts';
+import type { IptablesCommands } from '../../netlink/iptables/commands.ts';
+import { pollLegacyTables } from '../../netlink/iptables/legacy-tables.ts';
+import { parseSavedTable, type SavedTable } from '../../netlink/iptables/saved-table.ts';
+import { touchesTable, watchKernel } from '../../netlink/kernel-watch.ts';
+import type { Netlink } from '../../netlink/netlink.ts';
 import { acceptRules, installLines, removeLines } from './accept-rules.ts';
 import { findFilterTables } from './filter-tables.ts';
 import { findBlockingFirewalls } from './nftables-firewalls.ts';

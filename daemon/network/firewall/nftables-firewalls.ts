@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { parsePrefix, prefixContains } from '../../lib/ip-prefix.ts';
-import { isMissingProgram } from '../../proxy/iptables/commands.ts';
-import { vxlanPort } from '../routes.ts';
+import { isMissingProgram } from '../../netlink/iptables/commands.ts';
+import { vxlanPort } from '../../netlink/vxlan.ts';
 
 /** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */
 export interface BlockingFirewall {

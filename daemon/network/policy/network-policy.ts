@@ -5,9 +5,9 @@ import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
-import { ipFamilies } from '../../proxy/ip-families.ts';
-import { touchesTable, watchKernel } from '../../proxy/kernel-watch.ts';
-import { loadNetlink, type Netlink } from '../../proxy/netlink.ts';
+import { ipFamilies } from '../../netlink/ip-families.ts';
+import { touchesTable, watchKernel } from '../../netlink/kernel-watch.ts';
+import { loadNetlink, type Netlink } from '../../netlink/netlink.ts';
 import { policyRules } from './policy-rules.ts';
 import { PolicyTable, tableName } from './policy-table.ts';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { addressBytes, parsePrefix } from '../../lib/ip-prefix.ts';
-import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } from '../../proxy/netlink.ts';
-import { protocolNumbers } from '../../proxy/nftables/elements.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } from '../../netlink/netlink.ts';
 import {
   accept,
   anyBit,
@@ -20,9 +20,10 @@ import {
   setFlags,
   verdict,
   verdictType,
-} from '../../proxy/nftables/expressions.ts';
-import { PacketFields } from '../../proxy/nftables/packet-fields.ts';
-import type { IpFamily, Protocol } from '../../proxy/service-rules.ts';
+} from '../../netlink/nftables/expressions.ts';
+import { PacketFields } from '../../netlink/nftables/packet-fields.ts';
+import type { Protocol } from '../../netlink/protocols.ts';
+import { protocolNumbers } from '../../netlink/protocols.ts';
 import { type AddressRange, intervalElements, subtractRanges } from '../intervals.ts';
 import type { Direction, DirectionRules, IpBlock, PolicyRule, PolicyRules, PortRange } from './policy-rules.ts';
 

@@ -1,11 +1,6 @@
 import { createHash } from 'node:crypto';
-import {
-  externalEndpoints,
-  type IpFamily,
-  internalEndpoints,
-  type RuleEndpoint,
-  type ServicePortRule,
-} from '../service-rules.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 
 /** Chains of one table with their rules, as `iptables-restore` reads them. */
 export type TableRules = Map<string, string[]>;

@@ -1,12 +1,13 @@
 import type { Logger } from '../../lib/logger.ts';
-import { ipFamilies } from '../ip-families.ts';
-import { touchesTable } from '../kernel-watch.ts';
-import { type KernelEvent, loadNetlink, type Netlink } from '../netlink.ts';
-import type { Applied, IpFamily, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import { ipFamilies } from '../../netlink/ip-families.ts';
+import { IptablesCommands, type IptablesVariant } from '../../netlink/iptables/commands.ts';
+import { pollLegacyTables } from '../../netlink/iptables/legacy-tables.ts';
+import { hasJump, parseSavedTable } from '../../netlink/iptables/saved-table.ts';
+import { touchesTable } from '../../netlink/kernel-watch.ts';
+import { type KernelEvent, loadNetlink, type Netlink } from '../../netlink/netlink.ts';
+import type { Applied, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { type IptablesRules, iptablesRules, jumps, type TableRules } from './chains.ts';
-import { IptablesCommands, type IptablesVariant } from './commands.ts';
-import { pollLegacyTables } from './legacy-tables.ts';
-import { hasJump, parseSavedTable } from './saved-table.ts';
 
 export interface IptablesOptions {
   readonly netlink?: Netlink;

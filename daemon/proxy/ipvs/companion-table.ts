@@ -1,5 +1,6 @@
 import { addressBytes, type Prefix, parsePrefix } from '../../lib/ip-prefix.ts';
-import type { Netlink, NftablesExpression, NftablesOperation } from '../netlink.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import type { Netlink, NftablesExpression, NftablesOperation } from '../../netlink/netlink.ts';
 import {
   anyBit,
   concatenatedType,
@@ -17,9 +18,8 @@ import {
   rejectPortUnreachable,
   setFlags,
   verdict,
-} from '../nftables/expressions.ts';
-import { markForMasquerade, masqueradeMark, PacketFields } from '../nftables/packet-fields.ts';
-import type { IpFamily } from '../service-rules.ts';
+} from '../../netlink/nftables/expressions.ts';
+import { markForMasquerade, masqueradeMark, PacketFields } from '../../netlink/nftables/packet-fields.ts';
 import type { FrontendPolicy, IpvsRules } from './virtual-services.ts';
 
 export const tableName = 'balsa-ipvs';

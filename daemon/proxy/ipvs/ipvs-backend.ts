@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { parsePrefix } from '../../lib/ip-prefix.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { applySysctls, differingSysctls, type Sysctls } from '../../network/sysctls.ts';
-import { ipFamilies } from '../ip-families.ts';
-import { touchesTable } from '../kernel-watch.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import { ipFamilies } from '../../netlink/ip-families.ts';
+import { touchesTable } from '../../netlink/kernel-watch.ts';
 import {
   type IpvsChange,
   type IpvsService,
@@ -11,8 +11,9 @@ import {
   isNetlinkError,
   type KernelEvent,
   type Netlink,
-} from '../netlink.ts';
-import type { Applied, IpFamily, RuleBackend, ServiceRules } from '../service-rules.ts';
+} from '../../netlink/netlink.ts';
+import { applySysctls, differingSysctls, type Sysctls } from '../../netlink/sysctls.ts';
+import type { Applied, RuleBackend, ServiceRules } from '../service-rules.ts';
 import { CompanionTable, tableName } from './companion-table.ts';
 import { type IpvsRules, ipvsRules, type VirtualService } from './virtual-services.ts';
 

@@ -1,11 +1,6 @@
-import { protocolNumbers } from '../nftables/elements.ts';
-import {
-  externalEndpoints,
-  type IpFamily,
-  internalEndpoints,
-  type RuleEndpoint,
-  type ServicePortRule,
-} from '../service-rules.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import { protocolNumbers } from '../../netlink/protocols.ts';
+import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 
 /** One address and port of the kernel's table of virtual services. */
 export interface VirtualService {

@@ -1,12 +1,7 @@
 import { addressBytes, parsePrefix, prefixContains } from '../../lib/ip-prefix.ts';
-import {
-  externalEndpoints,
-  internalEndpoints,
-  type Protocol,
-  type RuleEndpoint,
-  type ServicePortRule,
-} from '../service-rules.ts';
-import { hostOrder } from './expressions.ts';
+import { hostOrder } from '../../netlink/nftables/expressions.ts';
+import { type Protocol, protocolNumbers } from '../../netlink/protocols.ts';
+import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 import {
   chooseChain,
   externalChain,
@@ -30,8 +25,6 @@ export interface Element {
    */
   readonly frontend: string;
 }
-
-export const protocolNumbers: Readonly<Record<Protocol, number>> = { TCP: 6, UDP: 17, SCTP: 132 };
 
 /** Everything one rule puts into the table of its family. */
 export function elementsOf(rule: ServicePortRule, nodeIps: readonly string[]): Element[] {

@@ -1,6 +1,6 @@
 import { type Prefix, parsePrefix } from '../../lib/ip-prefix.ts';
-import type { NftablesExpression, NftablesOperation, NftablesVerdict } from '../netlink.ts';
-import type { IpFamily } from '../service-rules.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import type { NftablesExpression, NftablesOperation, NftablesVerdict } from '../../netlink/netlink.ts';
 import {
   anyBit,
   bitwise,
@@ -28,8 +28,8 @@ import {
   storeMeta,
   verdict,
   verdictType,
-} from './expressions.ts';
-import { masqueradeMark, PacketFields } from './packet-fields.ts';
+} from '../../netlink/nftables/expressions.ts';
+import { masqueradeMark, PacketFields } from '../../netlink/nftables/packet-fields.ts';
 import { ServiceChains } from './service-chains.ts';
 import { type SetName, tableName } from './table.ts';
 

@@ -1,15 +1,16 @@
 import { parsePrefix } from '../../lib/ip-prefix.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { ipFamilies } from '../ip-families.ts';
-import { touchesTable } from '../kernel-watch.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import { ipFamilies } from '../../netlink/ip-families.ts';
+import { touchesTable } from '../../netlink/kernel-watch.ts';
 import {
   isNetlinkError,
   type KernelEvent,
   type Netlink,
   type NftablesElements,
   type NftablesOperation,
-} from '../netlink.ts';
-import type { Applied, IpFamily, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
+} from '../../netlink/netlink.ts';
+import type { Applied, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { affinityTargets } from './elements.ts';
 import { Layout } from './layout.ts';
 import { type SetName, tableName } from './table.ts';

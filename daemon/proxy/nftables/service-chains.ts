@@ -1,6 +1,6 @@
 import type { Prefix } from '../../lib/ip-prefix.ts';
-import type { NftablesExpression, NftablesOperation } from '../netlink.ts';
-import type { IpFamily } from '../service-rules.ts';
+import type { IpFamily } from '../../netlink/ip-families.ts';
+import type { NftablesExpression, NftablesOperation } from '../../netlink/netlink.ts';
 import {
   destinationNat,
   firstRegister,
@@ -11,8 +11,8 @@ import {
   random,
   update,
   verdict,
-} from './expressions.ts';
-import { markForMasquerade, PacketFields } from './packet-fields.ts';
+} from '../../netlink/nftables/expressions.ts';
+import { markForMasquerade, PacketFields } from '../../netlink/nftables/packet-fields.ts';
 import { type SetName, tableName } from './table.ts';
 
 const none = 'none';

@@ -1,4 +1,4 @@
-import type { NftablesOperation } from '../netlink.ts';
+import type { NftablesOperation } from '../../netlink/netlink.ts';
 import type { ServicePortRule } from '../service-rules.ts';
 import { type Element, elementsOf } from './elements.ts';
 import { type Layout, verdictOf } from './layout.ts';

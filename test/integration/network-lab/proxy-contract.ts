@@ -1,5 +1,5 @@
 import type { Test } from 'tap';
-import type { Netlink } from '../../../daemon/proxy/netlink.ts';
+import type { Netlink } from '../../../daemon/netlink/netlink.ts';
 import type { RuleBackend, ServiceRules } from '../../../daemon/proxy/service-rules.ts';
 import { forgetStaleConnections } from '../../../daemon/proxy/stale-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';

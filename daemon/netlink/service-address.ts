@@ -1,7 +1,7 @@
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { watchKernel } from '../proxy/kernel-watch.ts';
-import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { watchKernel } from './kernel-watch.ts';
+import { isNetlinkError, loadNetlink, type Netlink } from './netlink.ts';
 
 /** Holds addresses of Services that this node answers itself, such as the cluster DNS. */
 export const serviceLinkName = 'balsa-services';

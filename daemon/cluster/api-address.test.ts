@@ -1,6 +1,6 @@
 import t from 'tap';
 import { createLogger } from '../lib/logger.ts';
-import type { Netlink } from '../proxy/netlink.ts';
+import type { Netlink } from '../netlink/netlink.ts';
 import { holdApiAddress } from './api-address.ts';
 
 const own = { index: 2, address: '10.0.0.1', prefixLength: 24 };

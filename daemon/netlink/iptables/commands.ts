@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import type { IpFamily } from '../service-rules.ts';
+import type { IpFamily } from '../ip-families.ts';
 
 /** Which implementation: the host's default, or one by name. */
 export type IptablesVariant = '' | 'nft' | 'legacy';

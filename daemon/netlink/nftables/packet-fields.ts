@@ -1,6 +1,6 @@
 import type { Prefix } from '../../lib/ip-prefix.ts';
+import type { IpFamily } from '../ip-families.ts';
 import type { NftablesExpression } from '../netlink.ts';
-import type { IpFamily } from '../service-rules.ts';
 import {
   bitwise,
   compare,

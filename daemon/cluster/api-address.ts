@@ -1,10 +1,10 @@
 import { fullPrefix } from '../lib/address-pool.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { uplinkOf } from '../network/uplink.ts';
-import { isNetlinkError, loadNetlink, type Netlink } from '../proxy/netlink.ts';
+import { isNetlinkError, loadNetlink, type Netlink } from '../netlink/netlink.ts';
+import { uplinkOf } from '../netlink/uplink.ts';
+import { virtualAddress } from '../netlink/virtual-address.ts';
 import type { Store } from '../store/store.ts';
-import { virtualAddress } from './virtual-address.ts';
 
 /** How often the address is announced again: a neighbour may have missed it, or heard another server meanwhile. */
 const repeatMs = 1000;

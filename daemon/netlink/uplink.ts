@@ -1,5 +1,5 @@
 import { type Prefix, parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
-import type { Netlink } from '../proxy/netlink.ts';
+import type { Netlink } from './netlink.ts';
 import { mainTable } from './route-changes.ts';
 
 /** The link that leads to the other nodes. */

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
+import type { IpFamily } from '../ip-families.ts';
 import { ipFamilies } from '../ip-families.ts';
 import type { Netlink } from '../netlink.ts';
-import type { IpFamily } from '../service-rules.ts';
 
 /** Whether iptables-legacy has the table. Unlike its programs, asking this way does not create it. */
 export async function hasLegacyTable(family: IpFamily, table: string): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { isNetlinkError, type Netlink, type RouteChange } from '../proxy/netlink.ts';
+import { isNetlinkError, type Netlink, type RouteChange } from './netlink.ts';
 
 /** `RTPROT_*` value that marks routes as ours: those of others are never touched. */
 export const routeProtocol = 98;

@@ -1,5 +1,5 @@
 import { fullPrefix } from '../lib/address-pool.ts';
-import type { AddressChange } from '../proxy/netlink.ts';
+import type { AddressChange } from './netlink.ts';
 
 /**
  * An address that moves between nodes, marked so that nobody takes it for this node's own: `os.networkInterfaces()` lists an
