@@ -1,4 +1,4 @@
-import { compileJsonPath } from '../daemon/api/customresources/json-path.ts';
+import { compileJsonPath } from '../daemon/apimachinery/json-path.ts';
 import { UsageError } from './usage-error.ts';
 
 type Part =

@@ -1,4 +1,5 @@
-import type { ApiClient, Identity } from './client/api-client.ts';
+import type { Identity } from './apimachinery/identity.ts';
+import type { ApiClient } from './client/api-client.ts';
 import { createHttpsClient } from './client/https-client.ts';
 import { openAgentPki } from './cluster/join/agent-pki.ts';
 import { followBelonging } from './cluster/join/belonging.ts';

@@ -1,6 +1,6 @@
 // node scripts/distil-go-types.mjs <directory with k8s.io/>: writes daemon/apimachinery/go-types.json, the facts of Kubernetes' Go types
 // that its published schema lacks. Run it when kubernetes-api.json is of a new version. Debian has the sources in /usr/share/gocode/src:
-// golang-k8s-{api,apimachinery,apiextensions-apiserver}-dev. daemon/api/codec/go-fields.ts says what the marks mean.
+// golang-k8s-{api,apimachinery,apiextensions-apiserver}-dev. daemon/apimachinery/codec/go-fields.ts says what the marks mean.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -66,7 +66,7 @@ export function generateKubernetesTypes() {
       let type = typeOf(facts.t, file.imports, module);
       if (Array.isArray(facts.enum) && facts.enum.length > 0)
         type = facts.enum.map((value) => JSON.stringify(value)).join(' | ');
-      // What Go always writes is null when it is not set, unless it has a zero value (daemon/api/codec/zero-value.ts).
+      // What Go always writes is null when it is not set, unless it has a zero value (daemon/apimachinery/codec/zero-value.ts).
       const hasNoZero = typeof facts.t !== 'string' || facts.t.endsWith('Time');
       if (!required.has(field) && (marks.includes(`*${field}!`) || (hasNoZero && marks.includes(`${field}!`))))
         type += ' | null';

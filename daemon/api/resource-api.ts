@@ -1,7 +1,9 @@
 import { isApiError } from '../apimachinery/api-error.ts';
+import { shapeOfDefinition } from '../apimachinery/codec/value-shape.ts';
+import type { Identity } from '../apimachinery/identity.ts';
 import { apiVersionOf, type KubernetesObject } from '../apimachinery/resource.ts';
 import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';
-import type { Identity, PatchType } from '../client/api-client.ts';
+import type { PatchType } from '../client/api-client.ts';
 import type { AdmissionRequest } from './admission/admission.ts';
 import type { AuthorizerChain } from './authorization/authorizer.ts';
 import type { RbacAuthorizer } from './authorization/rbac.ts';
@@ -14,7 +16,6 @@ import { withManagedFields } from './patch/managers.ts';
 import { applyPatch, reachesManagedFields } from './patch/patch.ts';
 import { resetFieldsOf } from './patch/reset-fields.ts';
 import { refuseMistyped, refuseOtherType } from './patch/typed-patch.ts';
-import { shapeOfDefinition } from './patch/value-shape.ts';
 import { nameMismatch, setNamespace } from './registry/object-metadata.ts';
 import type { Registry } from './registry/registry.ts';
 import type { StoredObject } from './registry/stored-object.ts';

@@ -1,13 +1,6 @@
+import type { Identity } from '../apimachinery/identity.ts';
 import type { KubernetesObject, ObjectList, Resource } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
-
-/** Who a request is made as; what authentication yields (Kubernetes `user.Info`). */
-export interface Identity {
-  readonly name: string;
-  readonly uid?: string;
-  readonly groups: readonly string[];
-  readonly extra?: Readonly<Record<string, readonly string[]>>;
-}
 
 export interface ObjectKey {
   /** Absent for a cluster-scoped resource. */

@@ -1,6 +1,7 @@
 import { applyPatch } from '../api/patch/patch.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import { randomSuffix } from '../apimachinery/hash.ts';
+import type { Identity } from '../apimachinery/identity.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type ObjectList, type Resource } from '../apimachinery/resource.ts';
 import type { Binding, Pod } from '../apimachinery/types/core-v1.ts';
@@ -10,7 +11,6 @@ import type {
   ApiClient,
   DeleteOptions,
   GetOptions,
-  Identity,
   ListOptions,
   ObjectKey,
   PatchOptions,

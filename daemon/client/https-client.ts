@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ClientHttp2Stream } from 'node:http2';
 import { ApiError, apiError, type StatusReason, statusReasons } from '../apimachinery/api-error.ts';
+import type { Identity } from '../apimachinery/identity.ts';
 import { type KubernetesObject, type ObjectList, type Resource, withItemTypes } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -8,7 +9,6 @@ import type {
   ApiClient,
   DeleteOptions,
   GetOptions,
-  Identity,
   ListOptions,
   ObjectKey,
   PatchOptions,

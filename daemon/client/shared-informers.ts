@@ -1,12 +1,12 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
+import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from './informer.ts';
-import { isUnreadableError } from './unreadable.ts';
 
 export interface SharedInformersOptions {
   readonly clock?: Clock;

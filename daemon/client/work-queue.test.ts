@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
+import { storageLimitCause } from '../apimachinery/storage-limit-error.ts';
 import { ManualClock } from '../lib/clock.ts';
-import { storageLimitCause } from './storage-limit.ts';
 import { createWorkQueue } from './work-queue.ts';
 
 /** Lets everything that is ready to run do so. */

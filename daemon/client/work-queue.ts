@@ -1,9 +1,9 @@
 import { Counter, Gauge, Histogram } from 'prom-client';
 import { isApiError } from '../apimachinery/api-error.ts';
+import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
-import { isStorageLimitError } from './storage-limit.ts';
 
 /**
  * A queue of keys with client-go's guarantees: a key is handled by one worker at a time, a key added while it is handled

@@ -1,4 +1,5 @@
 import { isApiError } from '../apimachinery/api-error.ts';
+import { className, controllerName, isOurs, servingLabel } from '../apimachinery/ingress-class.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses, nodes } from '../apimachinery/types/resources.ts';
@@ -6,7 +7,6 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../lib/logger.ts';
-import { className, controllerName, isOurs, servingLabel } from './ingress-class.ts';
 
 const balsaClass: IngressClass = {
   apiVersion: 'networking.k8s.io/v1',

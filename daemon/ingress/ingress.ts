@@ -1,4 +1,5 @@
 import { isConditionTrue } from '../apimachinery/conditions.ts';
+import { isOurs, servingLabel } from '../apimachinery/ingress-class.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
@@ -11,7 +12,6 @@ import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { createAuthority, issue } from '../transport/tls/certificate.ts';
 import { Haproxy } from './haproxy.ts';
-import { isOurs, servingLabel } from './ingress-class.ts';
 import { desiredRouting, type Problem } from './routing.ts';
 import { TlsSecrets } from './tls-secrets.ts';
 

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { isOurs } from '../apimachinery/ingress-class.ts';
 import type { Secret, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { HTTPIngressPath, Ingress, IngressSpec } from '../apimachinery/types/networking-v1.ts';
 import { createAuthority } from '../transport/tls/certificate.ts';
 import { assignSlots, renderHaproxy, slotsFor } from './haproxy-config.ts';
-import { isOurs } from './ingress-class.ts';
 import { desiredRouting, type Routing } from './routing.ts';
 
 let made = 0;

@@ -1,7 +1,7 @@
+import type { HostPort } from '../apimachinery/host-ports.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { own } from '../lib/own-keys.ts';
-import type { HostPort } from './host-ports.ts';
 import { type PodInfo, type Resources, resourcesOf } from './pod-info.ts';
 
 const noLabels: Readonly<Record<string, string>> = Object.freeze({});

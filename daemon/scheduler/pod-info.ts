@@ -1,8 +1,8 @@
 import { heldResources } from '../apimachinery/held-resources.ts';
+import { type HostPort, hostPortsOf, isSidecar } from '../apimachinery/host-ports.ts';
 import { type LabelMatcher, labelSelectorMatcher, matchNothing } from '../apimachinery/label-selector.ts';
 import { milliOf, unitsOf } from '../apimachinery/quantity.ts';
 import type { Pod, PodAffinityTerm, ResourceRequirements } from '../apimachinery/types/core-v1.ts';
-import { type HostPort, hostPortsOf, isSidecar } from './host-ports.ts';
 
 /** Amounts of resources: thousandths of a CPU, bytes, and counts. */
 export interface Resources {

@@ -1,9 +1,9 @@
 // Reads random objects that the official Go client wrote (random/main.go) in both forms, and lets it read ours.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { decodeObject } from '../../daemon/api/codec/decode.ts';
 import { decodeProtobuf, openEnvelope } from '../../daemon/api/codec/protobuf.ts';
 import { encodeObject, protobufDefinition } from '../../daemon/api/protobuf/envelope.ts';
+import { decodeObject } from '../../daemon/apimachinery/codec/decode.ts';
 
 interface Line {
   readonly apiVersion: string;

@@ -1,5 +1,5 @@
-import { isObject } from '../../daemon/api/patch/json-value.ts';
 import type { Answer } from '../../daemon/api/testing-http.ts';
+import { isObject } from '../../daemon/apimachinery/json-value.ts';
 import { rewordings } from './known-differences.ts';
 
 /** What two servers cannot agree on, as it comes from chance, the clock or the count of their writes. */

@@ -1,5 +1,5 @@
-import { definitionOfKind, resourceFacts } from '../../daemon/api/codec/schema.ts';
 import type { Answer } from '../../daemon/api/testing-http.ts';
+import { definitionOfKind, resourceFacts } from '../../daemon/apimachinery/codec/schema.ts';
 import type { Both, Pair } from './pair.ts';
 import { type Sample, samples } from './samples.ts';
 import { titleOf, type Variant, Variants, withVariant } from './variants.ts';

@@ -1,4 +1,4 @@
-import { isObject } from '../../daemon/api/patch/json-value.ts';
+import { isObject } from '../../daemon/apimachinery/json-value.ts';
 
 /** As `/openapi/v2` has it. */
 export interface Schema {

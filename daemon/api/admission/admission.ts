@@ -1,6 +1,6 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
 import { type AdmissionStep, type Timing, timingOf } from './metrics.ts';

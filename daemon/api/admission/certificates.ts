@@ -1,5 +1,5 @@
 // Needed by @peculiar/x509's dependency injection before it is loaded.
-import { equalJson } from '../patch/json-value.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { refusal } from './admission.ts';
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';

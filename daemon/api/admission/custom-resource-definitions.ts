@@ -1,4 +1,4 @@
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
 import type { CustomResources } from '../customresources/custom-resources.ts';
 import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';

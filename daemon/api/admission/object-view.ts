@@ -1,6 +1,6 @@
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
-import { decodeObject } from '../codec/decode.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { scaleKind, scaleOf } from '../subresources/scale-view.ts';
 import type { AdmissionRequest, ObjectKind } from './admission.ts';

@@ -1,10 +1,10 @@
+import type { Identity } from '../../apimachinery/identity.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ClusterRole, ClusterRoleBinding, PolicyRule, RoleRef } from '../../apimachinery/types/rbac-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
 import type { RbacAuthorizer } from '../authorization/rbac.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 

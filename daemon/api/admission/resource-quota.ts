@@ -1,8 +1,8 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { parseQuantity, type Quantity, zeroQuantity } from '../../apimachinery/quantity.ts';
 import { hasPodResources, inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';

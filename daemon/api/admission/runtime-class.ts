@@ -1,9 +1,9 @@
+import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import { own } from '../../lib/own-keys.ts';
-import { sentEmpty } from '../codec/sent-empty.ts';
-import { equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './admission.ts';

@@ -1,8 +1,9 @@
 import type { Agent } from 'node:https';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { withCondition } from '../../apimachinery/conditions.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { APIService, APIServiceCondition } from '../../apimachinery/types/apiregistration-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
@@ -13,7 +14,6 @@ import { getText } from '../http/get-text.ts';
 import { sendText } from '../http/response.ts';
 import { passThrough, passUpgrade } from '../kubelet/pass-through.ts';
 import type { ForeignDocuments, OpenApi } from '../openapi/openapi.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
 import { type ExtensionTarget, locallyAvailable, targetOf, type Unavailable } from './availability.ts';

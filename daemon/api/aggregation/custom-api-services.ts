@@ -1,9 +1,9 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ensure, selfWrite } from '../bootstrap/bootstrap.ts';
 import { customPriorities } from '../discovery/priorities.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { locallyAvailable } from './availability.ts';
 

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { ApiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { isLongRunning, type RequestInfo } from '../http/request-info.ts';

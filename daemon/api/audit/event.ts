@@ -2,10 +2,10 @@
 
 import { isIP } from 'node:net';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { type RequestInfo, selectedResource } from '../http/request-info.ts';
 import type { AuditDecision, AuditStage } from './policy.ts';

@@ -1,5 +1,5 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
-import type { Identity } from '../../client/api-client.ts';
 import { own } from '../../lib/own-keys.ts';
 import type { AuthorizedResource } from '../authorization/authorizer.ts';
 import { type RequestInfo, selectedResource } from '../http/request-info.ts';

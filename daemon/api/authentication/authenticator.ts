@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 
 /** What authentication sees of a request. */
 export interface Credentials {

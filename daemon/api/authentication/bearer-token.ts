@@ -1,5 +1,5 @@
 import { decodeJwt } from 'jose';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { goQuoted } from '../codec/go-value.ts';
 import type { Authenticated, Authenticator, Credentials } from './authenticator.ts';
 

@@ -1,9 +1,10 @@
 import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
+import type { ClientTrust, HeldCertificate } from '../../transport/tls/client-trust.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import {
   type Authenticated,
@@ -24,21 +25,6 @@ const remaining = new Buckets([
 publishHistogram(lifetimes, 'Seconds until the certificates that clients show expire.', () =>
   remaining.samples(lifetimes, {}),
 );
-
-/** Which client certificates are good. Read each time: both may change. */
-export interface ClientTrust {
-  /** PEM, one or more authorities. */
-  readonly clientCa: string;
-  /** Whether the certificate, though it has not expired, is good no more: its node was removed from the cluster. */
-  readonly isRevoked?: (certificate: HeldCertificate) => boolean;
-}
-
-export interface HeldCertificate {
-  /** The node that it was issued to: its organizational unit. */
-  readonly node: string | undefined;
-  /** Milliseconds since 1970. */
-  readonly validFrom: number;
-}
 
 interface ShownCertificate extends HeldCertificate {
   readonly identity: Identity | 'invalid' | undefined;

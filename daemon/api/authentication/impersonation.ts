@@ -1,4 +1,4 @@
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { badRequest } from '../status-errors.ts';
 import { dns1123Label, dns1123Subdomain } from '../validation/names.ts';

@@ -1,10 +1,10 @@
 import { timingSafeEqual } from 'node:crypto';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { legacyClaim, legacyIssuer } from '../../apimachinery/legacy-token.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { isFrom, type TokenSource } from './bearer-token.ts';
 import { type ServiceAccountTokens, serviceAccountIdentity } from './service-account-token.ts';

@@ -1,5 +1,5 @@
 import { decodeJwt, type JWTPayload } from 'jose';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { authenticated, credentialIdKey } from './authenticator.ts';
 import { isFrom, type TokenSource, type TokenUser } from './bearer-token.ts';
 import { type IdTokenIssuer, IdTokenVerifier } from './id-token.ts';

@@ -9,8 +9,8 @@ import {
   jwtVerify,
   SignJWT,
 } from 'jose';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import { authenticated, credentialIdKey } from './authenticator.ts';
 import { isFrom, type TokenSource } from './bearer-token.ts';
 

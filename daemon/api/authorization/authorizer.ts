@@ -1,5 +1,5 @@
 import { selectedValue } from '../../apimachinery/field-selector.ts';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { forbidden } from '../status-errors.ts';
 import { pathSegment } from '../validation/names.ts';
 

@@ -1,5 +1,5 @@
+import { isOurs } from '../../apimachinery/ingress-class.ts';
 import type { Ingress, IngressClass } from '../../apimachinery/types/networking-v1.ts';
-import { isOurs } from '../../ingress/ingress-class.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { CacheOf } from './node-references.ts';
 

@@ -1,3 +1,4 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import type {
   ClusterRole,
   ClusterRoleBinding,
@@ -7,7 +8,6 @@ import type {
   RoleRef,
   Subject,
 } from '../../apimachinery/types/rbac-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { CacheEvent, ResourceCache } from '../registry/resource-cache.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { Attributes, Authorizer, Decision } from './authorizer.ts';

@@ -1,3 +1,4 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { SelfSubjectReview } from '../../apimachinery/types/authentication-v1.ts';
@@ -9,7 +10,6 @@ import type {
   SelfSubjectRulesReview,
   SubjectAccessReview,
 } from '../../apimachinery/types/authorization-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { ResourceApi, VirtualResource } from '../resource-api.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import { type Errors, invalid as invalidField } from '../validation/field-error.ts';

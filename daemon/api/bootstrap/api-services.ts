@@ -1,9 +1,9 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import { locallyAvailable } from '../aggregation/availability.ts';
 import { ownPriorities } from '../discovery/priorities.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
 

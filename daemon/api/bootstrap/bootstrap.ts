@@ -1,11 +1,11 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, withCondition } from '../../apimachinery/conditions.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
-import { isUnreadableError } from '../../client/unreadable.ts';
-import { copyJson } from '../patch/json-value.ts';
+import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import { canonicalCidr } from '../validation/addresses.ts';

@@ -1,3 +1,4 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type {
   ClusterRole,
@@ -16,7 +17,6 @@ import {
   roles,
 } from '../authorization/default-roles.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
@@ -8,7 +9,6 @@ import type { Logger } from '../../lib/logger.ts';
 import { autoUpdateAnnotation, mandatory, suggested } from '../flowcontrol/default-objects.ts';
 import { changesSpec } from '../flowcontrol/priority-and-fairness.ts';
 import { applyServerSide } from '../patch/apply.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { resetFieldsOf } from '../patch/reset-fields.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ensure, selfWrite } from './bootstrap.ts';

@@ -1,9 +1,9 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { setOrDelete } from '../resources/status-separation.ts';
 import { ensure, reconcile } from './bootstrap.ts';

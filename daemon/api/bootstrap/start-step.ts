@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { isUnreadableError } from '../../client/unreadable.ts';
+import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 const retryMs = 500;

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { equalJson } from '../patch/json-value.ts';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
+import { apiFacts } from '../../apimachinery/codec/schema.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
-import { decodeObject } from './decode.ts';
 import { decodeProtobuf } from './protobuf.ts';
-import { apiFacts } from './schema.ts';
 
 /** The client's models alone: the client itself wants a newer Node than this project does. */
 const modelsFile = new URL('../../../node_modules/@kubernetes/client-node/dist/gen/models/all.js', import.meta.url);

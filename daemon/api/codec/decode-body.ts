@@ -1,12 +1,17 @@
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
+import {
+  countKeysInText,
+  duplicateKeys,
+  mostStrictProblems,
+  strictProblems,
+} from '../../apimachinery/codec/duplicate-keys.ts';
+import { definitionOfKind } from '../../apimachinery/codec/schema.ts';
+import { isObject, jsonKind } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
-import { isObject, jsonKind } from '../patch/json-value.ts';
 import type { FieldError } from '../resources/resource-row.ts';
 import { badRequest, invalid } from '../status-errors.ts';
-import { isCustomDefinition } from './custom-definitions.ts';
-import { DecodeError, decodeObject } from './decode.ts';
-import { countKeysInText, duplicateKeys, mostStrictProblems, strictProblems } from './duplicate-keys.ts';
 import { goValue } from './go-value.ts';
-import { definitionOfKind } from './schema.ts';
 
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 

@@ -1,7 +1,7 @@
-import { isObject } from '../patch/json-value.ts';
-import { isCustomDefinition } from './custom-definitions.ts';
-import { goFields } from './go-fields.ts';
-import { definitionOf, type FieldType } from './schema.ts';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { goFields } from '../../apimachinery/codec/go-fields.ts';
+import { definitionOf, type FieldType } from '../../apimachinery/codec/schema.ts';
+import { isObject } from '../../apimachinery/json-value.ts';
 
 /**
  * An object with its fields in the order in which the original writes them: of a built-in kind as its type lists them, of

@@ -1,5 +1,5 @@
-import { type GoField, goFields } from './go-fields.ts';
-import { type Definition, definitionOf, type FieldType } from './schema.ts';
+import { type GoField, goFields } from '../../apimachinery/codec/go-fields.ts';
+import { type Definition, definitionOf, type FieldType } from '../../apimachinery/codec/schema.ts';
 
 /** One field of a message on the wire. */
 export interface WireField {

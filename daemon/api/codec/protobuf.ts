@@ -1,6 +1,6 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import type { FieldType } from '../../apimachinery/codec/schema.ts';
 import { isRawJson, type WireField, wireLayout } from './protobuf-layout.ts';
-import type { FieldType } from './schema.ts';
 
 /** A body that is not the Kubernetes protobuf it says it is. */
 export class ProtobufError extends Error {

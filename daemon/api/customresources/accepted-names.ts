@@ -1,8 +1,8 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionNames,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 
 export interface NameDecision {
   readonly accepted: CustomResourceDefinitionNames;

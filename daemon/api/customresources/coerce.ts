@@ -1,5 +1,5 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { fieldPath, isJsonObject, type JsonSchema, propertySchema, schemasBelow } from './json-schema.ts';
 
 /** Fields that every resource has, whatever its schema says. */

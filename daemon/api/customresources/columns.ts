@@ -1,5 +1,6 @@
 import { humanDuration } from '../../apimachinery/duration.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { compileJsonPath, JsonPathError } from '../../apimachinery/json-path.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type {
@@ -8,7 +9,6 @@ import type {
 } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { Column } from '../resources/resource-row.ts';
 import { nameColumn } from '../table/column.ts';
-import { compileJsonPath, JsonPathError } from './json-path.ts';
 
 const ageDefinition: CustomResourceColumnDefinition = {
   name: 'Age',

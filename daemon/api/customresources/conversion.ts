@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceConversion } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { unexplained } from '../status-errors.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { validateAnnotations, validateLabels } from '../validation/object-meta.ts';

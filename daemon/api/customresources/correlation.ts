@@ -1,6 +1,6 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { isJsonObject, type JsonSchema } from './json-schema.ts';
 
 /**

@@ -1,5 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, withCondition } from '../../apimachinery/conditions.ts';
+import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import type { Resource } from '../../apimachinery/resource.ts';
 import type {
   CustomResourceDefinition,
@@ -8,7 +9,6 @@ import type {
 import type { Logger } from '../../lib/logger.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
-import { copyJson, equalJson } from '../patch/json-value.ts';
 import type { Registry } from '../registry/registry.ts';
 import { selectionOf } from '../registry/selection.ts';
 import type { WriteRequest } from '../registry/write-request.ts';

@@ -1,3 +1,6 @@
+import { customPrefix, setCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { compileJsonPath } from '../../apimachinery/json-path.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type {
   CustomResourceDefinition,
@@ -5,8 +8,6 @@ import type {
 } from '../../apimachinery/types/apiextensions-v1.ts';
 import { compareVersions } from '../../apimachinery/version-order.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
-import { customPrefix, setCustomDefinition } from '../codec/custom-definitions.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { ResourceRow, UpdateStrategy } from '../resources/resource-row.ts';
 import { keepStatus } from '../resources/status-separation.ts';
 import { customFinalizerWarnings } from '../validation/warnings.ts';
@@ -14,7 +15,6 @@ import { applyDefaults, dropNulls, hasDefaults, prune } from './coerce.ts';
 import { customColumns } from './columns.ts';
 import { type Convert, webhookConversion } from './conversion.ts';
 import { customDecoder } from './decode.ts';
-import { compileJsonPath } from './json-path.ts';
 import { type JsonObject, type JsonSchema, schemaOf } from './json-schema.ts';
 import { objectValidation } from './object-validation.ts';
 import { customScale } from './scale.ts';

@@ -1,5 +1,5 @@
+import { type Decoded, DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { type Decoded, DecodeError, decodeObject } from '../codec/decode.ts';
 import { prune } from './coerce.ts';
 import { takeFractions } from './fractions.ts';
 import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';

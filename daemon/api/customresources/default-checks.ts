@@ -1,4 +1,4 @@
-import { equalJson } from '../patch/json-value.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { type Errors, forbidden, invalid } from '../validation/field-error.ts';
 import { prunedCopy } from './coerce.ts';
 import { validateEmbedded } from './embedded-resources.ts';

@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   CustomResourceColumnDefinition,
   CustomResourceDefinition,
@@ -5,7 +6,6 @@ import type {
   CustomResourceSubresourceScale,
   SelectableField,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import {
   duplicate,
   type Errors,

@@ -1,5 +1,5 @@
+import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
-import { DecodeError, decodeObject } from '../codec/decode.ts';
 import { badRequest } from '../status-errors.ts';
 import { isJsonObject, type JsonObject } from './json-schema.ts';
 

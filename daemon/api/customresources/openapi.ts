@@ -1,12 +1,12 @@
+import type { SubresourceFacts } from '../../apimachinery/codec/schema.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionVersion,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { SubresourceFacts } from '../codec/schema.ts';
 import type { CustomGroupVersion } from '../openapi/openapi.ts';
 import type { Flavour, Json } from '../openapi/schemas.ts';
 import type { ServedKind } from '../openapi/served-kinds.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { customVerbs } from './custom-row.ts';
 import { type JsonSchema, schemaOf } from './json-schema.ts';
 

@@ -1,8 +1,8 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
 import { compileGoPattern, patternProblem } from '../cel/go-pattern.ts';
 import { goFloat } from '../codec/go-value.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { type Errors, notSupported, tooMany } from '../validation/field-error.ts';
 import { matchesFormat } from '../validation/formats.ts';
 import type { Correlation } from './correlation.ts';

@@ -1,4 +1,4 @@
-import { type Held, type Shape, type ShapeField, shapeOfDefinition } from '../patch/value-shape.ts';
+import { type Held, type Shape, type ShapeField, shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
 import type { JsonSchema } from './json-schema.ts';
 
 const leaf: Shape = { kind: 'leaf' };

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../patch/json-value.ts';
+import type { JsonObject } from '../../apimachinery/json-value.ts';
 
 interface Former extends JsonObject {
   readonly spec: JsonObject & { readonly versions: JsonObject[]; readonly conversion?: JsonObject };

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { apiFacts, resourceFacts, type SubresourceFacts } from '../../apimachinery/codec/schema.ts';
 import { compareVersions } from '../../apimachinery/version-order.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { apiFacts, resourceFacts, type SubresourceFacts } from '../codec/schema.ts';
 import type { VirtualResource } from '../resource-api.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { customPriorities, ownPriorities, type Priorities } from './priorities.ts';

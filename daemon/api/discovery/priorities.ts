@@ -1,4 +1,4 @@
-import { builtInGroups } from '../codec/schema.ts';
+import { builtInGroups } from '../../apimachinery/codec/schema.ts';
 
 /** As an APIService says them. Clients take the first group that has a resource's name, in its first version. */
 export interface Priorities {

@@ -1,6 +1,6 @@
 import type { Resource } from '../../apimachinery/resource.ts';
 import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
-import { aesCbc, aesGcm, identityTransformer, Keyring, type Transformer } from './transformer.ts';
+import { aesCbc, aesGcm, identityTransformer, Keyring, type Transformer } from '../../store/encryption/transformer.ts';
 
 interface Keys {
   readonly keys?: readonly { readonly name: string; readonly secret: string }[];

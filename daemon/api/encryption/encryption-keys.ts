@@ -1,8 +1,8 @@
 import { readTextFile } from '../../apimachinery/text-file.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { Keyring } from '../../store/encryption/transformer.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { type KeyringFor, parseEncryptionConfiguration } from './configuration.ts';
-import type { Keyring } from './transformer.ts';
 
 /** As often as kube-apiserver looks at the file. */
 const pollMs = 60_000;

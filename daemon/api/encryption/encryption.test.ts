@@ -6,12 +6,12 @@ import t from 'tap';
 import type { Resource } from '../../apimachinery/resource.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { aesCbc, aesGcm, identityTransformer, Keyring } from '../../store/encryption/transformer.ts';
 import { MemoryStore } from '../../store/memory.ts';
 import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';
 import { parseEncryptionConfiguration } from './configuration.ts';
 import { EncryptionKeys } from './encryption-keys.ts';
-import { aesCbc, aesGcm, identityTransformer, Keyring } from './transformer.ts';
 
 const secret = (byte: number) => Buffer.alloc(32, byte);
 const encoded = (byte: number) => secret(byte).toString('base64');

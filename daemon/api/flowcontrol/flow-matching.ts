@@ -1,10 +1,10 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import type {
   FlowSchema,
   NonResourcePolicyRule,
   ResourcePolicyRule,
   Subject,
 } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { RequestInfo, ResourceRequest } from '../http/request-info.ts';
 
 const holds = (list: readonly string[] | null | undefined, value: string): boolean =>

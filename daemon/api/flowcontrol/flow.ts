@@ -1,4 +1,4 @@
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import type { RequestInfo } from '../http/request-info.ts';
 import type { PriorityLevel } from './priority-level.ts';

@@ -1,5 +1,5 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { RequestInfo } from '../http/request-info.ts';
 import type { CacheEvent, ResourceCache } from '../registry/resource-cache.ts';
 import { mandatory } from './default-objects.ts';

@@ -1,9 +1,10 @@
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
 import { parseExact } from '../../apimachinery/exact-json.ts';
+import { maxDepth } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { decodeUtf16 } from '../../apimachinery/text-file.ts';
 import { parseWritten } from '../../apimachinery/written-numbers.ts';
 import { noteBody } from '../audit/notes.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import {
   type BodyKind,
   decodeBody,
@@ -15,7 +16,6 @@ import {
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from '../codec/protobuf.ts';
 import { convertYaml } from '../codec/yaml-thread.ts';
-import { maxDepth } from '../patch/json-value.ts';
 import { unsupportedMediaType } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
 

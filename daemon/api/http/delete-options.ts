@@ -1,4 +1,4 @@
-import { DecodeError, decodeObject } from '../codec/decode.ts';
+import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { typeOfBody } from '../codec/decode-body.ts';
 import { type DeleteRequest, deleteProblems } from '../registry/deletion.ts';
 import { badRequest, invalid } from '../status-errors.ts';

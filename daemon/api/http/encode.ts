@@ -1,7 +1,7 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
 import { apiVersionOf, type KubernetesObject, listKindOf } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, joinBytes } from '../codec/byte-text.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import { fillMessage } from '../protobuf/encode.ts';
 import { EncodedObjects } from '../protobuf/encoded-objects.ts';

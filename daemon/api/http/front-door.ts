@@ -1,7 +1,7 @@
 import { unescape as unescaped } from 'node:querystring';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { StoreError } from '../../store/store.ts';
 import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';

@@ -1,6 +1,6 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { unexplained } from '../status-errors.ts';
 import type { Representation } from './negotiate.ts';

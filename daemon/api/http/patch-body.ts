@@ -1,11 +1,11 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { countKeys } from '../../apimachinery/codec/duplicate-keys.ts';
 import { decodeUtf16 } from '../../apimachinery/text-file.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { PatchType } from '../../client/api-client.ts';
 import { noteBody } from '../audit/notes.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { duplicateFields, type RequestBody } from '../codec/decode-body.ts';
-import { countKeys } from '../codec/duplicate-keys.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { badRequest, invalid, unsupportedMediaType } from '../status-errors.ts';
 import { maxBodyBytes, mediaTypeOf, parseJson, parseYaml, tooLarge } from './body.ts';

@@ -1,6 +1,6 @@
+import { builtInGroups } from '../../apimachinery/codec/schema.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import type { ServiceAccountTokens } from '../authentication/service-account-token.ts';
-import { builtInGroups } from '../codec/schema.ts';
 import type { Discovery } from '../discovery/discovery.ts';
 import { versionInfo } from '../discovery/version.ts';
 import { dumps } from '../flowcontrol/dumps.ts';

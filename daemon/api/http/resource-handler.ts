@@ -1,11 +1,11 @@
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { builtInGroups, resourceFacts } from '../../apimachinery/codec/schema.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody } from '../codec/decode-body.ts';
-import { builtInGroups, resourceFacts } from '../codec/schema.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';

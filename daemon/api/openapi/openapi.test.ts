@@ -1,6 +1,6 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import t from 'tap';
-import { apiFacts } from '../codec/schema.ts';
+import { apiFacts } from '../../apimachinery/codec/schema.ts';
 import { OpenApi } from './openapi.ts';
 import { builtinKinds, groupVersionPath } from './served-kinds.ts';
 

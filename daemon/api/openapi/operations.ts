@@ -1,6 +1,6 @@
 // The operations of a resource, as Kubernetes publishes them. Generators make client libraries of these: ids become the names of methods.
 
-import { definitionOfKind, type SubresourceFacts } from '../codec/schema.ts';
+import { definitionOfKind, type SubresourceFacts } from '../../apimachinery/codec/schema.ts';
 import {
   connectionParameters,
   deleteParameters,

@@ -1,7 +1,7 @@
-import { isAtomicStruct } from '../codec/atomic-structs.ts';
-import { goFields } from '../codec/go-fields.ts';
-import { apiFacts, type Definition, type FieldSchema, type FieldType } from '../codec/schema.ts';
-import { zeroValue } from '../codec/zero-value.ts';
+import { isAtomicStruct } from '../../apimachinery/codec/atomic-structs.ts';
+import { goFields } from '../../apimachinery/codec/go-fields.ts';
+import { apiFacts, type Definition, type FieldSchema, type FieldType } from '../../apimachinery/codec/schema.ts';
+import { zeroValue } from '../../apimachinery/codec/zero-value.ts';
 import type { Descriptions } from './descriptions.ts';
 
 /** OpenAPI 2.0 and 3.0 write a few things differently. */

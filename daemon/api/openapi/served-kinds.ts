@@ -1,4 +1,4 @@
-import { apiFacts, definitionOfKind, type SubresourceFacts } from '../codec/schema.ts';
+import { apiFacts, definitionOfKind, type SubresourceFacts } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from '../resources/table.ts';
 
 /** A resource as an OpenAPI document shows it. */

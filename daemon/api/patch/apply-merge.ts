@@ -1,8 +1,8 @@
+import { fieldOf, type ListShape, type Shape } from '../../apimachinery/codec/value-shape.ts';
+import { copyJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
 import { emptySet, type FieldSet, isMember } from './field-set.ts';
-import { copyJson, isObject, type JsonObject } from './json-value.ts';
 import { elementOf, elementsOf } from './owned-fields.ts';
-import { fieldOf, type ListShape, type Shape } from './value-shape.ts';
 
 /** The live object with an applied configuration laid over it. Shares nothing with either. */
 export function mergeApplied(live: unknown, config: unknown, shape: Shape): unknown {

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { ApiError } from '../../apimachinery/api-error.ts';
+import { shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Deployment } from '../../apimachinery/types/apps-v1.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments } from '../../apimachinery/types/resources.ts';
@@ -15,11 +17,9 @@ import {
   pathsOf,
   union,
 } from './field-set.ts';
-import { equalJson } from './json-value.ts';
 import { trackUpdate } from './managed-fields.ts';
 import { addedFields, compareObjects } from './owned-fields.ts';
 import { resetFieldsOf } from './reset-fields.ts';
-import { shapeOfDefinition } from './value-shape.ts';
 
 const now = new Date('2026-01-01T00:00:00Z');
 const time = '2026-01-01T00:00:00Z';

@@ -1,6 +1,8 @@
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
+import { type Shape, shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { decodeObject } from '../codec/decode.ts';
 import { mergeApplied, pruneUnowned } from './apply-merge.ts';
 import {
   difference,
@@ -12,7 +14,6 @@ import {
   union,
   unionOfAll,
 } from './field-set.ts';
-import { isObject, type JsonObject } from './json-value.ts';
 import { fieldsAppliedByClient, kubectlManager, updateLastApplied } from './last-applied.ts';
 import { unmanagedFields } from './managed-fields.ts';
 import {
@@ -29,7 +30,6 @@ import { compareObjects, fieldsOf } from './owned-fields.ts';
 import type { ResetFields } from './reset-fields.ts';
 import { withoutReset } from './reset-fields.ts';
 import { refuseUndeclared, TypedPatchError, typedPatchFailure } from './typed-patch.ts';
-import { type Shape, shapeOfDefinition } from './value-shape.ts';
 
 export interface ApplyRequest<T extends KubernetesObject> {
   /** Undefined: the apply creates the object. Never changed. */

@@ -1,7 +1,7 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { copyJson, equalJson, isObject, isTooDeep, type JsonObject, jsonKind } from '../../apimachinery/json-value.ts';
 import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
 import { own } from '../../lib/own-keys.ts';
-import { copyJson, equalJson, isObject, isTooDeep, type JsonObject, jsonKind } from './json-value.ts';
 
 /** The most operations one JSON patch may hold (`maxJSONPatchOperations`). */
 const maxOperations = 10_000;

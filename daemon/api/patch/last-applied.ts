@@ -1,13 +1,13 @@
+import type { Shape } from '../../apimachinery/codec/value-shape.ts';
+import type { JsonObject } from '../../apimachinery/json-value.ts';
+import { copyJson, isObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { sortedByName } from '../codec/field-order.ts';
 import { goJson } from '../codec/go-value.ts';
 import { maxAnnotationSize } from '../validation/object-meta.ts';
 import { difference, emptySet, type FieldSet, union } from './field-set.ts';
-import type { JsonObject } from './json-value.ts';
-import { copyJson, isObject } from './json-value.ts';
 import { compareObjects, fieldsOf } from './owned-fields.ts';
 import { TypedPatchError } from './typed-patch.ts';
-import type { Shape } from './value-shape.ts';
 
 /** From `kubectl apply` to `kubectl apply --server-side` and back (KEP-555): the annotation in which kubectl keeps what it has applied. */
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';

@@ -1,10 +1,11 @@
+import { shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { difference, emptySet, type FieldSet, intersection, isEmptySet, union } from './field-set.ts';
-import { equalJson, isObject, type JsonObject } from './json-value.ts';
 import {
   capUpdaters,
   decodeManagers,
@@ -17,7 +18,6 @@ import {
 } from './managers.ts';
 import { addedFields, compareObjects } from './owned-fields.ts';
 import { type ResetFields, resetFieldsOf, withoutReset } from './reset-fields.ts';
-import { shapeOfDefinition } from './value-shape.ts';
 
 /** Fields that only the server writes: nobody owns them. */
 export const unmanagedFields: FieldSet = {

@@ -1,6 +1,6 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { copyJson, isObject, type JsonObject, jsonKind } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
-import { copyJson, isObject, type JsonObject, jsonKind } from './json-value.ts';
 
 /** Throws the BadRequest that Go's decoder words for a patch body that is no JSON object. */
 export function requireObjectPatch(patch: unknown, prefix: string): asserts patch is JsonObject {

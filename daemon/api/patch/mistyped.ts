@@ -1,7 +1,7 @@
+import { fieldOf, type Held, keyElement, type Shape } from '../../apimachinery/codec/value-shape.ts';
+import { isObject } from '../../apimachinery/json-value.ts';
 import { goSyntax, goValue } from '../codec/go-value.ts';
 import { elementText } from './field-set.ts';
-import { isObject } from './json-value.ts';
-import { fieldOf, type Held, keyElement, type Shape } from './value-shape.ts';
 
 /** Values of an applied configuration that are not of the type that the schema has there, in the original's words. */
 export function mistypedFields(value: unknown, shape: Shape, path = ''): string[] {

@@ -1,9 +1,9 @@
+import { fieldOf, keyElement, type ListShape, type Shape } from '../../apimachinery/codec/value-shape.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
 import { elementText, emptySet, type FieldSet, makeNode } from './field-set.ts';
-import { equalJson, isObject, type JsonObject } from './json-value.ts';
 import { TypedPatchError } from './typed-patch.ts';
-import { fieldOf, keyElement, type ListShape, type Shape } from './value-shape.ts';
 
 /** The fields that an applied configuration names, and so owns. */
 export function fieldsOf(value: JsonObject, shape: Shape): FieldSet {

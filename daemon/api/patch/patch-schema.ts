@@ -1,4 +1,4 @@
-import { apiFacts, type FieldType } from '../codec/schema.ts';
+import { apiFacts, type FieldType } from '../../apimachinery/codec/schema.ts';
 
 /** What strategic merge needs to know of one field. */
 export interface PatchField {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { ApiError } from '../../apimachinery/api-error.ts';
-import { equalJson } from './json-value.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { applyPatch } from './patch.ts';
 
 const definition = 'io.k8s.api.core.v1.Pod';

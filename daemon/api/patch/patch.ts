@@ -1,5 +1,5 @@
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { applyJsonPatch, unprocessablePatch } from './json-patch.ts';
-import { isObject, type JsonObject } from './json-value.ts';
 import { applyMergePatch } from './merge-patch.ts';
 import { applyStrategicMergePatch } from './strategic-merge.ts';
 

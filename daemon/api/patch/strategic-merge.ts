@@ -1,8 +1,8 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { copyJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
 import { goValue } from '../codec/go-value.ts';
 import { unexplained } from '../status-errors.ts';
-import { copyJson, isObject, type JsonObject } from './json-value.ts';
 import { enforceOrder } from './list-order.ts';
 import { requireObjectPatch } from './merge-patch.ts';
 import { type PatchField, type PatchType, patchField, patchTypeOf } from './patch-schema.ts';

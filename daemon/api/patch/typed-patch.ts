@@ -1,10 +1,10 @@
 import { ApiError } from '../../apimachinery/api-error.ts';
+import { fieldOf, keyElement, type Shape } from '../../apimachinery/codec/value-shape.ts';
+import { isObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import { badRequest } from '../status-errors.ts';
 import { elementText } from './field-set.ts';
-import { isObject } from './json-value.ts';
 import { mistypedFields } from './mistyped.ts';
-import { fieldOf, keyElement, type Shape } from './value-shape.ts';
 
 /** A configuration that is no value of its type; the message says where and why. */
 export class TypedPatchError extends Error {

@@ -1,12 +1,11 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
 import t from 'tap';
-import { goFields } from '../codec/go-fields.ts';
+import { goFields } from '../../apimachinery/codec/go-fields.ts';
+import { apiFacts, definitionOf, type FieldType } from '../../apimachinery/codec/schema.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { decodeProtobuf } from '../codec/protobuf.ts';
 import { isRawJson } from '../codec/protobuf-layout.ts';
-import { apiFacts, definitionOf, type FieldType } from '../codec/schema.ts';
-
-import { equalJson } from '../patch/json-value.ts';
 import { encodeMessage, fillMessage } from './encode.ts';
 import { decodeObject, encodeObject, encodeWatchFrame, listHead, payload, sealEnvelope } from './envelope.ts';
 

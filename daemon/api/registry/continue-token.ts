@@ -1,5 +1,5 @@
+import { isObject, jsonKind } from '../../apimachinery/json-value.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
-import { isObject, jsonKind } from '../patch/json-value.ts';
 import { badRequest } from '../status-errors.ts';
 
 /** Where a list goes on, and the revision all pages show. */

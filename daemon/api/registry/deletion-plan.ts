@@ -1,6 +1,6 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime, parseTime } from '../../apimachinery/time.ts';
-import { copyJson } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import type { DeleteRequest } from './deletion.ts';
 

@@ -1,7 +1,7 @@
 import t from 'tap';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { Store, StoreStatus } from '../../store/store.ts';
 import { startTestingServer } from '../testing-server.ts';
 import { raiseFence } from './fence.ts';

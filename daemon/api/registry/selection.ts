@@ -1,6 +1,6 @@
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
 import { type FieldMatcher, FieldSelectorError, parseFieldSelector } from '../../apimachinery/field-selector.ts';
 import { type LabelMatcher, parseLabelSelector, SelectorError } from '../../apimachinery/label-selector.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { badRequest } from '../status-errors.ts';
 import type { CacheEvent } from './resource-cache.ts';

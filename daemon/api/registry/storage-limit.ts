@@ -1,8 +1,8 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { Identity } from '../../client/api-client.ts';
-import { storageLimitCause } from '../../client/storage-limit.ts';
+import { storageLimitCause } from '../../apimachinery/storage-limit-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';

@@ -1,10 +1,10 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { inPresentForm } from '../../apimachinery/codec/present-form.ts';
 import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
+import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, byteTextOf, readByteText } from '../codec/byte-text.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { inPresentForm } from '../codec/present-form.ts';
-import { copyJson, type JsonObject } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 
 /**

@@ -1,10 +1,10 @@
 // What the store holds under an object's key: JSON, or what kube-apiserver has written there, protobuf or a line of JSON.
 
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, byteText, byteTextOf } from '../codec/byte-text.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { decodeObject } from '../codec/decode.ts';
 import { decodeProtobuf, openEnvelope } from '../codec/protobuf.ts';
 import { fromStoredDefinition } from '../customresources/stored-definition.ts';
 import { isEnvelope } from '../protobuf/envelope.ts';

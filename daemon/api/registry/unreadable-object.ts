@@ -1,5 +1,5 @@
 import { type ApiError, apiError } from '../../apimachinery/api-error.ts';
-import { unreadableCause } from '../../client/unreadable.ts';
+import { unreadableCause } from '../../apimachinery/unreadable-error.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { qualifiedResource } from '../status-errors.ts';
 import { encodeForStore, StoredObject } from './stored-object.ts';

@@ -1,6 +1,6 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { AdmissionRequest } from '../admission/admission.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { keepTimesIfUnchanged } from '../patch/managed-fields.ts';
 import type { FieldError, WriteContext } from '../resources/resource-row.ts';
 import { invalid, modified, notFound, unexplained } from '../status-errors.ts';

@@ -1,5 +1,5 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
-import type { Identity } from '../../client/api-client.ts';
 import type { AdmissionChain, AdmissionOperation, AdmissionRequest, RequestNotes } from '../admission/admission.ts';
 import type { FieldValidation } from '../codec/decode-body.ts';
 import type { FieldError, ResourceRow, WriteContext } from '../resources/resource-row.ts';

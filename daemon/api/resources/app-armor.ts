@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { AppArmorProfile, Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { validateAppArmor } from '../validation/security-context.ts';
 
 /** Annotations that named a container's AppArmor profile before there was a field for it. */

@@ -1,5 +1,5 @@
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { HorizontalPodAutoscalerBehavior, HPAScalingRules } from '../../apimachinery/types/autoscaling-v2.ts';
-import { isObject, type JsonObject } from '../patch/json-value.ts';
 
 /** The forms in which annotations of autoscaling/v1 carry metrics and behaviour: those of versions that are no longer served. */
 

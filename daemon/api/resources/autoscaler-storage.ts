@@ -1,8 +1,8 @@
+import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { HorizontalPodAutoscaler as AutoscalerV1 } from '../../apimachinery/types/autoscaling-v1.ts';
 import type { HorizontalPodAutoscaler, MetricSpec, MetricStatus } from '../../apimachinery/types/autoscaling-v2.ts';
 import { horizontalpodautoscalers } from '../../apimachinery/types/resources.ts';
-import { DecodeError, decodeObject } from '../codec/decode.ts';
 import {
   annotatedBehavior,
   annotatedMetric,

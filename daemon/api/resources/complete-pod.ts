@@ -1,6 +1,6 @@
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
-import { decodeObject } from '../codec/decode.ts';
 import { defaultPod } from './defaults/pod-spec.ts';
 import { validationOf } from './validation-of-row.ts';
 

@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { DaemonSet } from '../../apimachinery/types/apps-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 
 /** Where apps/v1 keeps the template's generation, a field of older versions. */
 export const templateGeneration = 'deprecated.daemonset.template.generation';

@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 
 /** Labels that tie pods to their Job, under the group's prefix and, for older readers, bare. */
 const controllerUid = 'controller-uid';

@@ -1,5 +1,5 @@
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
-import type { Identity } from '../../client/api-client.ts';
 
 /** One broken rule: becomes a `StatusCause`, and one clause of the message of a 422 `Invalid`. */
 export interface FieldError {

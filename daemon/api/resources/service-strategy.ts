@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { isExternallyReachable } from './defaults/service.ts';
 import { keepStatus, setOrDelete } from './status-separation.ts';
 

@@ -1,7 +1,7 @@
 import t from 'tap';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { podQosClass } from './pod-qos.ts';
 import { podGracePeriod } from './pod-strategy.ts';
 import type { WriteContext } from './resource-row.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { apiFacts } from '../codec/schema.ts';
+import { apiFacts } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from './table.ts';
 
 /** Groups whose versions beside the stable one are off unless asked for. */

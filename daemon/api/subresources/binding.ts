@@ -1,6 +1,6 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate, VirtualResource } from '../resource-api.ts';

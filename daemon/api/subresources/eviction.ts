@@ -1,10 +1,10 @@
 import { apiError } from '../../apimachinery/api-error.ts';
 import { findCondition, isPodReady, withCondition } from '../../apimachinery/conditions.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Eviction, PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate } from '../resource-api.ts';

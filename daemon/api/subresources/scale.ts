@@ -1,15 +1,15 @@
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Table } from '../../apimachinery/table.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import type { PatchType } from '../../client/api-client.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
 import { decodeBody, type RequestBody } from '../codec/decode-body.ts';
 import { applyServerSide } from '../patch/apply.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { applyPatch } from '../patch/patch.ts';
 import { resetFieldsOf } from '../patch/reset-fields.ts';
 import { refuseMistyped, refuseOtherType } from '../patch/typed-patch.ts';
-import { shapeOfDefinition } from '../patch/value-shape.ts';
 import { nameMismatch } from '../registry/object-metadata.ts';
 import type { Registry } from '../registry/registry.ts';
 import { cacheKey } from '../registry/stored-object.ts';

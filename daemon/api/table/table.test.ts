@@ -1,7 +1,7 @@
 import t from 'tap';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
-import { decodeObject } from '../codec/decode.ts';
 import { resourceRows } from '../resources/table.ts';
 import { bookmarkTable, toTable } from './table.ts';
 

@@ -1,10 +1,10 @@
+import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { emptyObject } from '../../apimachinery/codec/zero-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Table, TableColumnDefinition, TableRow } from '../../apimachinery/table.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ListMeta } from '../../apimachinery/types/meta-v1.ts';
 import { own } from '../../lib/own-keys.ts';
-import { isCustomDefinition } from '../codec/custom-definitions.ts';
-import { emptyObject } from '../codec/zero-value.ts';
 import type { Column, ResourceRow } from '../resources/resource-row.ts';
 import { defaultColumns } from './builtin-columns.ts';
 import { createdAtColumn } from './column.ts';

@@ -1,8 +1,8 @@
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import type { CronJob, Job, JobSpec } from '../../apimachinery/types/batch-v1.ts';
 import type { PodSpec } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
-import { copyJson } from '../patch/json-value.ts';
 import { cronScheduleError } from './cron-schedule.ts';
 import { validateDomainPath } from './domain-path.ts';
 import { type Errors, invalid, notSupported, required, tooLong } from './field-error.ts';

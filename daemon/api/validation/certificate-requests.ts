@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain } from './names.ts';
 import { pkcs10Problem } from './pkcs10.ts';

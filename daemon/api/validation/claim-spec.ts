@@ -1,10 +1,10 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type {
   PersistentVolumeClaim,
   PersistentVolumeClaimTemplate,
   TypedObjectReference,
 } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
 import { aboveZero, dns1123Label, dns1123Subdomain } from './names.ts';

@@ -1,3 +1,4 @@
+import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import type {
   Container,
   ContainerPort,
@@ -5,7 +6,6 @@ import type {
   Volume,
   VolumeMount,
 } from '../../apimachinery/types/core-v1.ts';
-import { sentEmpty } from '../codec/sent-empty.ts';
 import { validateEnv, validateEnvFrom } from './env.ts';
 import {
   duplicate,

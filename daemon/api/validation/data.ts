@@ -1,8 +1,8 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { accountNameAnnotation, tokenSecretType } from '../../apimachinery/legacy-token.ts';
 import type { ConfigMap, Secret } from '../../apimachinery/types/core-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, immutableMessage, invalid, invalidAll, required, tooLong } from './field-error.ts';
 import { configMapKey } from './names.ts';
 

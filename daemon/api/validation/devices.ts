@@ -1,3 +1,4 @@
+import { isObject } from '../../apimachinery/json-value.ts';
 import { labelKeyErrors, labelValueErrors } from '../../apimachinery/label-syntax.ts';
 import type {
   DeviceClaim,
@@ -13,7 +14,6 @@ import type {
   ResourceClaimTemplate,
 } from '../../apimachinery/types/resource-v1.ts';
 import { deviceSelectorProblem } from '../cel/device-selector.ts';
-import { isObject } from '../patch/json-value.ts';
 import {
   type Errors,
   invalid,

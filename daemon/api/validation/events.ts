@@ -1,6 +1,6 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Event } from '../../apimachinery/types/core-v1.ts';
 import type { Event as NewerEvent } from '../../apimachinery/types/events-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { eventsStoredAsCore } from '../resources/event-storage.ts';
 import { type Errors, invalid, invalidAll, required } from './field-error.ts';
 import { qualifiedName } from './names.ts';

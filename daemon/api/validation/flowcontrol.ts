@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   ExemptPriorityLevelConfiguration,
   FlowSchema,
@@ -9,7 +10,6 @@ import type {
   Subject,
 } from '../../apimachinery/types/flowcontrol-v1.ts';
 import { mandatory } from '../flowcontrol/default-objects.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, refuseRepeated, required } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain, inclusiveRange } from './names.ts';
 

@@ -1,6 +1,6 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Job, JobStatus } from '../../apimachinery/types/batch-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { duplicate, type Errors, immutableMessage, invalid, required } from './field-error.ts';
 import { countIndexes } from './job-policies.ts';
 import { validateCount } from './workloads.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { type Definition, definitionOf, type FieldType } from '../codec/schema.ts';
+import { type Definition, definitionOf, type FieldType } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from '../resources/table.ts';
 import { oneOfEach } from '../testing-objects.ts';
 import { create, update, updateStatus } from './testing-rules.ts';

@@ -1,7 +1,7 @@
+import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import { labelKeyErrors, labelValueErrors } from '../../apimachinery/label-syntax.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ObjectMeta, OwnerReference } from '../../apimachinery/types/meta-v1.ts';
-import { sentEmpty } from '../codec/sent-empty.ts';
 import { type Errors, forbidden, invalid, invalidAll, tooLong } from './field-error.ts';
 import { asPrefix } from './names.ts';
 

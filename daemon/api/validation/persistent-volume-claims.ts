@@ -1,6 +1,6 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { parseQuantity, type Quantity, tryParseQuantity, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { setOrDelete } from '../resources/status-separation.ts';
 import { validateAmounts, validateClaimSpec } from './claim-spec.ts';
 import { type Errors, forbidden, immutableMessage, invalid, invalidAll, notSupported } from './field-error.ts';

@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { validateAccessModes, validateAmounts, validateStorageRequest, volumeModes } from './claim-spec.ts';
 import {
   type Errors,

@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionNames,
@@ -8,7 +9,6 @@ import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
 import { validateDefinitionUpdate, validateVersions } from '../customresources/definition-validation.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { validateConditions } from './conditions.ts';
 import {
   duplicate,

@@ -1,8 +1,8 @@
+import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import { containerAmounts } from '../../apimachinery/quota-usage.ts';
 import type { PodSpec } from '../../apimachinery/types/core-v1.ts';
 import { own } from '../../lib/own-keys.ts';
-import { sentEmpty } from '../codec/sent-empty.ts';
 import { type Errors, forbidden, invalid, notSupported } from './field-error.ts';
 import { isHugePages, validateResourceName, validateResourceRequirements } from './resources.ts';
 

@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { podQosClass } from '../resources/pod-qos.ts';
 import { type Errors, forbidden, invalid } from './field-error.ts';
 import { validateWholePod } from './pod.ts';

@@ -1,3 +1,4 @@
+import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import type {
   Container,
   NodeAffinity,
@@ -7,7 +8,6 @@ import type {
   PodSpec,
   Toleration,
 } from '../../apimachinery/types/core-v1.ts';
-import { copyJson, equalJson } from '../patch/json-value.ts';
 import { type Errors, forbidden, invalid, required } from './field-error.ts';
 import { inclusiveRange } from './names.ts';
 import { paddedImage, validateWholePod } from './pod.ts';

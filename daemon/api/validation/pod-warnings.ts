@@ -1,6 +1,6 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Affinity, Container, Pod, PodSpec, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector, ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { appArmorPrefix, appArmorWarning, profileOfAnnotation } from '../resources/app-armor.ts';
 import { warnOfAddress } from './address-warnings.ts';
 import { repeatedAt } from './field-error.ts';

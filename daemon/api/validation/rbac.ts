@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   ClusterRole,
   ClusterRoleBinding,
@@ -5,7 +6,6 @@ import type {
   Role,
   RoleBinding,
 } from '../../apimachinery/types/rbac-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { type Errors, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { validateLabelSelector } from './label-selector.ts';
 import { dns1123Subdomain, pathSegment } from './names.ts';

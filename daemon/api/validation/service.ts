@@ -1,5 +1,5 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { isExternallyReachable } from '../resources/defaults/service.ts';
 import { cidrErrors, ipErrors } from './addresses.ts';
 import { validateEndpointIp } from './endpoints.ts';

@@ -1,6 +1,6 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { StatefulSet } from '../../apimachinery/types/apps-v1.ts';
 import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import { validateClaimSpec } from './claim-spec.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from './field-error.ts';
 import { dns1123Label } from './names.ts';

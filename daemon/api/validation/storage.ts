@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { TopologySelectorTerm } from '../../apimachinery/types/core-v1.ts';
 import type {
   CSIDriver,
@@ -8,7 +9,6 @@ import type {
   VolumeAttachment,
   VolumeAttributesClass,
 } from '../../apimachinery/types/storage-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import {
   duplicate,
   type Errors,

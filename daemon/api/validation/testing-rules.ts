@@ -1,5 +1,5 @@
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { decodeObject } from '../codec/decode.ts';
 import type { ResourceRow, WriteContext } from '../resources/resource-row.ts';
 import { resourceRows } from '../resources/table.ts';
 

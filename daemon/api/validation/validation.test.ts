@@ -1,6 +1,6 @@
 import t from 'tap';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { decodeObject } from '../codec/decode.ts';
 import { resourceRows } from '../resources/table.ts';
 import { invalidError } from './invalid-error.ts';
 import { context, create, created, rowOf, update } from './testing-rules.ts';

@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { StatefulSet } from '../../apimachinery/types/apps-v1.ts';
 import type { CronJob, Job, JobSpec } from '../../apimachinery/types/batch-v1.ts';
@@ -16,7 +17,6 @@ import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
-import { equalJson } from '../patch/json-value.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { warnOfAddress, warnOfRange } from './address-warnings.ts';
 import { keyPairProblem } from './key-pair-warnings.ts';

@@ -1,3 +1,4 @@
+import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import type {
   Container,
   PodSecurityContext,
@@ -5,7 +6,6 @@ import type {
   SecurityContext,
   WindowsSecurityContextOptions,
 } from '../../apimachinery/types/core-v1.ts';
-import { sentEmpty } from '../codec/sent-empty.ts';
 import { type Errors, forbidden, invalid, invalidAll } from './field-error.ts';
 import { dns1123Subdomain } from './names.ts';
 

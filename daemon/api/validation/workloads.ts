@@ -1,9 +1,9 @@
+import { equalJson, isObject } from '../../apimachinery/json-value.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import type { ControllerRevision, DaemonSet, Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import type { PodTemplate, PodTemplateSpec, ReplicationController } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
-import { equalJson, isObject } from '../patch/json-value.ts';
 import { type Errors, forbidden, immutableMessage, invalid, notSupported, required } from './field-error.ts';
 import { isEmptySelector, validateLabelSelector } from './label-selector.ts';
 import { notNegative } from './names.ts';

@@ -34,14 +34,14 @@ import {
   type SecretsEncryptionServer,
   SecretsEncryptionService,
 } from '../../../proto/generated/balsa/control/v1/secrets.ts';
-import type { ClientTrust } from '../../api/authentication/client-certificate.ts';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
-import type { Identity } from '../../client/api-client.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { Config } from '../../config/options.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded.ts';
 import { StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
+import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';

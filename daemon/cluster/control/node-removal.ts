@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RemoveNodeRequest, RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
-import type { ApiClient, Identity } from '../../client/api-client.ts';
+import type { ApiClient } from '../../client/api-client.ts';
 import type { RunningStore } from '../../store/embedded.ts';
 import type { Member } from '../../store/store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';

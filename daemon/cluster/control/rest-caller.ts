@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { WebSocket } from 'ws';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
-import type { Identity } from '../../client/api-client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface RestRequest {

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HeldCertificate } from '../../api/authentication/client-certificate.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
@@ -9,6 +8,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { backdateMs } from '../../transport/tls/certificate.ts';
+import type { HeldCertificate } from '../../transport/tls/client-trust.ts';
 import type { Revocations } from '../../transport/tls/revocations.ts';
 import { RenewalNews } from './live-pki.ts';
 import { writeSecretFile } from './pki.ts';

@@ -1,6 +1,6 @@
-import type { Keyrings } from '../../api/encryption/encrypted-store.ts';
-import { aesGcm, identityTransformer, Keyring } from '../../api/encryption/transformer.ts';
 import type { Config } from '../../config/options.ts';
+import type { Keyrings } from '../../store/encryption/encrypted-store.ts';
+import { aesGcm, identityTransformer, Keyring } from '../../store/encryption/transformer.ts';
 import { addToKeyFile, readKeyFile } from './key-file.ts';
 import { isKeyName, type KeySet, mergeKeys, nextKey } from './key-set.ts';
 

@@ -1,4 +1,4 @@
-import { DecryptionError } from '../../api/encryption/transformer.ts';
+import { DecryptionError } from '../../store/encryption/transformer.ts';
 import type { KeyValue, Store } from '../../store/store.ts';
 import { keyNameOf, type SecretsKeys, secretsRange } from './secrets-keys.ts';
 

@@ -1,8 +1,8 @@
+import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
+import { untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { DaemonSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Node, NodeSelectorTerm, Pod, PodSpec, Toleration } from '../../apimachinery/types/core-v1.ts';
 import { daemonsets } from '../../apimachinery/types/resources.ts';
-import { nodeMatchesPod } from '../../scheduler/node-selector.ts';
-import { untoleratedTaint } from '../../scheduler/taints.ts';
 import { podFromTemplate } from '../workload/pod-control.ts';
 
 export const hashLabel = 'controller-revision-hash';

@@ -1,6 +1,6 @@
+import { tolerates } from '../../apimachinery/taints.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod, Taint } from '../../apimachinery/types/core-v1.ts';
-import { tolerates } from '../../scheduler/taints.ts';
 
 /**
  * When a pod has to leave a node with these NoExecute taints, in milliseconds since the epoch; undefined: it may stay. Time is

@@ -8,11 +8,11 @@ import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { controllerrevisions } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
-import { equalTemplates } from '../../client/template-equality.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { claimObjects } from './claim.ts';
 import { claimCandidates, indexByController } from './pod-index.ts';
+import { equalTemplates } from './template-equality.ts';
 
 /** A StatefulSet or DaemonSet, as far as its history is concerned. */
 export interface HistoryOwner extends KubernetesObject {

@@ -1,7 +1,7 @@
+import { collide, hostPortsOf } from '../../apimachinery/host-ports.ts';
+import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
+import { untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
-import { collide, hostPortsOf } from '../../scheduler/host-ports.ts';
-import { nodeMatchesPod } from '../../scheduler/node-selector.ts';
-import { untoleratedTaint } from '../../scheduler/taints.ts';
 import { isStatic } from '../static-pods/manifest.ts';
 import type { Refusal } from './admission.ts';
 

@@ -1,5 +1,5 @@
+import { untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { untoleratedTaint } from '../../scheduler/taints.ts';
 import { qosClass } from '../container/qos.ts';
 import type { Pressures } from '../node/node-status.ts';
 import type { Refusal } from './admission.ts';

@@ -1,9 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
+import type { Identity } from '../../apimachinery/identity.ts';
 import type { TokenReview } from '../../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import { subjectaccessreviews, tokenreviews } from '../../apimachinery/types/resources.ts';
-import type { ApiClient, Identity } from '../../client/api-client.ts';
+import type { ApiClient } from '../../client/api-client.ts';
 import { own } from '../../lib/own-keys.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { HttpError } from './http-error.ts';

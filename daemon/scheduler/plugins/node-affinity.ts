@@ -1,6 +1,6 @@
+import { nodeMatchesPod, nodeMatchesTerm } from '../../apimachinery/node-selector.ts';
 import type { NodeSelectorTerm, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodeOf } from '../cluster-event.ts';
-import { nodeMatchesPod, nodeMatchesTerm } from '../node-selector.ts';
 import { normalizeToMax, rejection, type SchedulerPlugin } from '../plugin.ts';
 
 const mismatch = rejection("node(s) didn't match Pod's node affinity/selector", true);

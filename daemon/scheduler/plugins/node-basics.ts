@@ -1,7 +1,7 @@
+import { tolerates } from '../../apimachinery/taints.ts';
 import { nodeOf } from '../cluster-event.ts';
 import { rejection, type SchedulerPlugin } from '../plugin.ts';
 import { podInfoOf } from '../pod-info.ts';
-import { tolerates } from '../taints.ts';
 
 const unschedulableTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 

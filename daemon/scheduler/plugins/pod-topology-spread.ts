@@ -1,14 +1,14 @@
 import { LabelMatcher, labelSelectorMatcher, matchLabels, newRequirement } from '../../apimachinery/label-selector.ts';
+import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
+import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Pod, TopologySpreadConstraint } from '../../apimachinery/types/core-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { type ClusterEvent, podsOf } from '../cluster-event.ts';
 import type { NodeInfo } from '../node-info.ts';
-import { nodeMatchesPod } from '../node-selector.ts';
 import { type Cycle, type NodeFilter, type NodeScorer, rejection, type SchedulerPlugin } from '../plugin.ts';
 import type { PodInfo } from '../pod-info.ts';
 import { isLeaving } from '../selector-counts.ts';
-import { repellingEffects, untoleratedTaint } from '../taints.ts';
 
 const skewed = rejection("node(s) didn't match pod topology spread constraints");
 const noLabel = rejection("node(s) didn't match pod topology spread constraints (missing required label)", true);

@@ -1,6 +1,6 @@
+import { repellingEffects, tolerates, untoleratedTaint } from '../../apimachinery/taints.ts';
 import { nodeOf } from '../cluster-event.ts';
 import { normalizeToMax, rejection, type SchedulerPlugin } from '../plugin.ts';
-import { repellingEffects, tolerates, untoleratedTaint } from '../taints.ts';
 
 const untolerated = rejection('node(s) had untolerated taint(s)', true);
 

@@ -1,11 +1,11 @@
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
+import { nodeMatchesTerm } from '../../apimachinery/node-selector.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { NodeInfo } from '../node-info.ts';
-import { nodeMatchesTerm } from '../node-selector.ts';
 import {
   type Cycle,
   type NodeFilter,

@@ -1,6 +1,6 @@
-import { DecodeError, decodeObject } from '../../../daemon/api/codec/decode.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from '../../../daemon/api/codec/protobuf.ts';
 import { encodeMessage } from '../../../daemon/api/protobuf/encode.ts';
+import { DecodeError, decodeObject } from '../../../daemon/apimachinery/codec/decode.ts';
 import { controllerrevisions, pods, secrets, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { refusing } from '../inputs.ts';
 

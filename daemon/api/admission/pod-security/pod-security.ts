@@ -1,7 +1,7 @@
+import { equalJson } from '../../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
 import type { Namespace, Pod, PodSpec, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import type { ObjectMeta } from '../../../apimachinery/types/meta-v1.ts';
-import { equalJson } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { forbidden, invalid } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';

@@ -1,4 +1,4 @@
-import type { Identity } from '../../../client/api-client.ts';
+import type { Identity } from '../../../apimachinery/identity.ts';
 import type { Attributes, AuthorizerChain, Decision } from '../../authorization/authorizer.ts';
 import { fail } from '../../cel/errors.ts';
 import { forEach, type Library } from '../../cel/library/library.ts';

@@ -1,3 +1,4 @@
+import { apiFacts, definitionOfKind } from '../../../apimachinery/codec/schema.ts';
 import type {
   MatchCondition,
   MutatingAdmissionPolicy,
@@ -8,7 +9,6 @@ import { own } from '../../../lib/own-keys.ts';
 import { CelCompileError } from '../../cel/errors.ts';
 import { Program, tryCompile } from '../../cel/program.ts';
 import { type CelType, dyn, typeText } from '../../cel/types.ts';
-import { apiFacts, definitionOfKind } from '../../codec/schema.ts';
 import { duplicate, type Errors, invalid, required } from '../../validation/field-error.ts';
 import { qualifiedName } from '../../validation/names.ts';
 import { admissionEnvironment, type Place } from './environment.ts';

@@ -1,7 +1,7 @@
 import { isApiError } from '../../../apimachinery/api-error.ts';
+import { copyJson } from '../../../apimachinery/json-value.ts';
 import type { ValidatingAdmissionPolicy } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { copyJson } from '../../patch/json-value.ts';
 
 import type { Registry } from '../../registry/registry.ts';
 import { typeWarnings } from './expression-checks.ts';

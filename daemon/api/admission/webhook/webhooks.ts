@@ -1,4 +1,6 @@
 import { ApiError } from '../../../apimachinery/api-error.ts';
+import { DecodeError } from '../../../apimachinery/codec/decode.ts';
+import { copyJson, equalJson, jsonKind } from '../../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
 import type {
   MatchCondition,
@@ -10,10 +12,8 @@ import type {
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../../apimachinery/written-numbers.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { DecodeError } from '../../codec/decode.ts';
 import { parseJson } from '../../http/body.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
-import { copyJson, equalJson, jsonKind } from '../../patch/json-value.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceRow } from '../../resources/resource-row.ts';
 import { forbidden, internalError, unexplained } from '../../status-errors.ts';

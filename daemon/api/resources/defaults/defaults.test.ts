@@ -1,6 +1,6 @@
 import t from 'tap';
+import { copyJson } from '../../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
-import { copyJson } from '../../patch/json-value.ts';
 import { resourceRows } from '../table.ts';
 import { defaultPullPolicy } from './image-reference.ts';
 

@@ -1,5 +1,5 @@
-import type { Shape } from '../patch/value-shape.ts';
 import type { Decoded } from './decode.ts';
+import type { Shape } from './value-shape.ts';
 
 /** What the codec and server-side apply know of a custom resource: the counterpart of an entry of `kubernetes-api.json`. */
 export interface CustomDefinition {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { parseWritten } from '../../apimachinery/written-numbers.ts';
+import { parseWritten } from '../written-numbers.ts';
 import { DecodeError, decodeObject } from './decode.ts';
 
 const pod = 'io.k8s.api.core.v1.Pod';

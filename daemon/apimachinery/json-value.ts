@@ -1,4 +1,4 @@
-import { own } from '../../lib/own-keys.ts';
+import { own } from '../lib/own-keys.ts';
 
 /** A JSON object, as patches see every value: by its names only. */
 export type JsonObject = { [name: string]: unknown };

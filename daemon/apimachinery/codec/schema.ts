@@ -1,4 +1,4 @@
-import facts from '../../apimachinery/kubernetes-api.json' with { type: 'json' };
+import facts from '../kubernetes-api.json' with { type: 'json' };
 
 /** The type of a field as `kubernetes-api.json` writes it: a scalar name, `@definition`, `[element]` or `{map: value}`. */
 export type FieldType = string | readonly [FieldType] | { readonly map: FieldType };

@@ -1,6 +1,6 @@
-import { inPresentForm } from '../api/codec/present-form.ts';
-import { stableStringify } from '../apimachinery/hash.ts';
-import type { PodTemplateSpec } from '../apimachinery/types/core-v1.ts';
+import { inPresentForm } from '../../apimachinery/codec/present-form.ts';
+import { stableStringify } from '../../apimachinery/hash.ts';
+import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 
 const textOf = (template: PodTemplateSpec): string =>
   stableStringify(inPresentForm('io.k8s.api.core.v1.PodTemplateSpec', template));

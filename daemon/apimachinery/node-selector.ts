@@ -1,5 +1,5 @@
-import type { Node, NodeSelectorRequirement, NodeSelectorTerm, Pod } from '../apimachinery/types/core-v1.ts';
 import { own } from '../lib/own-keys.ts';
+import type { Node, NodeSelectorRequirement, NodeSelectorTerm, Pod } from './types/core-v1.ts';
 
 const integer = /^[+-]?[0-9]+$/;
 

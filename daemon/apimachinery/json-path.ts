@@ -1,4 +1,4 @@
-import { own } from '../../lib/own-keys.ts';
+import { own } from '../lib/own-keys.ts';
 
 /**
  * The part of JSONPath that printer columns, scale paths and selectable fields use: `.spec.replicas`, `.a['b.c']`,

@@ -1,10 +1,10 @@
-import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { own } from '../../lib/own-keys.ts';
-import { isAtomicStruct } from '../codec/atomic-structs.ts';
-import { customDefinition } from '../codec/custom-definitions.ts';
-import { goFields } from '../codec/go-fields.ts';
-import { apiFacts, type FieldSchema, type FieldType } from '../codec/schema.ts';
-import { emptyObject } from '../codec/zero-value.ts';
+import { stringifyExact } from '../exact-json.ts';
+import { isAtomicStruct } from './atomic-structs.ts';
+import { customDefinition } from './custom-definitions.ts';
+import { goFields } from './go-fields.ts';
+import { apiFacts, type FieldSchema, type FieldType } from './schema.ts';
+import { emptyObject } from './zero-value.ts';
 
 /**
  * How server-side apply sees a value. A `leaf` has one owner as a whole: scalars, and what is declared atomic. `deduced`:

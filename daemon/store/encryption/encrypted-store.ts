@@ -1,5 +1,5 @@
 import type { Logger } from '../../lib/logger.ts';
-import { overlayStore } from '../../store/overlay-store.ts';
+import { overlayStore } from '../overlay-store.ts';
 import type {
   KeyValue,
   PutRequest,
@@ -10,7 +10,7 @@ import type {
   WatchEvent,
   WatchHandler,
   WatchRequest,
-} from '../../store/store.ts';
+} from '../store.ts';
 import { DecryptionError, type Keyring } from './transformer.ts';
 
 export interface Keyrings {

@@ -1,4 +1,4 @@
-import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import type { KubernetesObject } from '../resource.ts';
 import { isCustomDefinition } from './custom-definitions.ts';
 import { DecodeError, decodeObject } from './decode.ts';
 

@@ -1,21 +1,21 @@
-import type { AuditLog } from '../api/audit/audit-log.ts';
-import { parseRequest } from '../api/http/request-info.ts';
-import { ApiError } from '../apimachinery/api-error.ts';
-import type { KubernetesObject, ObjectList, Resource } from '../apimachinery/resource.ts';
-import type { Status } from '../apimachinery/types/meta-v1.ts';
+import { ApiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import type { KubernetesObject, ObjectList, Resource } from '../../apimachinery/resource.ts';
+import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type {
   ApiClient,
   DeleteOptions,
   GetOptions,
-  Identity,
   ListOptions,
   ObjectKey,
   PatchOptions,
   WatchEvent,
   WatchOptions,
   WriteOptions,
-} from './api-client.ts';
-import { resourcePath } from './resource-path.ts';
+} from '../../client/api-client.ts';
+import { resourcePath } from '../../client/resource-path.ts';
+import { parseRequest } from '../http/request-info.ts';
+import type { AuditLog } from './audit-log.ts';
 
 const sub = (subresource: string | undefined) => (subresource === undefined ? {} : { subresource });
 const within = (namespace: string | undefined) => (namespace === undefined ? {} : { namespace });

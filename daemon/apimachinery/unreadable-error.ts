@@ -1,4 +1,4 @@
-import { isApiError } from '../apimachinery/api-error.ts';
+import { isApiError } from './api-error.ts';
 
 /** The cause that a 500 has when a stored object cannot be decrypted or decoded. */
 export const unreadableCause = 'StorageReadError';

@@ -1,4 +1,4 @@
-import facts from '../../apimachinery/go-types.json' with { type: 'json' };
+import facts from '../go-types.json' with { type: 'json' };
 
 /**
  * How the original's Go type holds a field. That decides what becomes of `false`, `0`, `""` and of a field that is left out, and the

@@ -1,4 +1,4 @@
-import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
+import type { Ingress, IngressClass } from './types/networking-v1.ts';
 
 /** What IngressClasses name as `spec.controller` to be served here. */
 export const controllerName = 'balsa.io/haproxy';

@@ -1,4 +1,4 @@
-import type { Taint, Toleration } from '../apimachinery/types/core-v1.ts';
+import type { Taint, Toleration } from './types/core-v1.ts';
 
 /** Whether one toleration covers the taint: empty key (with Exists) covers all keys, empty effect all effects. */
 export function tolerates({ key = '', operator = '', value = '', effect = '' }: Toleration, taint: Taint): boolean {

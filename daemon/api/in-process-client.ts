@@ -1,14 +1,4 @@
-import { type Attributes, selecting } from '../api/authorization/authorizer.ts';
-import { decodeBody } from '../api/codec/decode-body.ts';
-import { objectOverheadBytes } from '../api/registry/cache-usage.ts';
-import type { Fence } from '../api/registry/fence.ts';
-import { storeFailure } from '../api/registry/object-store.ts';
-import { costOf } from '../api/registry/resource-cache.ts';
-import { selectionOf } from '../api/registry/selection.ts';
-import type { WriteRequest } from '../api/registry/write-request.ts';
-import type { ResourceApi } from '../api/resource-api.ts';
-import type { ResourceRow } from '../api/resources/resource-row.ts';
-import { noSuchResource } from '../api/status-errors.ts';
+import type { Identity } from '../apimachinery/identity.ts';
 import {
   apiVersionOf,
   type KubernetesObject,
@@ -17,21 +7,31 @@ import {
   type Resource,
 } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
-import { inTurns } from '../lib/time-slices.ts';
-import { StoreError } from '../store/store.ts';
 import type {
   ApiClient,
   DeleteOptions,
   GetOptions,
-  Identity,
   ListOptions,
   ObjectKey,
   PatchOptions,
   WatchEvent,
   WatchOptions,
   WriteOptions,
-} from './api-client.ts';
-import { queryString, resourcePath } from './resource-path.ts';
+} from '../client/api-client.ts';
+import { queryString, resourcePath } from '../client/resource-path.ts';
+import { inTurns } from '../lib/time-slices.ts';
+import { StoreError } from '../store/store.ts';
+import { type Attributes, selecting } from './authorization/authorizer.ts';
+import { decodeBody } from './codec/decode-body.ts';
+import { objectOverheadBytes } from './registry/cache-usage.ts';
+import type { Fence } from './registry/fence.ts';
+import { storeFailure } from './registry/object-store.ts';
+import { costOf } from './registry/resource-cache.ts';
+import { selectionOf } from './registry/selection.ts';
+import type { WriteRequest } from './registry/write-request.ts';
+import type { ResourceApi } from './resource-api.ts';
+import type { ResourceRow } from './resources/resource-row.ts';
+import { noSuchResource } from './status-errors.ts';
 
 function metadataOf(object: KubernetesObject): KubernetesObject {
   const { annotations: _annotations, managedFields: _managedFields, ...metadata } = object.metadata ?? {};

@@ -1,4 +1,4 @@
-import type { Container, Pod } from '../apimachinery/types/core-v1.ts';
+import type { Container, Pod } from './types/core-v1.ts';
 
 /** A port of the node that a pod wants for itself. */
 export interface HostPort {

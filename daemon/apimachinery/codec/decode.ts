@@ -1,7 +1,7 @@
-import { canonicalQuantity, parseQuantity, QuantityError } from '../../apimachinery/quantity.ts';
-import { parseTime } from '../../apimachinery/time.ts';
-import { numberText } from '../../apimachinery/written-numbers.ts';
-import { copyJson, isNumber, jsonKind } from '../patch/json-value.ts';
+import { copyJson, isNumber, jsonKind } from '../json-value.ts';
+import { canonicalQuantity, parseQuantity, QuantityError } from '../quantity.ts';
+import { parseTime } from '../time.ts';
+import { numberText } from '../written-numbers.ts';
 import { customDefinition } from './custom-definitions.ts';
 import { countKeys, mostStrictProblems } from './duplicate-keys.ts';
 import { goFields } from './go-fields.ts';
