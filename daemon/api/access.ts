@@ -17,7 +17,7 @@ import {
   privilegedGroups,
 } from './authorization/authorizer.ts';
 import { accessReviewTtlMs, WebhookAuthorizer } from './authorization/webhook.ts';
-import type { ResourceCache } from './registry/resource-cache.ts';
+import type { ResourceCache } from './watchcache/resource-cache.ts';
 
 export type AuthorizationMode = 'AlwaysAllow' | 'AlwaysDeny' | 'Node' | 'RBAC' | 'Webhook';
 

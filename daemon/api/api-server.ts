@@ -47,9 +47,9 @@ import { componentStatuses } from './discovery/component-statuses.ts';
 import { Discovery } from './discovery/discovery.ts';
 import { versionInfo } from './discovery/version.ts';
 import { EncryptionKeys } from './encryption/encryption-keys.ts';
+import { FrontDoor } from './filters/handler-chain.ts';
 import { PriorityAndFairness } from './flowcontrol/priority-and-fairness.ts';
 import { seatsOf } from './flowcontrol/work-estimate.ts';
-import { FrontDoor } from './http/front-door.ts';
 import { serverHealth } from './http/health.ts';
 import { createOpenApiHandler } from './http/openapi-handler.ts';
 import { createPathHandler } from './http/paths.ts';
@@ -67,7 +67,6 @@ import { followServiceRanges, reserveForServices } from './registry/service-rese
 import { parseMaxStoredBytes } from './registry/storage-limit.ts';
 import { measuredStore, measureStorage } from './registry/storage-metrics.ts';
 import { cacheKey } from './registry/stored-object.ts';
-import { describeUnreadable } from './registry/unreadable-object.ts';
 import { ResourceApi, type VirtualResource } from './resource-api.ts';
 import { resourceMetrics } from './resourcemetrics/resource-metrics.ts';
 import { NodeUsage, type StatsSummary } from './resourcemetrics/usage.ts';
@@ -76,6 +75,7 @@ import { resourceRows } from './resources/table.ts';
 import { bindings, podBinding } from './subresources/binding.ts';
 import { podEviction } from './subresources/eviction.ts';
 import { tokenRequests, tokenReviews } from './subresources/token.ts';
+import { describeUnreadable } from './watchcache/unreadable-object.ts';
 
 export interface ApiServerOptions {
   readonly store: Store;

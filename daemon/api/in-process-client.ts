@@ -23,15 +23,15 @@ import { inTurns } from '../lib/time-slices.ts';
 import { StoreError } from '../store/store.ts';
 import { type Attributes, selecting } from './authorization/authorizer.ts';
 import { decodeBody } from './codec/decode-body.ts';
-import { objectOverheadBytes } from './registry/cache-usage.ts';
 import type { Fence } from './registry/fence.ts';
 import { storeFailure } from './registry/object-store.ts';
-import { costOf } from './registry/resource-cache.ts';
 import { selectionOf } from './registry/selection.ts';
 import type { WriteRequest } from './registry/write-request.ts';
 import type { ResourceApi } from './resource-api.ts';
 import type { ResourceRow } from './resources/resource-row.ts';
 import { noSuchResource } from './status-errors.ts';
+import { objectOverheadBytes } from './watchcache/cache-usage.ts';
+import { costOf } from './watchcache/resource-cache.ts';
 
 function metadataOf(object: KubernetesObject): KubernetesObject {
   const { annotations: _annotations, managedFields: _managedFields, ...metadata } = object.metadata ?? {};

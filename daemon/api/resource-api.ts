@@ -9,7 +9,7 @@ import type { AuthorizerChain } from './authorization/authorizer.ts';
 import type { RbacAuthorizer } from './authorization/rbac.ts';
 import type { BodyKind, RequestBody } from './codec/decode-body.ts';
 import { decodeBody, strictWarnings } from './codec/decode-body.ts';
-import type { ResourceRequest } from './http/request-info.ts';
+import type { ResourceRequest } from './filters/request-info.ts';
 import type { HandlerContext } from './http/resource-handler.ts';
 import { applyServerSide } from './patch/apply.ts';
 import { withManagedFields } from './patch/managers.ts';

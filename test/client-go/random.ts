@@ -1,7 +1,7 @@
 // Reads random objects that the official Go client wrote (random/main.go) in both forms, and lets it read ours.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { decodeProtobuf, openEnvelope } from '../../daemon/api/codec/protobuf.ts';
+import { decodeProtobuf, openEnvelope } from '../../daemon/api/protobuf/decode.ts';
 import { encodeObject, protobufDefinition } from '../../daemon/api/protobuf/envelope.ts';
 import { decodeObject } from '../../daemon/apimachinery/codec/decode.ts';
 

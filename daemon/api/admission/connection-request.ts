@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
-import { isTrue, type RequestInfo } from '../http/request-info.ts';
+import { isTrue, type RequestInfo } from '../filters/request-info.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import type { AdmissionRequest } from './admission.ts';

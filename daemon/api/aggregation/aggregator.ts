@@ -9,7 +9,7 @@ import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
 import { byteText } from '../codec/byte-text.ts';
 import type { Discovery, ForeignVersion } from '../discovery/discovery.ts';
-import type { PathContext } from '../http/front-door.ts';
+import type { PathContext } from '../filters/handler-chain.ts';
 import { getText } from '../http/get-text.ts';
 import { sendText } from '../http/response.ts';
 import { passThrough, passUpgrade } from '../kubelet/pass-through.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { namespaces } from '../../apimachinery/types/resources.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
-import { parseRequest } from '../http/request-info.ts';
+import { parseRequest } from '../filters/request-info.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing-http.ts';
 import { startTestingServer } from '../testing-server.ts';

@@ -14,7 +14,7 @@ import type {
   WriteOptions,
 } from '../../client/api-client.ts';
 import { resourcePath } from '../../client/resource-path.ts';
-import { parseRequest } from '../http/request-info.ts';
+import { parseRequest } from '../filters/request-info.ts';
 import type { AuditLog } from './audit-log.ts';
 
 const sub = (subresource: string | undefined) => (subresource === undefined ? {} : { subresource });

@@ -6,8 +6,8 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
+import { type RequestInfo, selectedResource } from '../filters/request-info.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { type RequestInfo, selectedResource } from '../http/request-info.ts';
 import type { AuditDecision, AuditStage } from './policy.ts';
 
 /** What is known of a request at a stage. */

@@ -2,7 +2,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
 import { own } from '../../lib/own-keys.ts';
 import type { AuthorizedResource } from '../authorization/authorizer.ts';
-import { type RequestInfo, selectedResource } from '../http/request-info.ts';
+import { type RequestInfo, selectedResource } from '../filters/request-info.ts';
 
 export const auditLevels = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 export type AuditLevel = (typeof auditLevels)[number];

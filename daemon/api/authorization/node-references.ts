@@ -2,7 +2,7 @@ import { hasDeleteOrder, localPathOf } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
-import type { CacheEvent, ResourceCache } from '../registry/resource-cache.ts';
+import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 
 /** Objects that a pod makes its node need, as `resource namespace/name`: itself among them. */
 export function referencesOf({ spec, status, metadata }: Pod): string[] {

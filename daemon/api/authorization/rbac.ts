@@ -8,8 +8,8 @@ import type {
   RoleRef,
   Subject,
 } from '../../apimachinery/types/rbac-v1.ts';
-import type { CacheEvent, ResourceCache } from '../registry/resource-cache.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
+import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 import type { Attributes, Authorizer, Decision } from './authorizer.ts';
 import { ruleAllows } from './policy-rule.ts';
 

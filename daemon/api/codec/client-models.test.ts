@@ -2,8 +2,8 @@ import t from 'tap';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { apiFacts } from '../../apimachinery/codec/schema.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { decodeProtobuf } from '../protobuf/decode.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
-import { decodeProtobuf } from './protobuf.ts';
 
 /** The client's models alone: the client itself wants a newer Node than this project does. */
 const modelsFile = new URL('../../../node_modules/@kubernetes/client-node/dist/gen/models/all.js', import.meta.url);

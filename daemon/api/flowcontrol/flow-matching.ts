@@ -5,7 +5,7 @@ import type {
   ResourcePolicyRule,
   Subject,
 } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { RequestInfo, ResourceRequest } from '../http/request-info.ts';
+import type { RequestInfo, ResourceRequest } from '../filters/request-info.ts';
 
 const holds = (list: readonly string[] | null | undefined, value: string): boolean =>
   !!list && (list.includes('*') || list.includes(value));

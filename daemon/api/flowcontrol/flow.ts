@@ -1,6 +1,6 @@
 import type { Identity } from '../../apimachinery/identity.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
-import type { RequestInfo } from '../http/request-info.ts';
+import type { RequestInfo } from '../filters/request-info.ts';
 import type { PriorityLevel } from './priority-level.ts';
 
 /** Why a request was not let in, in the words of Kubernetes' metrics. */

@@ -1,7 +1,7 @@
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { RequestInfo } from '../http/request-info.ts';
-import type { CacheEvent, ResourceCache } from '../registry/resource-cache.ts';
+import type { RequestInfo } from '../filters/request-info.ts';
+import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 import { mandatory } from './default-objects.ts';
 import { type Asking, distinguisherOf, type Flow, type FlowCounts, newCounts, type Rejection } from './flow.ts';
 import { schemaMatches } from './flow-matching.ts';

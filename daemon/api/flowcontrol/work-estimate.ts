@@ -1,4 +1,4 @@
-import type { RequestInfo } from '../http/request-info.ts';
+import type { RequestInfo } from '../filters/request-info.ts';
 import type { Registry } from '../registry/registry.ts';
 
 const objectsPerSeat = 100;

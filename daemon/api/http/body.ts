@@ -14,8 +14,8 @@ import {
   unreadableBody,
 } from '../codec/decode-body.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
-import { decodeProtobuf, openEnvelope, ProtobufError } from '../codec/protobuf.ts';
 import { convertYaml } from '../codec/yaml-thread.ts';
+import { decodeProtobuf, openEnvelope, ProtobufError } from '../protobuf/decode.ts';
 import { unsupportedMediaType } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
 

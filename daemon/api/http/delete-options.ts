@@ -1,11 +1,11 @@
 import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { typeOfBody } from '../codec/decode-body.ts';
+import { isTrue } from '../filters/request-info.ts';
 import { type DeleteRequest, deleteProblems } from '../registry/deletion.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import { readOptionalBody } from './body.ts';
 import type { Exchange } from './exchange.ts';
 import { dryRunProblems, integerParameter } from './options.ts';
-import { isTrue } from './request-info.ts';
 
 const body = { kind: 'DeleteOptions', version: 'v1', definition: 'io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions' };
 /** Where the original has the types that options are read with; refusals print it. */

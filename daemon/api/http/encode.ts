@@ -8,9 +8,9 @@ import { EncodedObjects } from '../protobuf/encoded-objects.ts';
 import { encodeObject, encodeWatchFrame, envelopeOf, fillPartial, payload } from '../protobuf/envelope.ts';
 import type { ListPage } from '../registry/reads.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
-import type { WatchBatch, WatchFrames } from '../registry/watch-groups.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { bookmarkTable, type IncludeObject, toTable } from '../table/table.ts';
+import type { WatchBatch, WatchFrames } from '../watchcache/watch-groups.ts';
 import type { Representation } from './negotiate.ts';
 import { inBeta } from './object-forms.ts';
 

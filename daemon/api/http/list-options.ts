@@ -1,8 +1,8 @@
+import type { ResourceRequest } from '../filters/request-info.ts';
 import { selectionOf } from '../registry/selection.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { invalid } from '../status-errors.ts';
 import { integerParameter } from './options.ts';
-import type { ResourceRequest } from './request-info.ts';
 
 const forbidden = (field: string, why: string): FieldError => ({
   type: 'FieldValueForbidden',

@@ -1,6 +1,6 @@
+import type { PathHandler } from '../filters/handler-chain.ts';
 import { type OpenApi, type OpenApiDocument, openApiV2Protobuf, openApiV2ProtobufAsked } from '../openapi/openapi.ts';
 import type { Exchange } from './exchange.ts';
-import type { PathHandler } from './front-door.ts';
 import { commonHeaders, sendBytes, sendShared } from './response.ts';
 
 /** Clients keep a document under its hash: one asked for by its present hash never changes. */

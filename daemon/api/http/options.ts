@@ -1,11 +1,11 @@
 import type { FieldValidation } from '../codec/decode-body.ts';
 import { goQuoted } from '../codec/go-value.ts';
+import { isTrue } from '../filters/request-info.ts';
 import type { FieldError } from '../resources/resource-row.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import type { IncludeObject } from './encode.ts';
 import type { Exchange } from './exchange.ts';
 import type { Representation } from './negotiate.ts';
-import { isTrue } from './request-info.ts';
 
 export interface WriteParameters {
   readonly dryRun: boolean;

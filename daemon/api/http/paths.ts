@@ -3,16 +3,16 @@ import { metrics } from '../../lib/metrics/metrics.ts';
 import type { ServiceAccountTokens } from '../authentication/service-account-token.ts';
 import type { Discovery } from '../discovery/discovery.ts';
 import { versionInfo } from '../discovery/version.ts';
+import type { PathContext, PathHandler } from '../filters/handler-chain.ts';
+import { isTrue } from '../filters/request-info.ts';
 import { dumps } from '../flowcontrol/dumps.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { methodNotAllowed, noSuchResource } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
-import type { PathContext, PathHandler } from './front-door.ts';
 import type { HealthChecks } from './health.ts';
 import { checkRoute, negotiate, parseAccept, routeTypes } from './negotiate.ts';
 import { integerParameter } from './options.ts';
 import { cpuProfile } from './profile.ts';
-import { isTrue } from './request-info.ts';
 import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
 
 export interface PathServices {

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import t from 'tap';
-import { decodeProtobuf, openEnvelope } from '../codec/protobuf.ts';
+import { decodeProtobuf, openEnvelope } from '../protobuf/decode.ts';
 import { decodeObject, encodeObject } from '../protobuf/envelope.ts';
 import { startTestingServer, type TestingServer } from '../testing-server.ts';
 

@@ -6,6 +6,8 @@ import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
 import { decodeBody } from '../codec/decode-body.ts';
+import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from '../filters/request-info.ts';
+import { observeDeprecated } from '../filters/request-metrics.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
@@ -27,8 +29,6 @@ import { checkRoute, negotiate, negotiateAnswer, type Representation, routeTypes
 import { checkForm } from './object-forms.ts';
 import { includeObjectParameter, writeParameters } from './options.ts';
 import { patchTypeOf, readPatch } from './patch-body.ts';
-import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from './request-info.ts';
-import { observeDeprecated } from './request-metrics.ts';
 import { checkMethod, isBeyondItsNamespace, isInScope, namespaceOf } from './resource-paths.ts';
 import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
 import { serveWatch } from './watch-response.ts';

@@ -1,15 +1,15 @@
 import { inComingTurn } from '../../lib/time-slices.ts';
+import { isTrue } from '../filters/request-info.ts';
+import { watchStarted } from '../filters/request-metrics.ts';
 import { protobufWatchType } from '../protobuf/envelope.ts';
-import type { WatchFrames } from '../registry/watch-groups.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { notAcceptable } from '../status-errors.ts';
+import type { WatchFrames } from '../watchcache/watch-groups.ts';
 import { bookmarkFrame, errorFrame, watchFrames } from './encode.ts';
 import type { ResponseStream } from './exchange.ts';
 import { checkListOptions, selectionFrom } from './list-options.ts';
 import { includeObjectParameter, integerParameter } from './options.ts';
-import { isTrue } from './request-info.ts';
-import { watchStarted } from './request-metrics.ts';
 import type { HandlerContext } from './resource-handler.ts';
 import { representationFor } from './resource-handler.ts';
 import { commonHeaders } from './response.ts';

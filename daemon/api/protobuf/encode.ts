@@ -2,7 +2,7 @@ import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { FieldType } from '../../apimachinery/codec/schema.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import { writeMessage } from '../../lib/protobuf-writer.ts';
-import { isRawJson, type WireField, wireLayout } from '../codec/protobuf-layout.ts';
+import { isRawJson, type WireField, wireLayout } from './layout.ts';
 
 /**
  * Writes a value of JSON as the protobuf message of its definition, driven by the wire numbers of `kubernetes-api.json`.

@@ -2,7 +2,7 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { definitionOfKind } from '../../apimachinery/codec/schema.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { writeMessage } from '../../lib/protobuf-writer.ts';
-import { decodeProtobuf, openEnvelope, ProtobufError } from '../codec/protobuf.ts';
+import { decodeProtobuf, openEnvelope, ProtobufError } from './decode.ts';
 import { fillMessage } from './encode.ts';
 
 /** The content type of objects in this form, and of streams of watch events. */

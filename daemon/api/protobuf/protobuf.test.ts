@@ -4,10 +4,10 @@ import t from 'tap';
 import { goFields } from '../../apimachinery/codec/go-fields.ts';
 import { apiFacts, definitionOf, type FieldType } from '../../apimachinery/codec/schema.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import { decodeProtobuf } from '../codec/protobuf.ts';
-import { isRawJson } from '../codec/protobuf-layout.ts';
+import { decodeProtobuf } from './decode.ts';
 import { encodeMessage, fillMessage } from './encode.ts';
 import { decodeObject, encodeObject, encodeWatchFrame, listHead, payload, sealEnvelope } from './envelope.ts';
+import { isRawJson } from './layout.ts';
 
 /** A value of a type with no zero values in it: those that readers cannot tell from absent ones. */
 function typeValue(type: FieldType, depth: number): fc.Arbitrary<unknown> {

@@ -3,11 +3,11 @@ import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
 import { conflict, invalid, modified, notFound, successStatus } from '../status-errors.ts';
+import { UnreadableObject } from '../watchcache/unreadable-object.ts';
 import type { Contender, Contention } from './contention.ts';
 import { isOver, planDeletion } from './deletion-plan.ts';
 import type { ObjectStore } from './object-store.ts';
 import { cacheKey, type StoredObject, viewOf } from './stored-object.ts';
-import { UnreadableObject } from './unreadable-object.ts';
 import { dryRunResult, type WriteParts, type WriteRequest } from './write-request.ts';
 
 export interface DeleteRequest {

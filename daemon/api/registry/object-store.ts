@@ -2,13 +2,13 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { type KeyValue, type Store, StoreError, type TxnRequest, type TxnResult } from '../../store/store.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { alreadyExists, entityTooLarge, internalError, serviceUnavailable, timeout } from '../status-errors.ts';
-import { type CacheHub, decodeKeyValue, storeKey } from './cache-hub.ts';
-import { objectOverheadBytes } from './cache-usage.ts';
+import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
+import type { OwnWrite } from '../watchcache/own-writes.ts';
+import { readable, type UnreadableObject } from '../watchcache/unreadable-object.ts';
+import { type CacheHub, decodeKeyValue, storeKey } from '../watchcache/watch-caches.ts';
 import { checkFence, type Fence, holding, whoHolds } from './fence.ts';
-import type { OwnWrite } from './own-writes.ts';
 import type { Growth, StorageLimit } from './storage-limit.ts';
 import { encodeForStore, type StoredObject, viewOf } from './stored-object.ts';
-import { readable, type UnreadableObject } from './unreadable-object.ts';
 import type { WriteRequest } from './write-request.ts';
 
 /** Largest object the store takes in one request, in bytes: etcd's own limit. */

@@ -3,14 +3,14 @@ import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { badRequest, expired, notFound, timeout, tooLargeResourceVersion, unexplained } from '../status-errors.ts';
-import { type CacheHub, decodeKeyValue, registryPrefix } from './cache-hub.ts';
+import type { ReadBarrier } from '../watchcache/read-barrier.ts';
+import type { ResourceCache } from '../watchcache/resource-cache.ts';
+import { storePages } from '../watchcache/store-pages.ts';
+import { UnreadableObject } from '../watchcache/unreadable-object.ts';
+import { type CacheHub, decodeKeyValue, registryPrefix } from '../watchcache/watch-caches.ts';
 import { type ContinueToken, decodeContinue, encodeContinue, justAfter } from './continue-token.ts';
-import type { ReadBarrier } from './read-barrier.ts';
-import type { ResourceCache } from './resource-cache.ts';
 import { looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
-import { storePages } from './store-pages.ts';
 import { cacheKey, type StoredObject, viewOf, viewsOf } from './stored-object.ts';
-import { UnreadableObject } from './unreadable-object.ts';
 
 export interface ListQuery {
   readonly selection: Selection;

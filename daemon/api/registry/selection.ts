@@ -3,7 +3,7 @@ import { type FieldMatcher, FieldSelectorError, parseFieldSelector } from '../..
 import { type LabelMatcher, parseLabelSelector, SelectorError } from '../../apimachinery/label-selector.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { badRequest } from '../status-errors.ts';
-import type { CacheEvent } from './resource-cache.ts';
+import type { CacheEvent } from '../watchcache/resource-cache.ts';
 import type { StoredObject } from './stored-object.ts';
 
 /** Which objects of a resource a list or watch is about. */

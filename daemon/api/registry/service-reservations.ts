@@ -2,8 +2,8 @@ import { findCondition } from '../../apimachinery/conditions.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
 import type { ServiceAllocator } from '../resources/service-allocation.ts';
+import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import type { Reserve } from './reservations.ts';
-import type { ResourceCache } from './resource-cache.ts';
 
 /** Cluster IPs and node ports of services: the allocator sees those that are stored, by the watch cache. */
 export function reserveForServices(allocator: ServiceAllocator, cache: ResourceCache): Reserve {

@@ -7,7 +7,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
-import type { CacheHub } from './cache-hub.ts';
+import type { CacheHub } from '../watchcache/watch-caches.ts';
 
 /** The value of `--max-stored-bytes`. Throws when it is no size. */
 export function parseMaxStoredBytes(text: string | undefined): number {

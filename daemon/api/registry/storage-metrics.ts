@@ -6,7 +6,7 @@ import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
-import { registryPrefix } from './cache-hub.ts';
+import { registryPrefix } from '../watchcache/watch-caches.ts';
 import type { Registry } from './registry.ts';
 
 const registries = new Map<Registry, Store>();

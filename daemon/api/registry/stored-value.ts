@@ -5,8 +5,8 @@ import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, byteText, byteTextOf } from '../codec/byte-text.ts';
-import { decodeProtobuf, openEnvelope } from '../codec/protobuf.ts';
 import { fromStoredDefinition } from '../customresources/stored-definition.ts';
+import { decodeProtobuf, openEnvelope } from '../protobuf/decode.ts';
 import { isEnvelope } from '../protobuf/envelope.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 

@@ -7,7 +7,7 @@ import { inFieldOrder } from '../codec/field-order.ts';
 import { withManagedFields } from '../patch/managers.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { conflict } from '../status-errors.ts';
-import { registryPrefix } from './cache-hub.ts';
+import { registryPrefix } from '../watchcache/watch-caches.ts';
 import { Creation } from './creation.ts';
 import { dropRepeatedOwners, nameMismatch, setNamespace } from './object-metadata.ts';
 import { cacheKey, type StoredObject } from './stored-object.ts';

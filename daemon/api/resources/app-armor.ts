@@ -1,6 +1,6 @@
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { AppArmorProfile, Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import { validateAppArmor } from '../validation/security-context.ts';
+import { validateAppArmor } from '../validation/core/security-context.ts';
 
 /** Annotations that named a container's AppArmor profile before there was a field for it. */
 export const appArmorPrefix = 'container.apparmor.security.beta.kubernetes.io/';

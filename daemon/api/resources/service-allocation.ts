@@ -1,7 +1,7 @@
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import { formatIp, parseIp } from '../../lib/ip-range.ts';
+import { validateServiceFamilies } from '../validation/core/service.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
-import { validateServiceFamilies } from '../validation/service.ts';
 import type { FieldError } from './resource-row.ts';
 import { chooseFamilies, type IpFamily } from './service-families.ts';
 import { ServiceIpPool } from './service-ip-pool.ts';

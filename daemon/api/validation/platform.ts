@@ -9,7 +9,10 @@ import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
 import { validateDefinitionUpdate, validateVersions } from '../customresources/definition-validation.ts';
+import { validatePodCount } from './apps/workloads.ts';
 import { validateConditions } from './conditions.ts';
+import { validateResourceRequirements } from './core/resources.ts';
+import { validateTolerations } from './core/scheduling.ts';
 import {
   duplicate,
   type Errors,
@@ -33,10 +36,7 @@ import {
   validPort,
 } from './names.ts';
 import { validateLabels } from './object-meta.ts';
-import { validateResourceRequirements } from './resources.ts';
-import { validateTolerations } from './scheduling.ts';
 import { shownBudget } from './server-form.ts';
-import { validatePodCount } from './workloads.ts';
 
 /** Counts of pods, and conditions that say what they mean. */
 export function validateDisruptionStatus(

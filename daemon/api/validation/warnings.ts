@@ -19,10 +19,10 @@ import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { warnOfAddress, warnOfRange } from './address-warnings.ts';
-import { keyPairProblem } from './key-pair-warnings.ts';
-import { warnOfLabel, warnOfLabels, warnOfTerm } from './node-label-warnings.ts';
-import { podWarnings, templateWarnings, warnOfPodName } from './pod-warnings.ts';
-import { warnOfClaim, warnOfSource } from './volume-warnings.ts';
+import { keyPairProblem } from './core/key-pair-warnings.ts';
+import { warnOfLabel, warnOfLabels, warnOfTerm } from './core/node-label-warnings.ts';
+import { podWarnings, templateWarnings, warnOfPodName } from './core/pod-warnings.ts';
+import { warnOfClaim, warnOfSource } from './core/volume-warnings.ts';
 
 type Warn = (object: never, old: never | undefined) => string[];
 

@@ -1,4 +1,4 @@
-import { decodeProtobuf, openEnvelope, ProtobufError } from '../../../daemon/api/codec/protobuf.ts';
+import { decodeProtobuf, openEnvelope, ProtobufError } from '../../../daemon/api/protobuf/decode.ts';
 import { encodeMessage } from '../../../daemon/api/protobuf/encode.ts';
 import { DecodeError, decodeObject } from '../../../daemon/apimachinery/codec/decode.ts';
 import { controllerrevisions, pods, secrets, services } from '../../../daemon/apimachinery/types/resources.ts';

@@ -1,0 +1,230 @@
+import { unescape as unescaped } from 'node:querystring';
+import { ApiError } from '../../apimachinery/api-error.ts';
+import { parseDuration } from '../../apimachinery/duration.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { StoreError } from '../../store/store.ts';
+import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
+import { noteDecision } from '../audit/notes.ts';
+import type { AuthenticatorChain, Credentials } from '../authentication/authenticator.ts';
+import { impersonate } from '../authentication/impersonation.ts';
+import { type Attributes, type AuthorizerChain, type Decision, forbiddenError } from '../authorization/authorizer.ts';
+import { readByteText } from '../codec/byte-text.ts';
+import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
+import { clientWentAway, type Exchange } from '../http/exchange.ts';
+import type { ResourceHandler } from '../http/resource-handler.ts';
+import { commonHeaders, sendError, sendText } from '../http/response.ts';
+import { takeBearerProtocol } from '../http/websocket.ts';
+import { storeFailure } from '../registry/object-store.ts';
+import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
+import { attempts } from './access-metrics.ts';
+import { joinCohort } from './request-batch.ts';
+import { isConnection, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
+import { type IsServed, inflightRequests, observeRequest, observeTermination } from './request-metrics.ts';
+
+const readOnlyVerbs: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head']);
+
+function timedOut(): ApiError {
+  return timeout('request did not complete within the allotted timeout', 0) as ApiError;
+}
+
+/** A request that is not about a resource. */
+export interface PathContext {
+  readonly exchange: Exchange;
+  readonly info: RequestInfo;
+  readonly identity: Identity;
+}
+
+/** Yields false when the path is not one of its own. */
+export type PathHandler = (context: PathContext) => boolean | Promise<boolean>;
+
+export interface FrontDoorOptions {
+  readonly authenticators: AuthenticatorChain;
+  readonly authorizer: AuthorizerChain;
+  readonly resources: ResourceHandler;
+  readonly paths: PathHandler;
+  /** Answers what other servers serve. */
+  readonly aggregated?: PathHandler;
+  readonly audit?: AuditLog;
+  readonly fairness: PriorityAndFairness;
+  readonly isServed: IsServed;
+  readonly seatsOf: (info: RequestInfo) => number;
+  /** For what has not begun to answer. */
+  readonly requestTimeoutMs: number;
+  readonly logger: Logger;
+}
+
+/** Every request's way in: who is it, may they, what is it about; and every failure's way out. */
+export class FrontDoor {
+  readonly #options: FrontDoorOptions;
+
+  constructor(options: FrontDoorOptions) {
+    this.#options = options;
+  }
+
+  async handle(exchange: Exchange): Promise<void> {
+    const started = performance.now();
+    await joinCohort();
+    const info = parseRequest(exchange.method, exchange.url);
+    const { isServed } = this.#options;
+    const warnings: string[] = [];
+    let audited: AuditedRequest | undefined;
+    let deadline: NodeJS.Timeout | undefined;
+    try {
+      if (info === undefined) throw badRequest('invalid URL escape in the request path');
+      deadline = setTimeout(() => {
+        if (exchange.status !== 0) return;
+        observeTermination(info, 504, isServed);
+        sendError(exchange, timedOut());
+      }, this.#timeoutOf(info));
+      await this.#serve(exchange, info, warnings, (caller) => {
+        audited = this.#options.audit?.begin(exchange, info, caller);
+        return audited;
+      });
+    } catch (error) {
+      if (error instanceof Rejected) {
+        observeTermination(info!, 429, isServed);
+        sendTooManyRequests(exchange);
+      } else sendError(exchange, this.#failureOf(error, exchange), warnings);
+    } finally {
+      clearTimeout(deadline);
+    }
+    const finish = (): void => {
+      audited?.end();
+      if (info !== undefined) observeRequest(info, exchange, performance.now() - started, isServed);
+    };
+    // A watch that has begun goes on after its handler is done.
+    if (info?.verb === 'watch' && !exchange.isClosed) exchange.onClose(finish);
+    else finish();
+  }
+
+  /** A client may ask to be told sooner; connections and watches go on as long as they like once they have begun. */
+  #timeoutOf(info: RequestInfo): number {
+    const { requestTimeoutMs } = this.#options;
+    const asked = info.query.get('timeout') ?? '';
+    if (asked === '' || info.verb === 'watch' || isConnection(info)) return requestTimeoutMs;
+    const millis = parseDuration(asked);
+    if (millis === undefined)
+      throw badRequest(
+        `invalid timeout specified in the request URL - time: invalid duration ${JSON.stringify(asked)}`,
+      );
+    return millis > 0 ? Math.min(millis, requestTimeoutMs) : requestTimeoutMs;
+  }
+
+  /** `known`: told who asks, before anything is refused. */
+  async #serve(
+    exchange: Exchange,
+    info: RequestInfo,
+    warnings: string[],
+    known: (caller: Identity | undefined) => AuditedRequest | undefined,
+  ): Promise<void> {
+    const { authenticators, authorizer, resources, paths, aggregated } = this.#options;
+    const credentials = credentialsOf(exchange);
+    const caller = await authenticators.authenticate(credentials);
+    attempts.authentication[caller === undefined ? 'error' : 'success']++;
+    const audited = known(caller);
+    if (caller === undefined) throw unauthorized();
+    const identity =
+      exchange.headers['impersonate-user'] === undefined && !asksForImpersonation(exchange)
+        ? caller
+        : await impersonate(caller, credentials, authorizer);
+    if (identity !== caller) audited?.impersonates(identity);
+    const leave = isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
+    try {
+      const attributes = attributesOf(identity, info);
+      const preparing = authorizer.prepare(attributes);
+      if (preparing !== undefined) await preparing;
+      const decision = authorizer.authorize(attributes);
+      noteDecision(exchange, decision);
+      attempts.authorization[resultOf(decision)]++;
+      if (decision.error !== undefined) return sendUndecided(exchange, decision.error);
+      if (!decision.allowed) throw forbiddenError(attributes, decision.reason);
+      if (aggregated !== undefined && (await aggregated({ exchange, info, identity }))) return;
+      const { resource } = info;
+      if (resource !== undefined) await resources.handle({ exchange, info, request: resource, identity, warnings });
+      else await paths({ exchange, info, identity });
+    } finally {
+      leave?.();
+    }
+  }
+
+  /** Waits for the request's turn; yields what ends it. A watch keeps its seat until its first events are sent. */
+  async #seat(exchange: Exchange, info: RequestInfo, identity: Identity): Promise<() => void> {
+    const { fairness, seatsOf } = this.#options;
+    const flow = fairness.classify(identity, info);
+    exchange.flow = flow;
+    const seat = fairness.enter(flow, flow.level.isExempt ? 1 : seatsOf(info), {
+      identity,
+      info,
+      gone: (listener) => exchange.onClose(listener),
+    });
+    let entered: Awaited<typeof seat>;
+    if (seat instanceof Promise) {
+      const queued = performance.now();
+      entered = await seat;
+      exchange.waitedMs += performance.now() - queued;
+    } else entered = seat;
+    if (typeof entered === 'string') throw new Rejected();
+    const inflight = readOnlyVerbs.has(info.verb) ? inflightRequests.readOnly : inflightRequests.mutating;
+    inflight.inc();
+    return () => {
+      inflight.dec();
+      entered();
+    };
+  }
+
+  #failureOf(error: unknown, exchange: Exchange): ApiError {
+    if (error instanceof ApiError) return error;
+    if (error instanceof StoreError) return storeFailure(error) as ApiError;
+    const message = error instanceof Error ? error.message : String(error);
+    if (message !== clientWentAway) {
+      this.#options.logger.error(
+        { err: error, method: exchange.method, url: exchange.url },
+        'request failed unexpectedly',
+      );
+    }
+    return internalError(message);
+  }
+}
+
+/** There is more to do than the server can, and the request's queue is full or slow. */
+class Rejected extends Error {}
+
+function sendTooManyRequests(exchange: Exchange): void {
+  const headers = { ...commonHeaders(exchange), 'Retry-After': '1' };
+  sendText(exchange, 429, 'Too many requests, please try again later.\n', headers);
+}
+
+const resultOf = ({ allowed, error, isFinal }: Decision) =>
+  allowed ? 'allowed' : error !== undefined ? 'error' : isFinal ? 'denied' : 'no-opinion';
+
+function sendUndecided(exchange: Exchange, why: string): void {
+  sendText(exchange, 500, `Internal Server Error: ${JSON.stringify(exchange.url)}: ${why}\n`);
+}
+
+function asksForImpersonation(exchange: Exchange): boolean {
+  const { headers } = exchange;
+  if (headers['impersonate-group'] !== undefined || headers['impersonate-uid'] !== undefined) return true;
+  for (const name in headers) if (name.startsWith('impersonate-extra-')) return true;
+  return false;
+}
+
+function attributesOf(identity: Identity, info: RequestInfo): Attributes {
+  const resource = selectedResource(info);
+  return resource === undefined
+    ? { identity, verb: info.verb, path: unescaped(info.path) }
+    : { identity, verb: info.verb, resource };
+}
+
+export function credentialsOf(exchange: Exchange): Credentials {
+  return {
+    socket: exchange.socket,
+    header: (name) => {
+      const value = exchange.headers[name];
+      if (name === 'authorization' && value === undefined) return takeBearerProtocol(exchange);
+      return value === undefined ? undefined : readByteText(typeof value === 'string' ? value : value[0]!);
+    },
+    headers: (name) => exchange.valuesOf(name).map(readByteText),
+    headerNames: () => Object.keys(exchange.headers),
+  };
+}

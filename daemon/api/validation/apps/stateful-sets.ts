@@ -1,0 +1,123 @@
+import { equalJson } from '../../../apimachinery/json-value.ts';
+import type { StatefulSet } from '../../../apimachinery/types/apps-v1.ts';
+import type { PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
+import { validateClaimSpec } from '../core/claim-spec.ts';
+import { validatePodAnnotations } from '../core/pod-annotations.ts';
+import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { dns1123Label } from '../names.ts';
+import { validateAnnotations, validateLabels } from '../object-meta.ts';
+import { shownSelector } from '../server-form.ts';
+import {
+  forbidDeadline,
+  isZero,
+  strategyOf,
+  validateCount,
+  validateLabelsOf,
+  validatePodCount,
+  validateSelector,
+  validateTemplate,
+} from './workloads.ts';
+
+type Spec = StatefulSet['spec'];
+
+function validateStrategy({ podManagementPolicy, updateStrategy }: Spec, errors: Errors): void {
+  if (!podManagementPolicy) required(errors, 'spec.podManagementPolicy');
+  else if (!['OrderedReady', 'Parallel'].includes(podManagementPolicy)) {
+    invalid(errors, 'spec.podManagementPolicy', podManagementPolicy, "must be 'OrderedReady' or 'Parallel'");
+  }
+  const at = 'spec.updateStrategy';
+  const { type, rollingUpdate } = updateStrategy ?? {};
+  if (!type) required(errors, at);
+  else if (type === 'OnDelete') {
+    if (rollingUpdate !== undefined) {
+      invalid(errors, `${at}.rollingUpdate`, rollingUpdate, "only allowed for updateStrategy 'RollingUpdate'");
+    }
+  } else if (type === 'RollingUpdate') {
+    const { partition, maxUnavailable } = rollingUpdate ?? {};
+    validateCount(partition, `${at}.rollingUpdate.partition`, errors);
+    if (maxUnavailable === undefined) return;
+    validatePodCount(maxUnavailable, `${at}.rollingUpdate.maxUnavailable`, errors);
+    if (isZero(maxUnavailable)) invalid(errors, `${at}.rollingUpdate.maxUnavailable`, maxUnavailable, 'cannot be 0');
+  } else invalid(errors, at, strategyOf(type), "must be 'RollingUpdate' or 'OnDelete'");
+}
+
+function validateRetention({ persistentVolumeClaimRetentionPolicy: policy }: Spec, errors: Errors): void {
+  if (policy === undefined) return;
+  for (const when of ['whenDeleted', 'whenScaled'] as const) {
+    const choices = ['Retain', 'Delete'];
+    const field = `spec.persistentVolumeClaimRetentionPolicy.${when}`;
+    if (!choices.includes(policy[when] ?? '')) notSupported(errors, field, policy[when] ?? '', choices);
+  }
+}
+
+/** `isNew`: what cannot change later is looked at once. `withTemplate`: false, one that was wrong before may stay so. */
+function validateSpec(spec: Spec, errors: Errors, isNew: boolean, withTemplate = true): void {
+  validateStrategy(spec, errors);
+  validateRetention(spec, errors);
+  if (isNew) {
+    for (const [index, claim] of (spec.volumeClaimTemplates ?? []).entries()) {
+      validateClaimSpec(claim.spec, `spec.volumeClaimTemplates[${index}].spec`, errors);
+    }
+  }
+  validateCount(spec.replicas, 'spec.replicas', errors);
+  validateCount(spec.minReadySeconds, 'spec.minReadySeconds', errors);
+  validateCount(spec.ordinals?.start, 'spec.ordinals.start', errors);
+  if (isNew && spec.serviceName) {
+    invalidAll(errors, 'spec.serviceName', spec.serviceName, dns1123Label(spec.serviceName));
+  }
+  const { selector } = spec;
+  if (selector === undefined) required(errors, 'spec.selector');
+  if (validateSelector(selector, 'statefulset', errors)) {
+    const template = withClaims(spec);
+    validateLabelsOf(template, selector, errors);
+    if (withTemplate) validateTemplate(template, errors);
+    // The original looks at them once more, and says so once more.
+    const { labels, annotations } = template.metadata ?? {};
+    validateLabels(labels, 'spec.template.labels', errors);
+    validateAnnotations(annotations, 'spec.template.annotations', errors);
+    validatePodAnnotations(annotations, template.spec, 'spec.template.annotations', errors);
+  } else invalid(errors, 'spec.selector', shownSelector(selector), '');
+  forbidDeadline(spec.template, 'StatefulSet', errors);
+}
+
+export function validateStatefulSet({ spec }: StatefulSet, errors: Errors): void {
+  validateSpec(spec, errors, true);
+}
+
+/** The template as its pods get it: the claims that are made for each are volumes that containers may mount. */
+function withClaims({ template, volumeClaimTemplates = [] }: StatefulSet['spec']): PodTemplateSpec {
+  // The controller replaces both.
+  const { hostname: _hostname, subdomain: _subdomain, ...spec } = template.spec;
+  const names = volumeClaimTemplates.map(({ metadata }) => metadata.name ?? '');
+  const own = (template.spec.volumes ?? []).filter(({ name }) => !names.includes(name));
+  const claims = [...new Set(names)].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  return { ...template, spec: { ...spec, volumes: [...claims, ...own] } };
+}
+
+const statefulSetChanges = [
+  'replicas',
+  'ordinals',
+  'template',
+  'updateStrategy',
+  'revisionHistoryLimit',
+  'persistentVolumeClaimRetentionPolicy',
+  'minReadySeconds',
+] as const;
+
+export function validateStatefulSetUpdate(statefulSet: StatefulSet, old: StatefulSet, errors: Errors): void {
+  const before: Errors = [];
+  validateSpec(old.spec, before, false);
+  validateSpec(statefulSet.spec, errors, false, before.length === 0);
+  const rest = (spec: StatefulSet['spec']) =>
+    Object.fromEntries(
+      Object.entries(spec).filter(([name]) => !(statefulSetChanges as readonly string[]).includes(name)),
+    );
+  if (!equalJson(rest(statefulSet.spec), rest(old.spec))) {
+    const names = statefulSetChanges.map((name) => `'${name}'`);
+    forbidden(
+      errors,
+      'spec',
+      `updates to statefulset spec for fields other than ${names.slice(0, -1).join(', ')} and ${names.at(-1)} are forbidden`,
+    );
+  }
+}

@@ -1,0 +1,105 @@
+import { equalJson } from '../../../apimachinery/json-value.ts';
+import { labelKeyErrors, labelValueErrors } from '../../../apimachinery/label-syntax.ts';
+import type { Namespace, Node } from '../../../apimachinery/types/core-v1.ts';
+import { goJson } from '../../codec/go-value.ts';
+import { cidrErrors, repeatsFamily } from '../addresses.ts';
+import { duplicate, type Errors, forbidden, invalid, invalidAll } from '../field-error.ts';
+import { validateStandardFinalizer } from '../object-meta.ts';
+import { shownAddress, shownTaint } from '../server-form.ts';
+import { validateQuantityOf } from './resources.ts';
+import { validateTaintEffect } from './scheduling.ts';
+
+/** The path is that of the original, which reports taints below metadata. */
+function validateTaints(taints: NonNullable<Node['spec']['taints']>, errors: Errors): void {
+  const seen = new Set<string>();
+  for (const [index, taint] of taints.entries()) {
+    const at = `metadata.taints[${index}]`;
+    const { key, value = '', effect } = taint;
+    invalidAll(errors, `${at}.key`, key, labelKeyErrors(key));
+    const messages = labelValueErrors(value);
+    if (messages.length > 0) invalid(errors, `${at}.value`, value, messages.join(';'));
+    validateTaintEffect(effect, false, `${at}.effect`, errors);
+    const unique = `${key}:${effect}`;
+    if (seen.has(unique)) {
+      const detail = `Duplicate value: ${goJson(shownTaint(taint))}: taints must be unique by key and effect pair`;
+      errors.push({ type: 'FieldValueDuplicate', field: at, detail });
+    }
+    seen.add(unique);
+  }
+}
+
+function validateNodeStatus({ status }: Node, errors: Errors): void {
+  for (const list of ['capacity', 'allocatable'] as const) {
+    for (const [name, text] of Object.entries(status?.[list] ?? {})) {
+      validateQuantityOf(name, text, `status.${list}.${name}`, errors);
+    }
+  }
+}
+
+export function validateNode(node: Node, errors: Errors): void {
+  const { spec } = node;
+  if (spec.taints !== undefined) validateTaints(spec.taints, errors);
+  validateNodeStatus(node, errors);
+  for (const [index, cidr] of (spec.podCIDRs ?? []).entries()) {
+    invalidAll(errors, `spec.podCIDRs[${index}]`, cidr, cidrErrors(cidr));
+  }
+  if (repeatsFamily(spec.podCIDRs ?? []))
+    invalid(errors, 'spec.podCIDRs', spec.podCIDRs, 'may specify no more than one CIDR for each IP family');
+}
+
+/** What gives nodes their ranges. It may add one of the second IP family, as a cluster gets that while it runs. */
+const rangeAllocator = 'system:serviceaccount:kube-system:node-controller';
+
+export function validateNodeUpdate(node: Node, old: Node, errors: Errors, writer = ''): void {
+  validateNode(node, errors);
+  const before = old.spec.podCIDRs ?? [];
+  const now = node.spec.podCIDRs ?? [];
+  const isWidened = writer === rangeAllocator && before.length === 1 && now.length === 2 && now[0] === before[0];
+  if (before.length > 0 && !isWidened && !equalJson(now, before)) {
+    forbidden(errors, 'spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid');
+  }
+  if (old.spec.providerID && node.spec.providerID !== old.spec.providerID) {
+    forbidden(errors, 'spec.providerID', 'node updates may not change providerID except from "" to valid');
+  }
+  if (node.spec.externalID !== old.spec.externalID) forbidden(errors, 'spec.externalID', 'may not be updated');
+  // The original looks at them twice, and lists what is wrong twice.
+  if (node.spec.taints !== undefined) validateTaints(node.spec.taints, errors);
+}
+
+export function validateNodeStatusUpdate(node: Node, _old: Node, errors: Errors): void {
+  validateNodeStatus(node, errors);
+  const seen = new Set<string>();
+  for (const [index, address] of (node.status?.addresses ?? []).entries()) {
+    const key = `${address.type}/${address.address}`;
+    if (seen.has(key)) duplicate(errors, `status.addresses[${index}]`, shownAddress(address));
+    seen.add(key);
+  }
+}
+
+function validateSpecFinalizers({ spec }: Namespace, withIndex: boolean, errors: Errors): void {
+  for (const [index, finalizer] of (spec.finalizers ?? []).entries()) {
+    const field = withIndex ? `spec.finalizers[${index}]` : 'spec.finalizers';
+    invalidAll(errors, field, finalizer, labelKeyErrors(finalizer));
+    validateStandardFinalizer(finalizer, field, errors);
+  }
+}
+
+export function validateNamespace(namespace: Namespace, errors: Errors): void {
+  validateSpecFinalizers(namespace, false, errors);
+}
+
+export function validateNamespaceFinalize(namespace: Namespace, _old: Namespace, errors: Errors): void {
+  validateSpecFinalizers(namespace, true, errors);
+}
+
+/** Its phase says whether it is being deleted, and nothing else. */
+export function validateNamespaceStatus(namespace: Namespace, _old: Namespace, errors: Errors): void {
+  const phase = namespace.status?.phase;
+  if (namespace.metadata.deletionTimestamp === undefined) {
+    if (phase !== 'Active') {
+      invalid(errors, 'status.Phase', phase, "may only be 'Active' if `deletionTimestamp` is empty");
+    }
+  } else if (phase !== 'Terminating') {
+    invalid(errors, 'status.Phase', phase, "may only be 'Terminating' if `deletionTimestamp` is not empty");
+  }
+}

@@ -1,0 +1,127 @@
+import { equalJson } from '../../../apimachinery/json-value.ts';
+import type { Container, Pod, ResourceRequirements } from '../../../apimachinery/types/core-v1.ts';
+import { podQosClass } from '../../resources/pod-qos.ts';
+import { type Errors, forbidden, invalid } from '../field-error.ts';
+import { unifiedDiff } from '../unified-diff.ts';
+import { validateWholePod } from './pod.ts';
+import { mirrorAnnotation } from './pod-annotations.ts';
+
+/** As a refusal names what is about no field. */
+const noField = '[]';
+
+/** `ephemeralcontainers`: containers are added, never changed or taken away. */
+export function validateEphemeralUpdate(pod: Pod, old: Pod, errors: Errors): void {
+  if (old.metadata.annotations?.[mirrorAnnotation] !== undefined) {
+    forbidden(errors, noField, 'static pods do not support ephemeral containers');
+    return;
+  }
+  validateWholePod(pod, errors);
+  const now = new Map((pod.spec.ephemeralContainers ?? []).map((container) => [container.name, container]));
+  for (const container of old.spec.ephemeralContainers ?? []) {
+    const same = now.get(container.name);
+    const refuse = (what: string) => {
+      const message = `existing ephemeral containers ${JSON.stringify(container.name)} may not be ${what}`;
+      forbidden(errors, 'spec.ephemeralContainers', message);
+    };
+    if (same === undefined) refuse('removed\n');
+    else if (!equalJson(same, container))
+      refuse(`changed\n${unifiedDiff('core.v1.EphemeralContainer', container, same)}`);
+  }
+}
+
+/** `resize`: CPU and memory of the pod and its containers, without changing its quality of service. */
+export function validatePodResize(pod: Pod, old: Pod, errors: Errors): void {
+  if (old.metadata.annotations?.[mirrorAnnotation] !== undefined) {
+    forbidden(errors, noField, 'static pods cannot be resized');
+    return;
+  }
+  if (old.spec.os?.name === 'windows') {
+    forbidden(errors, noField, 'windows pods cannot be resized');
+    return;
+  }
+  validateWholePod(pod, errors);
+  if (podQosClass(pod) !== (old.status?.qosClass ?? podQosClass(old))) {
+    invalid(errors, 'spec', pod.status?.qosClass, 'Pod QOS Class may not change as a result of resizing');
+  }
+  const running = old.status?.containerStatuses?.find(({ state }) => state?.running !== undefined);
+  if (running !== undefined && running.resources === undefined) {
+    forbidden(errors, 'spec', 'Pod running on node without support for resize');
+  }
+  validateWholeResize(pod.spec.resources, old.spec.resources, errors);
+  const before = errors.length;
+  for (const list of ['containers', 'initContainers'] as const) validateOrder(pod, old, list, errors);
+  if (errors.length > before) return;
+  for (const list of ['initContainers', 'containers'] as const) {
+    for (const [index, container] of (pod.spec[list] ?? []).entries()) {
+      if (list === 'containers' || container.restartPolicy === 'Always') {
+        validateKept(container, old.spec[list]![index]!, `spec.${list}[${index}].resources`, errors);
+      }
+    }
+  }
+  for (const list of ['containers', 'initContainers'] as const) {
+    for (const [index, container] of (pod.spec[list] ?? []).entries()) {
+      const was = old.spec[list]![index]!;
+      if (list === 'initContainers' && container.restartPolicy !== 'Always') {
+        if (!equalJson(container, was)) {
+          forbidden(errors, 'spec', 'resources for non-sidecar init containers are immutable');
+        }
+      } else if (!equalJson(beyondResize(container), beyondResize(was))) {
+        const whose = list === 'initContainers' ? ' for sidecar containers' : '';
+        forbidden(errors, 'spec', `only cpu and memory resources${whose} are mutable`);
+      }
+    }
+  }
+}
+
+/** What the pod has for all its containers. */
+function validateWholeResize(
+  now: ResourceRequirements | undefined,
+  before: ResourceRequirements | undefined,
+  errors: Errors,
+): void {
+  if (before === undefined && now === undefined) return;
+  if (now === undefined) {
+    forbidden(errors, 'spec.resources', 'pod-level resources cannot be removed');
+    return;
+  }
+  for (const list of ['requests', 'limits'] as const) {
+    if (!isRemoved(now[list], before?.[list])) continue;
+    forbidden(errors, `spec.resources.${list}`, `pod-level resource ${list} cannot be removed`);
+  }
+  if (!equalJson(withoutResizable(now), withoutResizable(before))) {
+    forbidden(errors, 'spec', 'only cpu and memory resources are mutable at pod-level');
+  }
+}
+
+type Amounts = Readonly<Record<string, string>>;
+
+const isRemoved = (now: Amounts = {}, before: Amounts = {}): boolean =>
+  Object.keys(before).some((name) => now[name] === undefined);
+
+function validateOrder(pod: Pod, old: Pod, list: 'containers' | 'initContainers', errors: Errors): void {
+  const [now, before] = [pod.spec[list] ?? [], old.spec[list] ?? []];
+  if (now.length !== before.length) {
+    forbidden(errors, `spec.${list}`, `${list} may not be added or removed on resize`);
+    return;
+  }
+  for (const [index, { name }] of before.entries()) {
+    if (now[index]!.name === name) continue;
+    forbidden(errors, `spec.${list}[${index}].name`, `${list} may not be renamed or reordered on resize`);
+  }
+}
+
+/** What has been asked for or limited once stays so, in another amount. */
+function validateKept(container: Container, before: Container, field: string, errors: Errors): void {
+  for (const list of ['requests', 'limits'] as const) {
+    if (!isRemoved(container.resources?.[list], before.resources?.[list])) continue;
+    forbidden(errors, `${field}.${list}`, `resource ${list} cannot be removed`);
+  }
+}
+
+/** Resources without those that a resize may change. */
+function withoutResizable({ requests = {}, limits = {}, ...claims }: ResourceRequirements = {}): object {
+  const others = ({ cpu: _cpu, memory: _memory, ...list }: Amounts) => list;
+  return { ...claims, requests: others(requests), limits: others(limits) };
+}
+
+const beyondResize = ({ resources, ...rest }: Container): object => ({ ...rest, ...withoutResizable(resources) });

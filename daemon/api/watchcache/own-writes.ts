@@ -1,0 +1,72 @@
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { InFlight } from '../../lib/in-flight.ts';
+import type { KeyValue } from '../../store/store.ts';
+import { type ByteText, bytesOf } from '../codec/byte-text.ts';
+import { StoredObject } from '../registry/stored-object.ts';
+import type { ResourceRow } from '../resources/resource-row.ts';
+
+/** An object on its way into the store. */
+export class OwnWrite {
+  readonly row: ResourceRow;
+  readonly key: string;
+  readonly value: Buffer;
+  readonly #text: ByteText;
+  readonly #object: KubernetesObject;
+  #stored: StoredObject | undefined;
+
+  constructor(row: ResourceRow, key: string, text: ByteText, object: KubernetesObject) {
+    this.row = row;
+    this.key = key;
+    this.value = bytesOf(text);
+    this.#text = text;
+    this.#object = object;
+  }
+
+  /** As it was stored. */
+  at(revision: number): StoredObject {
+    if (this.#stored === undefined) {
+      this.#object.metadata ??= {};
+      this.#object.metadata.resourceVersion = String(revision);
+      this.#stored = new StoredObject(this.row, this.key, revision, this.#text, this.#object);
+    }
+    return this.#stored;
+  }
+
+  isWhat({ modRevision, value }: KeyValue): boolean {
+    return this.#stored === undefined ? this.value.equals(value) : this.#stored.revision === modRevision;
+  }
+}
+
+/**
+ * What this process writes. The store reports it to the caches like any other change, before or after it answers the
+ * write: both then take the object that is here, so that it is never decoded again.
+ */
+export class OwnWrites {
+  #writes = new InFlight<string, OwnWrite>();
+
+  /** Until the store has reported it; `withdraw` it when it was refused. */
+  begin(row: ResourceRow, key: string, text: ByteText, object: KubernetesObject): OwnWrite {
+    const write = new OwnWrite(row, key, text, object);
+    this.#writes.set(idOf(row, key), write);
+    return write;
+  }
+
+  withdraw(write: OwnWrite): void {
+    const id = idOf(write.row, write.key);
+    if (this.#writes.get(id) === write) this.#writes.take(id);
+  }
+
+  /** The object that the store reports, if it is one of these. */
+  reported(row: ResourceRow, key: string, kv: KeyValue): StoredObject | undefined {
+    const write = this.#writes.get(idOf(row, key));
+    if (write === undefined || write.row !== row || !write.isWhat(kv)) return undefined;
+    this.withdraw(write);
+    return write.at(kv.modRevision);
+  }
+
+  clear(): void {
+    this.#writes = new InFlight();
+  }
+}
+
+const idOf = (row: ResourceRow, key: string): string => `${row.storage}/${key}`;

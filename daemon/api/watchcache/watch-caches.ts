@@ -1,0 +1,344 @@
+import type { Logger } from '../../lib/logger.ts';
+import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../store/store.ts';
+import { memoryBudget } from '../memory-budget.ts';
+import { StoredObject } from '../registry/stored-object.ts';
+import { textOfValue } from '../registry/stored-value.ts';
+import type { ResourceRow } from '../resources/resource-row.ts';
+import { noSuchResource } from '../status-errors.ts';
+import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
+import { OwnWrites } from './own-writes.ts';
+import { type CacheChange, ResourceCache } from './resource-cache.ts';
+import { storePages } from './store-pages.ts';
+import { UnreadableObject } from './unreadable-object.ts';
+
+export const registryPrefix = '/registry/';
+const registryKey = Buffer.from(registryPrefix);
+const registryEnd = Buffer.from('/registry0');
+const reloadDelayMs = 200;
+/** How often the store is asked whether what could not be decrypted can be now. */
+const decryptAgainMs = 5000;
+
+/** How long a new cache waits for the watch to reach what it has read. */
+const joinTimeoutMs = 10_000;
+
+/** A change of a resource whose cache is not there yet. */
+interface JoiningChange {
+  readonly key: string;
+  readonly revision: number;
+  /** Undefined: deleted. */
+  readonly kv: KeyValue | undefined;
+}
+
+type Decoded = StoredObject | UnreadableObject;
+
+/** Key of an object in the store, as Kubernetes lays them out. */
+export function storeKey(row: ResourceRow, key: string): Buffer {
+  return Buffer.from(`${registryPrefix}${row.storage}/${key}`);
+}
+
+/**
+ * Feeds the caches of all resources from one watch of the whole registry: one revision says how far all of them are, so
+ * a read that must be fresh waits for nothing when only other resources changed.
+ */
+export class CacheHub {
+  readonly #store: Store;
+  readonly #logger: Logger;
+  readonly #byStorage = new Map<string, ResourceCache>();
+  /** Caches that are being filled while the server runs, with the changes seen meanwhile. */
+  readonly #joining = new Map<string, JoiningChange[]>();
+  #loads = 0;
+  /** Counts the watches of the store: only the last one is listened to. */
+  #watches = 0;
+  #watcher: Watcher | undefined;
+  #revision = 0;
+  #stopped = false;
+  #loaded = false;
+  #reloadTimer: NodeJS.Timeout | undefined;
+  readonly #waiters: { readonly revision: number; readonly resolve: () => void }[] = [];
+  readonly #revisionListeners = new Set<(revision: number) => void>();
+  readonly ownWrites: OwnWrites = new OwnWrites();
+  readonly usage: CacheUsage;
+  #decryptTimer: NodeJS.Timeout | undefined;
+
+  constructor(store: Store, rows: readonly ResourceRow[], logger: Logger, usage: CacheUsage = new CacheUsage()) {
+    this.usage = usage;
+    this.#store = store;
+    this.#logger = logger;
+    for (const row of rows) {
+      if (row.stored !== undefined) continue;
+      if (this.#byStorage.has(row.storage)) throw new Error(`two resources are stored as ${row.storage}`);
+      this.#byStorage.set(row.storage, new ResourceCache(row, usage));
+    }
+  }
+
+  /** Everything up to this revision of the store is in the caches. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get ready(): boolean {
+    return this.#loaded;
+  }
+
+  caches(): ResourceCache[] {
+    return [...this.#byStorage.values()];
+  }
+
+  unreadable(): UnreadableObject[] {
+    return this.usage.unreadableCount === 0 ? [] : this.caches().flatMap((cache) => cache.unreadable);
+  }
+
+  /** The cache that serves `row`, which may be another version of the stored kind. */
+  cacheOf(row: ResourceRow): ResourceCache {
+    const cache = this.#byStorage.get(row.storage);
+    // A custom resource may be withdrawn while a request for it is under way.
+    if (cache === undefined) throw noSuchResource();
+    return cache;
+  }
+
+  /**
+   * Adds the cache of a resource that is served from now on, in place of one that its storage may have had: watches of
+   * that one end. `install` runs at the moment the cache is there.
+   */
+  async addRow(row: ResourceRow, install: () => void): Promise<void> {
+    const { storage } = row;
+    for (;;) {
+      const changes: JoiningChange[] = [];
+      this.#joining.set(storage, changes);
+      const loads = this.#loads;
+      const { objects, revision } = await this.#readAll(row);
+      await this.waitFor(revision, joinTimeoutMs);
+      if (this.#stopped) return;
+      if (this.#loads !== loads || this.#revision < revision || this.#joining.get(storage) !== changes) continue;
+      this.#joining.delete(storage);
+      const cache = new ResourceCache(row, this.usage);
+      cache.load(objects, revision);
+      const later = changes.filter((change) => change.revision > revision);
+      cache.apply(
+        later.map(({ key, revision: at, kv }) => ({ key, revision: at, object: kv && this.#decode(row, key, kv) })),
+        performance.now(),
+      );
+      const before = this.#byStorage.get(storage);
+      this.#byStorage.set(storage, cache);
+      install();
+      before?.load([], this.#revision);
+      return;
+    }
+  }
+
+  /** Ends the watches of a resource and forgets its objects. */
+  removeRow(storage: string): void {
+    this.#joining.delete(storage);
+    const cache = this.#byStorage.get(storage);
+    this.#byStorage.delete(storage);
+    cache?.load([], this.#revision);
+  }
+
+  async #readAll(row: ResourceRow): Promise<{ objects: Decoded[]; revision: number }> {
+    const prefix = storeKey(row, '');
+    const objects: Decoded[] = [];
+    let revision = 0;
+    let heldBytes = this.usage.storedBytes;
+    for await (const page of storePages(this.#store, prefix, Buffer.from(`${prefix.toString().slice(0, -1)}0`))) {
+      revision = page.revision;
+      for (const kv of page.kvs) {
+        heldBytes += kv.value.length + objectOverheadBytes;
+        objects.push(this.#decode(row, kv.key.toString('latin1', prefix.length), kv, heldBytes));
+      }
+    }
+    return { objects, revision };
+  }
+
+  async start(): Promise<void> {
+    await this.#load();
+    this.#decryptTimer = setInterval(() => void this.decryptAgain(), decryptAgainMs).unref();
+  }
+
+  /** Loads the caches again if a key that was missing is back. One object is tried for each missing key. */
+  async decryptAgain(): Promise<void> {
+    const encrypted = this.unreadable().filter(({ isEncrypted }) => isEncrypted);
+    try {
+      for (const { row, key } of new Map(encrypted.map((object) => [object.reason, object])).values()) {
+        const [kv] = (await this.#store.range({ key: storeKey(row, key), serializable: true })).kvs;
+        if (this.#stopped || !this.#loaded) return;
+        if (kv === undefined || decodeKeyValue(row, key, kv) instanceof UnreadableObject) continue;
+        this.#logger.info('an encryption key is back; loading the caches again');
+        this.#loaded = false;
+        this.#watches++;
+        this.#watcher?.cancel();
+        this.#watcher = undefined;
+        this.#scheduleReload(0);
+        return;
+      }
+    } catch (error) {
+      this.#logger.warn({ err: error }, 'cannot read encrypted objects again');
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    clearTimeout(this.#reloadTimer);
+    clearInterval(this.#decryptTimer);
+    this.#watcher?.cancel();
+  }
+
+  onRevision(listener: (revision: number) => void): () => void {
+    this.#revisionListeners.add(listener);
+    return () => this.#revisionListeners.delete(listener);
+  }
+
+  /** Resolves true once the caches have seen `revision`, false after `timeoutMs`. */
+  waitFor(revision: number, timeoutMs: number): Promise<boolean> | true {
+    if (this.#revision >= revision && this.#loaded) return true;
+    this.#watcher?.requestProgress();
+    return new Promise((resolve) => {
+      const waiter = {
+        revision,
+        resolve: () => {
+          clearTimeout(timer);
+          resolve(true);
+        },
+      };
+      const timer = setTimeout(() => {
+        const index = this.#waiters.indexOf(waiter);
+        if (index !== -1) this.#waiters.splice(index, 1);
+        resolve(false);
+      }, timeoutMs);
+      this.#waiters.push(waiter);
+    });
+  }
+
+  async #load(): Promise<void> {
+    const byCache = new Map<ResourceCache, Decoded[]>(this.caches().map((cache) => [cache, []]));
+    let revision = 0;
+    let heldBytes = 0;
+    for await (const page of storePages(this.#store, registryKey, registryEnd)) {
+      revision = page.revision;
+      for (const kv of page.kvs) {
+        const place = this.#place(kv.key);
+        if (place === undefined) continue;
+        const { cache, key } = place;
+        heldBytes += kv.value.length + objectOverheadBytes;
+        // What has not changed is not held twice during a reload.
+        const cached = cache.get(key);
+        const isSame = cached?.revision === kv.modRevision;
+        byCache.get(cache)?.push(isSame ? cached : this.#decode(cache.row, key, kv, heldBytes));
+      }
+    }
+    this.ownWrites.clear();
+    this.#loads++;
+    this.#revision = revision;
+    for (const [cache, objects] of byCache) {
+      if (this.#byStorage.get(cache.row.storage) === cache) cache.load(objects, revision);
+    }
+    const watch = ++this.#watches;
+    this.#watcher = await this.#store.watch(
+      { key: registryKey, rangeEnd: registryEnd, startRevision: revision + 1, progressNotify: true },
+      {
+        onEvents: (events, seen) => watch === this.#watches && this.#onEvents(events, seen),
+        onProgress: (seen) => watch === this.#watches && this.#advance(seen),
+        onCancel: (reason) => watch === this.#watches && this.#onCancel(reason),
+      },
+    );
+    this.#loaded = true;
+    this.#advance(revision);
+  }
+
+  #onEvents(events: readonly WatchEvent[], seen: number): void {
+    const changes = new Map<ResourceCache, CacheChange[]>();
+    for (const event of events) {
+      if (this.#joining.size > 0) this.#noteJoining(event);
+      const place = this.#place(event.kv.key);
+      if (place === undefined) continue;
+      let list = changes.get(place.cache);
+      if (list === undefined) {
+        list = [];
+        changes.set(place.cache, list);
+      }
+      const revision = event.kv.modRevision;
+      const gone = event.type === 'delete';
+      const { row } = place.cache;
+      const object = gone
+        ? undefined
+        : (this.ownWrites.reported(row, place.key, event.kv) ?? this.#decode(row, place.key, event.kv));
+      list.push({ key: place.key, revision, object });
+    }
+    const now = performance.now();
+    this.#revision = Math.max(this.#revision, seen);
+    for (const [cache, list] of changes) cache.apply(list, now);
+    while (this.usage.historyBytes > memoryBudget.history) {
+      const longest = this.caches().reduce((one, other) => (other.historyBytes > one.historyBytes ? other : one));
+      // Somewhat more than needed, so that the next writes do not search again.
+      longest.dropHistory(memoryBudget.history / 32);
+    }
+    this.#advance(seen);
+  }
+
+  #noteJoining(event: WatchEvent): void {
+    const text = event.kv.key.toString('latin1', registryPrefix.length);
+    for (const [storage, changes] of this.#joining) {
+      if (!text.startsWith(`${storage}/`)) continue;
+      const key = text.slice(storage.length + 1);
+      changes.push({ key, revision: event.kv.modRevision, kv: event.type === 'delete' ? undefined : event.kv });
+    }
+  }
+
+  /** `heldBytes`: how much is in memory with this object. */
+  #decode(row: ResourceRow, key: string, kv: KeyValue, heldBytes: number = this.usage.storedBytes): Decoded {
+    const object = decodeKeyValue(row, key, kv);
+    if (object instanceof UnreadableObject) this.#logger.error({ key: kv.key.toString() }, object.description);
+    else if (heldBytes > this.usage.overloadBytes) object.pack();
+    return object;
+  }
+
+  #advance(revision: number): void {
+    if (revision > this.#revision) this.#revision = revision;
+    for (let i = this.#waiters.length - 1; i >= 0; i--) {
+      const waiter = this.#waiters[i]!;
+      if (waiter.revision <= this.#revision) {
+        this.#waiters.splice(i, 1);
+        waiter.resolve();
+      }
+    }
+    for (const listener of this.#revisionListeners) listener(this.#revision);
+  }
+
+  #onCancel(reason: StoreError | undefined): void {
+    this.#watcher = undefined;
+    if (this.#stopped) return;
+    this.#loaded = false;
+    this.#logger.warn({ err: reason }, 'the watch of the store ended; loading the caches again');
+    this.#scheduleReload(0);
+  }
+
+  #scheduleReload(delayMs: number): void {
+    this.#reloadTimer = setTimeout(() => {
+      if (this.#stopped) return;
+      this.#load().catch((error: unknown) => {
+        this.#logger.error({ err: error }, 'cannot load the caches from the store; trying again');
+        this.#scheduleReload(Math.min(5000, Math.max(reloadDelayMs, delayMs * 2)));
+      });
+    }, delayMs);
+  }
+
+  /** Which cache a store key belongs to: `pods/ns/name`, `services/specs/ns/name`, `example.com/widgets/ns/name`. */
+  #place(storeKeyBytes: Buffer): { cache: ResourceCache; key: string } | undefined {
+    const text = storeKeyBytes.toString('latin1', registryPrefix.length);
+    const first = text.indexOf('/');
+    if (first === -1) return undefined;
+    const second = text.indexOf('/', first + 1);
+    if (second !== -1) {
+      const cache = this.#byStorage.get(text.slice(0, second));
+      if (cache !== undefined) return { cache, key: text.slice(second + 1) };
+    }
+    const cache = this.#byStorage.get(text.slice(0, first));
+    return cache === undefined ? undefined : { cache, key: text.slice(first + 1) };
+  }
+}
+
+export function decodeKeyValue(row: ResourceRow, key: string, { value, modRevision }: KeyValue): Decoded {
+  const text = textOfValue(row, value);
+  return text === undefined
+    ? new UnreadableObject(row, key, modRevision, value)
+    : new StoredObject(row, key, modRevision, text);
+}
