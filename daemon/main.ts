@@ -144,10 +144,13 @@ async function run(): Promise<void> {
   Object.preventExtensions(Object.prototype);
   catchUncaught(logger);
   // An exception here may have cut off the delivery of committed writes, after which caches and answers could be wrong.
-  onUncaught(['store/raft-thread.ts', 'store/embedded-store.ts', 'store/native'], (uncaught) => {
-    logger.error(uncaught, 'uncaught error in the store');
-    if (uncaught.origin === 'uncaught exception') failWith(uncaught.err);
-  });
+  onUncaught(
+    ['store/embedded/raft-thread.ts', 'store/embedded/embedded-store.ts', 'store/embedded/native'],
+    (uncaught) => {
+      logger.error(uncaught, 'uncaught error in the store');
+      if (uncaught.origin === 'uncaught exception') failWith(uncaught.err);
+    },
+  );
 }
 
 function failWith(error: unknown): never {

@@ -54,7 +54,7 @@ import { metrics } from './lib/metrics/metrics.ts';
 import { version } from './lib/version.ts';
 import { startLoadBalancerController } from './loadbalancer/load-balancer-controller.ts';
 import { startScheduler } from './scheduler/scheduler.ts';
-import { type RunningStore, type StoreTls, startEmbeddedStore } from './store/embedded.ts';
+import { type RunningStore, type StoreTls, startEmbeddedStore } from './store/embedded/embedded.ts';
 import { encryptedStore } from './store/encryption/encrypted-store.ts';
 import type { Store } from './store/store.ts';
 import { supervise } from './supervisor.ts';

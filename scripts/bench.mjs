@@ -25,7 +25,7 @@ if (bundled.length > 0) {
   const { bundle } = await import('./bundle.mjs');
   const entries = Object.fromEntries(bundled.map((name) => [name, `test/bench/${name}.ts`]));
   await bundle(
-    { ...entries, load: 'test/bench/api/load.ts', 'raft-worker': 'daemon/store/raft-worker.ts' },
+    { ...entries, load: 'test/bench/api/load.ts', 'raft-worker': 'daemon/store/embedded/raft-worker.ts' },
     'dist/bench',
   );
   if (!existsSync(join(root, 'dist/bench/native'))) symlinkSync('../native', join(root, 'dist/bench/native'));

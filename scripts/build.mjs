@@ -52,7 +52,7 @@ async function bundles() {
   await bundle(
     {
       balsad: 'daemon/main.ts',
-      'raft-worker': 'daemon/store/raft-worker.ts',
+      'raft-worker': 'daemon/store/embedded/raft-worker.ts',
       'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
       balsactl: 'ctl/main.ts',
     },

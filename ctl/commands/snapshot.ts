@@ -7,7 +7,7 @@ import { type ClusterLabel, parseLabel } from '../../daemon/cluster/backup/label
 import { restoreCluster } from '../../daemon/cluster/backup/restore-cluster.ts';
 import { writeSnapshot } from '../../daemon/cluster/backup/snapshot-directory.ts';
 import { loadConfig } from '../../daemon/config/config.ts';
-import { type SnapshotStatus, snapshotStatus } from '../../daemon/store/snapshot-file.ts';
+import { type SnapshotStatus, snapshotStatus } from '../../daemon/store/snapshot/snapshot-file.ts';
 import type {
   ControlClient,
   ListSnapshotsResponse,

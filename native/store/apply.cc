@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kResultHeader = 32;
 
-/// One result as JavaScript reads it (daemon/store/native-packing.ts).
+/// One result as JavaScript reads it (daemon/store/embedded/native-packing.ts).
 void PackResult(uint64_t index, const Command& command, bool mine, ErrorCode error, std::string_view response,
                 std::string* out) {
   char header[kResultHeader] = {};

@@ -9,7 +9,7 @@
 
 namespace balsa {
 
-/// Key-value records as JavaScript reads them (KeyValueTable in daemon/store/native-packing.ts): rows of 64 bytes, then the bytes they point
+/// Key-value records as JavaScript reads them (KeyValueTable in daemon/store/embedded/native-packing.ts): rows of 64 bytes, then the bytes they point
 /// into.
 class KeyValuePacker {
  public:

@@ -80,7 +80,7 @@ class WatchHub {
   bool closed_ = false;
 };
 
-/// Batches as JavaScript reads them (daemon/store/native-watch.ts).
+/// Batches as JavaScript reads them (daemon/store/embedded/native-watch.ts).
 std::string PackWatchBatches(const std::vector<WatchBatch>& batches);
 
 }  // namespace balsa

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { encodeCommand, type NativeStore, openStore } from '../../daemon/store/native.ts';
+import { encodeCommand, type NativeStore, openStore } from '../../daemon/store/embedded/native.ts';
 
 /** What the native store itself can do, on one thread and without Raft, gRPC or a network: the ceiling for everything above it. */
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Etcd3, EtcdLockFailedError, Range } from 'etcd3';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 import { startDebianEtcd } from './cluster/debian-etcd.ts';
 
 // What programs do with the npm client `etcd3`, with Balsa's store and with Debian's etcd: both must give the same results.

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
-import { ExternalStore } from '../../daemon/store/external.ts';
-import { restoreStore } from '../../daemon/store/restore.ts';
-import { snapshotStatus } from '../../daemon/store/snapshot-file.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
+import { ExternalStore } from '../../daemon/store/external/external.ts';
+import { restoreStore } from '../../daemon/store/snapshot/restore.ts';
+import { snapshotStatus } from '../../daemon/store/snapshot/snapshot-file.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from './cluster/debian-etcd.ts';
 import { eventually } from './cluster/test-node.ts';
 

@@ -5,14 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { type EmbeddedStoreOptions, type RunningStore, startEmbeddedStore } from '../../daemon/store/embedded.ts';
-import type { EmbeddedStore } from '../../daemon/store/embedded-store.ts';
+import {
+  type EmbeddedStoreOptions,
+  type RunningStore,
+  startEmbeddedStore,
+} from '../../daemon/store/embedded/embedded.ts';
+import type { EmbeddedStore } from '../../daemon/store/embedded/embedded-store.ts';
+import { openStore } from '../../daemon/store/embedded/native.ts';
 import { authMethods } from '../../daemon/store/etcd/auth.ts';
 import { AuthGate } from '../../daemon/store/etcd/auth-gate.ts';
 import { etcdMethods } from '../../daemon/store/etcd/services.ts';
 import { encodeRange } from '../../daemon/store/etcd-messages.ts';
-import { openStore } from '../../daemon/store/native.ts';
-import { piecesOf, recordsOf, type SnapshotRecord } from '../../daemon/store/snapshot-pieces.ts';
+import { piecesOf, recordsOf, type SnapshotRecord } from '../../daemon/store/snapshot/snapshot-chunks.ts';
 import { storeContract } from '../../daemon/store/store-contract.ts';
 import type { Caller } from '../../daemon/transport/grpc/server.ts';
 import { Permission_Type } from '../../proto/generated/etcd/auth.ts';

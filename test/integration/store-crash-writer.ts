@@ -1,7 +1,7 @@
 // Writes to an embedded store as fast as it can and says what was acknowledged, until it is killed (store-crash.test.ts).
 import { writeSync } from 'node:fs';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 
 const [dataDir, round] = process.argv.slice(2);
 const { store } = await startEmbeddedStore({

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 
 const writer = fileURLToPath(new URL('store-crash-writer.ts', import.meta.url));
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
-import type { EmbeddedStore } from '../../daemon/store/embedded-store.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
+import type { EmbeddedStore } from '../../daemon/store/embedded/embedded-store.ts';
 import { flipBit, largest } from './cluster/store-files.ts';
 
 // One bit of the store's files is not what it was: nothing wrong is served, and the store says which file it is.

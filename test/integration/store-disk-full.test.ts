@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { isDiskFull } from '../../daemon/lib/replace-file.ts';
-import { type RunningStore, startEmbeddedStore } from '../../daemon/store/embedded.ts';
-import { openStore } from '../../daemon/store/native.ts';
+import { type RunningStore, startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
+import { openStore } from '../../daemon/store/embedded/native.ts';
 
 // The store on a full disk: it refuses what would grow it, keeps serving, starts, and recovers without a restart.
 

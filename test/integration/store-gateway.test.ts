@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { startDebianEtcd } from './cluster/debian-etcd.ts';
 import { eventually } from './cluster/test-node.ts';

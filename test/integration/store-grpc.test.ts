@@ -7,7 +7,7 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 import { etcdDescriptors } from '../../proto/generated/etcd/descriptors.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from './cluster/debian-etcd.ts';
 

@@ -8,8 +8,8 @@ import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../daemon/store/embedded.ts';
-import { ExternalStore } from '../../daemon/store/external.ts';
+import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
+import { ExternalStore } from '../../daemon/store/external/external.ts';
 import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 
 // Both listeners with mutual TLS: members find each other, clients need a certificate of the store's own authority.

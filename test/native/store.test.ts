@@ -63,5 +63,5 @@ t.test('the addon in Node under the address sanitizer', async (test) => {
     ASAN_OPTIONS: 'detect_leaks=0',
     BALSA_NATIVE_DIR: join(root, 'native/build/asan/Release'),
   };
-  await passes(process.execPath, ['--import=tsx', 'daemon/store/native.test.ts'], env, test);
+  await passes(process.execPath, ['--import=tsx', 'daemon/store/embedded/native.test.ts'], env, test);
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import { clusterOptionsOf, type WrittenOptions } from '../../config/restored-options.ts';
 import { version } from '../../lib/version.ts';
-import { SnapshotFileError } from '../../store/snapshot-file.ts';
+import { SnapshotFileError } from '../../store/snapshot/snapshot-file.ts';
 import type { ClusterConfig } from '../join/membership-file.ts';
 import { leafRows } from '../pki/layout.ts';
 import { readKeyFile } from '../secrets-encryption/key-file.ts';

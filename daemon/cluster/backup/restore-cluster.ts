@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Config, kebab } from '../../config/options.ts';
 import { optionRowOf, type RestoredOptions, restoredOptionsName } from '../../config/restored-options.ts';
-import { restoreStore } from '../../store/restore.ts';
+import { restoreStore } from '../../store/snapshot/restore.ts';
 import type { DeleteRangeRequest } from '../../store/store.ts';
 import { httpsUrl } from '../https-url.ts';
 import { type ClusterConfig, readMembership, writeMembership } from '../join/membership-file.ts';

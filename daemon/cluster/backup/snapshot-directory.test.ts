@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { startEmbeddedStore } from '../../store/embedded.ts';
+import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import type { ClusterLabel } from './label.ts';
 import { isTakenBy, scheduleOf } from './schedule-config.ts';
 import { draftIn, pruneSnapshots, scheduledPath, snapshotsIn, writeSnapshot } from './snapshot-directory.ts';

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { SnapshotFileError, snapshotLabel } from '../../store/snapshot-file.ts';
+import { SnapshotFileError, snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import { syncDirectory } from '../state-file.ts';
 import { type ClusterLabel, parseLabel } from './label.ts';
 

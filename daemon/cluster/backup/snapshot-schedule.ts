@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/options.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import {
   isTakenBy,
   localScheduleConfig,

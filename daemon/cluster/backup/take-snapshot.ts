@@ -1,6 +1,6 @@
 import type { Config } from '../../config/options.ts';
-import type { RunningStore } from '../../store/embedded.ts';
-import type { SnapshotStream } from '../../store/snapshot-file.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
+import type { SnapshotStream } from '../../store/snapshot/snapshot-file.ts';
 import { readKeyFile } from '../secrets-encryption/key-file.ts';
 import { clusterLabel, type LabelOptions } from './label.ts';
 

@@ -7,7 +7,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, endpointslices, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { createAuthority } from '../../transport/tls/certificate.ts';
 import { authorityStepAnnotation } from '../join/server-list.ts';
 import { authorityRows } from '../pki/layout.ts';

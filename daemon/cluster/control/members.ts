@@ -1,6 +1,6 @@
 import type { Member as MemberMessage, MemberResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import type { Member } from '../../store/store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import type { NodeRemoval } from './node-removal.ts';

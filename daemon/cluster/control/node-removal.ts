@@ -5,7 +5,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import type { Member } from '../../store/store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { drain } from './drain.ts';

@@ -6,7 +6,7 @@ import type {
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { type SnapshotSchedule, scheduleData, scheduleName } from '../backup/schedule-config.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { takeSnapshot } from '../backup/take-snapshot.ts';

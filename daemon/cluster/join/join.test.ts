@@ -13,7 +13,7 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { createAuthority, createSigningRequest, sign } from '../../transport/tls/certificate.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../pki/removed-nodes.ts';

@@ -8,7 +8,7 @@ import { FakeClient } from '../../client/fake-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
-import type { RunningStore } from '../../store/embedded.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import { createAuthority } from '../../transport/tls/certificate.ts';
 import { rotateAuthorities } from '../control/authority-rotation.ts';

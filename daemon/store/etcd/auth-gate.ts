@@ -1,7 +1,7 @@
 import type { Permission } from '../../../proto/generated/etcd/auth.ts';
 import { DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '../../../proto/generated/etcd/messages.ts';
 import type { Caller } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { AuthRecords, authError, rootName } from './auth-records.ts';
 
 type Access = 'read' | 'write';

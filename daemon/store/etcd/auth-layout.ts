@@ -1,4 +1,4 @@
-import type { NativeStore } from '../native.ts';
+import type { NativeStore } from '../embedded/native.ts';
 
 /** The replicated records: named, and encoded, as etcd does in the buckets of its own (`etcd-backend.ts`). */
 export const enabledKey = 'auth/authEnabled';

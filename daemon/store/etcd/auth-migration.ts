@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MetaResult, MetaUpdate } from '../../../proto/generated/balsa/store/store.ts';
 import { Role, User } from '../../../proto/generated/etcd/auth.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import {
   earlierRolePrefix,
   earlierState,

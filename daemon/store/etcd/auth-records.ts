@@ -2,7 +2,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type MetaRecord, MetaResult, MetaUpdate } from '../../../proto/generated/balsa/store/store.ts';
 import { Role, User } from '../../../proto/generated/etcd/auth.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { enabledKey, revisionKey, rolePrefix, userPrefix, wasEnabled } from './auth-layout.ts';
 
 export const rootName = 'root';

@@ -31,7 +31,7 @@ import {
   AuthUserRevokeRoleResponse,
 } from '../../../proto/generated/etcd/messages.ts';
 import type { UnaryMethod } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { type AuthChanges, authError, noPasswordUser, rootName, StaleRecords } from './auth-records.ts';
 import { headerOf } from './header.ts';

@@ -11,8 +11,8 @@ import {
   MemberUpdateResponse,
   type Member as WireMember,
 } from '../../../proto/generated/etcd/messages.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
-import { checkPeerUrlSyntax } from '../membership.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
+import { checkPeerUrlSyntax } from '../embedded/membership.ts';
 import type { Member } from '../store.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { headerOf } from './header.ts';

@@ -10,12 +10,12 @@ import {
   ResignResponse,
 } from '../../../proto/generated/etcd/election.ts';
 import type { GrpcCall } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { keyValueToWire } from '../etcd-messages.ts';
 import type { KeyValue } from '../store.ts';
 import type { AuthGate } from './auth-gate.ts';
-import { Contest, inWordsOnly, leaseOf, wordsOf } from './contest.ts';
 import { headerOf } from './header.ts';
+import { Contest, inWordsOnly, leaseOf, wordsOf } from './lock-queue.ts';
 import type { ServiceMethods } from './services.ts';
 
 /** Elections for clients that cannot hold them by themselves. */

@@ -13,7 +13,7 @@ import { etcdDescriptors } from '../../../proto/generated/etcd/descriptors.ts';
 import { own } from '../../lib/own-keys.ts';
 import type { Caller, GrpcCall, GrpcMethod, PlainRequest, PlainResponse } from '../../transport/grpc/server.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
-import { maxRequestBytes } from '../embedded-store.ts';
+import { maxRequestBytes } from '../embedded/embedded-store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import { sendJson } from './plain.ts';
 

@@ -1,5 +1,5 @@
 import type { ResponseHeader } from '../../../proto/generated/etcd/messages.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 
 /** What every response begins with. */
 export function headerOf(store: EmbeddedStore, revision: number = store.native.state().revision): ResponseHeader {

@@ -1,5 +1,5 @@
 import type { PlainRequest, PlainResponse } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 
 /**
  * `/health` as etcd has it: not well while an alarm is raised (`?exclude=NOSPACE` leaves that one out), without a leader, or when a

@@ -1,5 +1,5 @@
 import { CompactionRequest } from '../../../proto/generated/etcd/messages.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { isSerializableRange, txnReads } from './request-scan.ts';
 import type { ServiceMethods } from './services.ts';

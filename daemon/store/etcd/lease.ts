@@ -8,7 +8,7 @@ import {
   LeaseTimeToLiveResponse,
 } from '../../../proto/generated/etcd/messages.ts';
 import type { GrpcCall } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { StoreError } from '../store.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { headerOf } from './header.ts';

@@ -1,9 +1,9 @@
 import { LockRequest, LockResponse, UnlockRequest, UnlockResponse } from '../../../proto/generated/etcd/lock.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { encodeDeleteRange } from '../etcd-messages.ts';
 import type { AuthGate } from './auth-gate.ts';
-import { Contest, inWordsOnly, leaseOf } from './contest.ts';
 import { headerOf } from './header.ts';
+import { Contest, inWordsOnly, leaseOf } from './lock-queue.ts';
 import type { ServiceMethods } from './services.ts';
 
 /** Locks for clients that cannot take them by themselves. */

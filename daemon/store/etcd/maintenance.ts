@@ -14,7 +14,7 @@ import {
 } from '../../../proto/generated/etcd/messages.ts';
 import type { GrpcCall } from '../../transport/grpc/server.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
-import { type EmbeddedStore, etcdVersion } from '../embedded-store.ts';
+import { type EmbeddedStore, etcdVersion } from '../embedded/embedded-store.ts';
 import { storeError } from '../store-error-table.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { headerOf } from './header.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { startEmbeddedStore } from '../embedded.ts';
+import { startEmbeddedStore } from '../embedded/embedded.ts';
 
 const running = await startEmbeddedStore({
   dataDir: t.testdir(),

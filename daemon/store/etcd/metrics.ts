@@ -1,6 +1,6 @@
 import { Gauge, Registry } from 'prom-client';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 
 interface Figure {
   readonly help: string;

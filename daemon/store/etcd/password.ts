@@ -1,5 +1,5 @@
 import { scryptSync, timingSafeEqual } from 'node:crypto';
-import { bcrypt } from '../native.ts';
+import { bcrypt } from '../embedded/native.ts';
 
 /** Passwords are kept as etcd keeps them, so that users carry over from one to the other. */
 export async function hashPassword(password: string): Promise<Buffer> {

@@ -1,5 +1,5 @@
 import { answerNotFound, type GrpcMethod, type PlainHandler, type PlainResponse } from '../../transport/grpc/server.ts';
-import { type EmbeddedStore, etcdVersion } from '../embedded-store.ts';
+import { type EmbeddedStore, etcdVersion } from '../embedded/embedded-store.ts';
 import { serveHealth } from './health.ts';
 
 /** What etcd answers on its client port to requests that are no gRPC: how it is, which version, its figures, and its API in JSON. */

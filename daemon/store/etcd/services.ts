@@ -1,15 +1,15 @@
 import type { GrpcMethod, StreamMethod, UnaryMethod } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { authMethods } from './auth.ts';
 import { AuthGate } from './auth-gate.ts';
 import { clusterMethods } from './cluster.ts';
 import { electionMethods } from './election.ts';
 import { healthMethods } from './grpc-health.ts';
 import { kvMethods } from './kv.ts';
+import { Standing } from './leader-guard.ts';
 import { leaseMethods } from './lease.ts';
 import { lockMethods } from './lock.ts';
 import { maintenanceMethods } from './maintenance.ts';
-import { Standing } from './standing.ts';
 import { watchMethods } from './watch.ts';
 
 /** The methods of one service by name. */

@@ -8,8 +8,8 @@ import { startTestingServer, type TestingServer } from '../../../daemon/api/test
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../../daemon/store/embedded.ts';
-import { EmbeddedStore } from '../../../daemon/store/embedded-store.ts';
+import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
+import { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
 import { MemoryStore } from '../../../daemon/store/memory.ts';
 import type { LoadResult, LoadTask } from './load.ts';
 

@@ -64,7 +64,7 @@ async function bundle(): Promise<string> {
   const outdir = join(directory, 'program');
   await build({
     absWorkingDir: root,
-    entryPoints: { server: 'test/bench/store/server.ts', 'raft-worker': 'daemon/store/raft-worker.ts' },
+    entryPoints: { server: 'test/bench/store/server.ts', 'raft-worker': 'daemon/store/embedded/raft-worker.ts' },
     outdir,
     bundle: true,
     platform: 'node',

@@ -1,7 +1,7 @@
 // One member of the embedded store by itself, for benches and tests of crashes:
 // `data-directory client-port [peer-port port,port,... | peer-port {what MemberAdd answered}]`.
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 
 const [dataDir, clientPort, peerPort, cluster = peerPort] = process.argv.slice(2);
 const url = (port: string) => `http://127.0.0.1:${port}`;

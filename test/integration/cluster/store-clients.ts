@@ -1,6 +1,6 @@
 // Clients that read and write a replicated store over etcd's API without pause, and remember what they saw: `address,...`.
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { ExternalStore } from '../../../daemon/store/external.ts';
+import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import type { Compare, StoreStatus } from '../../../daemon/store/store.ts';
 import type { Operation } from '../../simulation/linearizability.ts';
 

@@ -1,6 +1,6 @@
 // One member of a replicated store as a process of its own: `data-directory own-address address,... [Joining]`. The ports are etcd's.
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../../daemon/store/embedded.ts';
+import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 
 /** A cluster that has added this member. */
 export interface Joining {

@@ -1,5 +1,5 @@
-import type { HashAnswer } from '../../proto/generated/raft/messages.ts';
-import type { Logger } from '../lib/logger.ts';
+import type { HashAnswer } from '../../../proto/generated/raft/messages.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 export interface CorruptionCheckOptions {
   /** Milliseconds. */

@@ -1,8 +1,8 @@
-import type { LeaderQuestion } from '../../proto/generated/raft/messages.ts';
-import type { ConfigChangeStep } from '../raft/config-change.ts';
-import type { MemberState } from '../raft/driver.ts';
-import type { DiscoveryOptions } from '../raft/peer-discovery.ts';
-import type { PeerTls } from '../raft/peer-link.ts';
+import type { LeaderQuestion } from '../../../proto/generated/raft/messages.ts';
+import type { ConfigChangeStep } from '../../raft/config-change.ts';
+import type { MemberState } from '../../raft/driver.ts';
+import type { DiscoveryOptions } from '../../raft/peer-discovery.ts';
+import type { PeerTls } from '../../raft/peer-link.ts';
 import type { Retention } from './auto-compaction.ts';
 
 /** What the store's thread is started with. */

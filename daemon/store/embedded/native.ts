@@ -1,6 +1,8 @@
-import { loadAddon } from '../lib/native-addon.ts';
-import type { DiskEntry } from '../raft/disk-log.ts';
-import { decodeLog, packLog } from '../raft/packed-log.ts';
+import { loadAddon } from '../../lib/native-addon.ts';
+import type { DiskEntry } from '../../raft/disk-log.ts';
+import { decodeLog, packLog } from '../../raft/packed-log.ts';
+import { type KeyValue, type RangeRequest, type RangeResult, StoreError, type StoreErrorCode } from '../store.ts';
+import { storeError } from '../store-error-table.ts';
 import {
   type AppliedCommand,
   decodeApplied,
@@ -12,8 +14,6 @@ import {
   rangeHeader,
 } from './native-packing.ts';
 import { NativeWatchHub, type RawWatchHub } from './native-watch.ts';
-import { type KeyValue, type RangeRequest, type RangeResult, StoreError, type StoreErrorCode } from './store.ts';
-import { storeError } from './store-error-table.ts';
 
 export type { AppliedCommand, HardState, MetaWrite } from './native-packing.ts';
 export { encodeCommand, type PackedRange, type RequestKind } from './native-packing.ts';

@@ -1,12 +1,14 @@
 import type { Worker } from 'node:worker_threads';
-import type { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
-import { afterMicrotasks } from '../lib/after-microtasks.ts';
-import { InFlight } from '../lib/in-flight.ts';
-import type { Logger } from '../lib/logger.ts';
-import { Buckets } from '../lib/metrics/buckets.ts';
-import { recentLines } from '../lib/recent-log-lines.ts';
-import { startWorker } from '../lib/worker-thread.ts';
-import type { MemberState } from '../raft/driver.ts';
+import type { LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
+import { afterMicrotasks } from '../../lib/after-microtasks.ts';
+import { InFlight } from '../../lib/in-flight.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { recentLines } from '../../lib/recent-log-lines.ts';
+import { startWorker } from '../../lib/worker-thread.ts';
+import type { MemberState } from '../../raft/driver.ts';
+import type { StoreError } from '../store.ts';
+import { storeError } from '../store-error-table.ts';
 import type { AppliedCommand, NativeStore, RequestKind } from './native.ts';
 import { encodeCommand } from './native.ts';
 import {
@@ -18,8 +20,6 @@ import {
   requestTimeout,
   type ToRaftThread,
 } from './raft-thread-protocol.ts';
-import type { StoreError } from './store.ts';
-import { storeError } from './store-error-table.ts';
 
 /** Requests under way beyond which further ones are refused. */
 const maxPending = 50_000;

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import type { Caller, UnaryMethod } from '../../transport/grpc/server.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { encodeRange, encodeTxn } from '../etcd-messages.ts';
 import type { KeyValue, RangeRequest, RangeResult, TxnRequest, TxnResult, WatchRequest } from '../store.ts';
 import { storeError } from '../store-error-table.ts';

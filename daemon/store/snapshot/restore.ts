@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ConfigState } from '../raft/message.ts';
-import { configKey } from '../raft/replica-disk.ts';
-import { encodeDeleteRange, encodeInteger, encodePut } from './etcd-messages.ts';
-import { deriveClusterId, deriveMemberId, randomToken, saveIdentity } from './identity.ts';
-import { encodeCommand, openStore } from './native.ts';
-import { type MemberRecord, memberKeyPrefix } from './raft-thread-protocol.ts';
+import type { ConfigState } from '../../raft/message.ts';
+import { configKey } from '../../raft/replica-disk.ts';
+import { deriveClusterId, deriveMemberId, randomToken, saveIdentity } from '../embedded/identity.ts';
+import { encodeCommand, openStore } from '../embedded/native.ts';
+import { type MemberRecord, memberKeyPrefix } from '../embedded/raft-thread-protocol.ts';
+import { encodeDeleteRange, encodeInteger, encodePut } from '../etcd-messages.ts';
+import type { DeleteRangeRequest, PutRequest } from '../store.ts';
 import { readSnapshotFile } from './snapshot-file.ts';
-import type { DeleteRangeRequest, PutRequest } from './store.ts';
 
 export interface RestoreOptions {
   /** The file: what `Store.snapshot()` streams and `etcdctl snapshot save` writes. */

@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { HashAnswer } from '../../proto/generated/raft/messages.ts';
-import { createLogger } from '../lib/logger.ts';
+import type { HashAnswer } from '../../../proto/generated/raft/messages.ts';
+import { createLogger } from '../../lib/logger.ts';
 import { CorruptionCheck, whoDiffers } from './corruption-check.ts';
 
 t.test('who differs is who is not with the majority', async (t) => {

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { createLogger } from '../lib/logger.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { storeContract } from '../store-contract.ts';
 import { startEmbeddedStore } from './embedded.ts';
-import { storeContract } from './store-contract.ts';
 
 const logger = createLogger('test', 'warn');
 

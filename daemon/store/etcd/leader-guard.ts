@@ -1,6 +1,6 @@
 import { own } from '../../lib/own-keys.ts';
 import type { Caller, GrpcCall, StreamMethod, UnaryMethod } from '../../transport/grpc/server.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { storeError } from '../store-error-table.ts';
 import { isSerializableRange } from './request-scan.ts';
 

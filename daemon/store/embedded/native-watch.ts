@@ -1,6 +1,6 @@
+import { type KeyValue, StoreError, type WatchEvent, type WatchRequest } from '../store.ts';
+import { storeError } from '../store-error-table.ts';
 import { KeyValueTable, keyValueRow } from './native-packing.ts';
-import { type KeyValue, StoreError, type WatchEvent, type WatchRequest } from './store.ts';
-import { storeError } from './store-error-table.ts';
 
 /** An event shared by all watchers it matched; the encoded forms are for passing it on as it is. */
 export interface NativeWatchEvent extends WatchEvent {

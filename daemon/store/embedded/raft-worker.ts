@@ -1,15 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import { AlarmRequest } from '../../proto/generated/etcd/messages.ts';
-import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
-import { createLogger } from '../lib/logger.ts';
-import { Buckets } from '../lib/metrics/buckets.ts';
-import { recentLines } from '../lib/recent-log-lines.ts';
-import { bootstrapEntries } from '../raft/bootstrap.ts';
-import type { ConfigChange } from '../raft/config-change.ts';
-import { RaftDriver } from '../raft/driver.ts';
-import { askUntilAnswered, notLeading } from '../raft/leader-question.ts';
-import type { PeerServer } from '../raft/peer-transport.ts';
+import { AlarmRequest } from '../../../proto/generated/etcd/messages.ts';
+import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { Buckets } from '../../lib/metrics/buckets.ts';
+import { recentLines } from '../../lib/recent-log-lines.ts';
+import { bootstrapEntries } from '../../raft/bootstrap.ts';
+import type { ConfigChange } from '../../raft/config-change.ts';
+import { RaftDriver } from '../../raft/driver.ts';
+import { askUntilAnswered, notLeading } from '../../raft/leader-question.ts';
+import type { PeerServer } from '../../raft/peer-transport.ts';
+import { storeCallStatus, storeError } from '../store-error-table.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import { LeaderDuties } from './leader-duties.ts';
 import { encodeCommand, openStore } from './native.ts';
@@ -24,7 +25,6 @@ import {
   type ToRaftThread,
   unpackBatch,
 } from './raft-thread-protocol.ts';
-import { storeCallStatus, storeError } from './store-error-table.ts';
 
 /** The store's own thread: Raft, the log and apply, with nothing user-driven in it. */
 async function run(): Promise<void> {
@@ -79,7 +79,7 @@ async function run(): Promise<void> {
 
   if (setup.peer !== undefined) {
     // Only a member with peers pays for loading the transport.
-    const { connectPeers } = await import('../raft/peer-transport.ts');
+    const { connectPeers } = await import('../../raft/peer-transport.ts');
     peers = await connectPeers({
       id: setup.memberId,
       clusterId: setup.clusterId,

@@ -1,15 +1,15 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import type { Event } from '../../proto/generated/etcd/kv.ts';
+import type { Event } from '../../../proto/generated/etcd/kv.ts';
 import type {
   WatchCreateRequest,
   WatchResponse,
   WatchRequest as WireRequest,
-} from '../../proto/generated/etcd/messages.ts';
-import type { Logger } from '../lib/logger.ts';
-import { keyValueFromWire } from './etcd-messages.ts';
-import type { WatchEvent, Watcher, WatchHandler, WatchRequest } from './store.ts';
-import { StoreError } from './store.ts';
-import { storeError } from './store-error-table.ts';
+} from '../../../proto/generated/etcd/messages.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { keyValueFromWire } from '../etcd-messages.ts';
+import type { WatchEvent, Watcher, WatchHandler, WatchRequest } from '../store.ts';
+import { StoreError } from '../store.ts';
+import { storeError } from '../store-error-table.ts';
 
 type Stream = ClientDuplexStream<WireRequest, WatchResponse>;
 

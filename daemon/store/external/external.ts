@@ -18,9 +18,9 @@ import {
   type SnapshotResponse,
   StatusRequest,
   StatusResponse,
-} from '../../proto/generated/etcd/messages.ts';
-import { LeaseClient, MaintenanceClient, WatchClient } from '../../proto/generated/etcd/rpc.ts';
-import type { Logger } from '../lib/logger.ts';
+} from '../../../proto/generated/etcd/messages.ts';
+import { LeaseClient, MaintenanceClient, WatchClient } from '../../../proto/generated/etcd/rpc.ts';
+import type { Logger } from '../../lib/logger.ts';
 import {
   decodeDeleteRange,
   decodePut,
@@ -30,9 +30,7 @@ import {
   encodePut,
   encodeRange,
   encodeTxn,
-} from './etcd-messages.ts';
-import { type ClientTls, secureChannel } from './external-tls.ts';
-import { ExternalWatches } from './external-watch.ts';
+} from '../etcd-messages.ts';
 import type {
   DeleteRangeRequest,
   KeyValue,
@@ -49,9 +47,11 @@ import type {
   Watcher,
   WatchHandler,
   WatchRequest,
-} from './store.ts';
-import { StoreError } from './store.ts';
-import { storeError, storeErrorTable } from './store-error-table.ts';
+} from '../store.ts';
+import { StoreError } from '../store.ts';
+import { storeError, storeErrorTable } from '../store-error-table.ts';
+import { type ClientTls, secureChannel } from './external-tls.ts';
+import { ExternalWatches } from './external-watch.ts';
 
 export interface ExternalStoreOptions {
   /** `host:port` or URLs; several are tried in turn. */

@@ -1,9 +1,9 @@
-import { AlarmRequest, LeaseCheckpointRequest } from '../../proto/generated/etcd/messages.ts';
-import type { Logger } from '../lib/logger.ts';
-import type { MemberState } from '../raft/driver.ts';
-import { notLeading } from '../raft/leader-question.ts';
+import { AlarmRequest, LeaseCheckpointRequest } from '../../../proto/generated/etcd/messages.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { MemberState } from '../../raft/driver.ts';
+import { notLeading } from '../../raft/leader-question.ts';
+import { encodeInteger } from '../etcd-messages.ts';
 import { type AutoCompaction, autoCompaction } from './auto-compaction.ts';
-import { encodeInteger } from './etcd-messages.ts';
 import { encodeCommand, type NativeStore } from './native.ts';
 import type { RaftThreadSetup } from './raft-thread-protocol.ts';
 

@@ -1,24 +1,24 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Logger } from '../lib/logger.ts';
-import type { PeerOptions } from '../raft/peer-transport.ts';
-import { startGrpcServer } from '../transport/grpc/server.ts';
-import type { Renewals } from '../transport/tls/renewals.ts';
-import type { Revocations } from '../transport/tls/revocations.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { PeerOptions } from '../../raft/peer-transport.ts';
+import { startGrpcServer } from '../../transport/grpc/server.ts';
+import type { Renewals } from '../../transport/tls/renewals.ts';
+import type { Revocations } from '../../transport/tls/revocations.ts';
+import { migrateAuth } from '../etcd/auth-migration.ts';
+import { plainHandler } from '../etcd/plain.ts';
+import { etcdMethods } from '../etcd/services.ts';
+import type { SnapshotStream } from '../snapshot/snapshot-file.ts';
+import type { Store } from '../store.ts';
+import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
-import { migrateAuth } from './etcd/auth-migration.ts';
-import { plainHandler } from './etcd/plain.ts';
-import { etcdMethods } from './etcd/services.ts';
 import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomToken, saveIdentity } from './identity.ts';
 import type { MembershipChanges } from './membership.ts';
 import { openStore } from './native.ts';
 import { RaftThread } from './raft-thread.ts';
 import type { PeerSetup } from './raft-thread-protocol.ts';
-import type { SnapshotStream } from './snapshot-file.ts';
-import type { Store } from './store.ts';
-import { storeCallStatus } from './store-error-table.ts';
 
 /** PEM certificates; `ca` is what the other side must show a certificate of. */
 export interface StoreTls {

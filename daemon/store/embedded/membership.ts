@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
-import type { ConfigChangeStep } from '../raft/config-change.ts';
-import { GrpcError, grpcStatus } from '../transport/grpc/status.ts';
+import { LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
+import type { ConfigChangeStep } from '../../raft/config-change.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
+import type { Member } from '../store.ts';
+import { storeError } from '../store-error-table.ts';
 import { deriveMemberId } from './identity.ts';
 import type { RaftThread } from './raft-thread.ts';
 import type { MemberRecord } from './raft-thread-protocol.ts';
-import type { Member } from './store.ts';
-import { storeError } from './store-error-table.ts';
 
 /** Learners there may be at a time, as etcd's `--max-learners`. */
 const maxLearners = 1;

@@ -1,4 +1,4 @@
-import type { KeyValue, StoreErrorCode } from './store.ts';
+import type { KeyValue, StoreErrorCode } from '../store.ts';
 
 /**
  * How calls and answers of the native store cross between JavaScript and C++: a few flat buffers instead of many objects. Little

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import t, { type Test } from 'tap';
-import { MetaRecord, MetaResult } from '../../proto/generated/balsa/store/store.ts';
+import { MetaRecord, MetaResult } from '../../../proto/generated/balsa/store/store.ts';
+import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from '../store.ts';
 import { encodeCommand, type NativeStore, openStore, type RequestKind } from './native.ts';
-import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from './store.ts';
 
 /** The addon as JavaScript sees it: packed answers, errors, promises, watchers, two threads. Its semantics have their tests in C++. */
 

@@ -1,8 +1,8 @@
-import { PutRequest, TxnRequest } from '../../proto/generated/etcd/messages.ts';
-import type { Logger } from '../lib/logger.ts';
-import { diskBytesOf } from '../raft/disk-budget.ts';
+import { PutRequest, TxnRequest } from '../../../proto/generated/etcd/messages.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { diskBytesOf } from '../../raft/disk-budget.ts';
+import { storeError } from '../store-error-table.ts';
 import type { NativeStore, RequestKind } from './native.ts';
-import { storeError } from './store-error-table.ts';
 
 const checkIntervalMs = 1000;
 /** The largest put that the reserve pays for. */

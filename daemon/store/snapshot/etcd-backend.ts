@@ -1,10 +1,10 @@
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { KeyValue } from '../../proto/generated/etcd/kv.ts';
-import { AlarmMember } from '../../proto/generated/etcd/messages.ts';
+import { KeyValue } from '../../../proto/generated/etcd/kv.ts';
+import { AlarmMember } from '../../../proto/generated/etcd/messages.ts';
 import type { BoltEntry } from './bolt-format.ts';
 import { BoltFileError, type BoltReader } from './bolt-reader.ts';
 import type { BoltWriter } from './bolt-writer.ts';
-import { piecesOf, recordsOf, type SnapshotHead, type SnapshotRecord } from './snapshot-pieces.ts';
+import { piecesOf, recordsOf, type SnapshotHead, type SnapshotRecord } from './snapshot-chunks.ts';
 
 /**
  * The store's state as etcd keeps its own (`server/storage/schema`): buckets of a bbolt file. What etcd has no place for (members, and

@@ -1,9 +1,9 @@
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { startEmbeddedStore } from '../embedded.ts';
-import type { EmbeddedStore } from '../embedded-store.ts';
+import { startEmbeddedStore } from '../embedded/embedded.ts';
+import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { AuthGate } from './auth-gate.ts';
-import { Contest } from './contest.ts';
+import { Contest } from './lock-queue.ts';
 
 t.test('who has gone before its turn came leaves nothing behind', async (t) => {
   const running = await startEmbeddedStore({

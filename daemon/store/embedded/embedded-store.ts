@@ -1,8 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { LeaseCheckpointRequest, LeaseGrantRequest, LeaseGrantResponse } from '../../proto/generated/etcd/messages.ts';
-import { LeaderQuestion_Kind } from '../../proto/generated/raft/messages.ts';
-import { storedConfig } from '../raft/replica-disk.ts';
-import { DiskGuard } from './disk-guard.ts';
+import {
+  LeaseCheckpointRequest,
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+} from '../../../proto/generated/etcd/messages.ts';
+import { LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
+import { storedConfig } from '../../raft/replica-disk.ts';
 import {
   decodeDeleteRange,
   decodePut,
@@ -11,13 +14,9 @@ import {
   encodeInteger,
   encodePut,
   encodeTxn,
-} from './etcd-messages.ts';
-import { MembershipChanges } from './membership.ts';
-import type { NativeStore, NativeWatchHub, RequestKind } from './native.ts';
-import type { RaftThread } from './raft-thread.ts';
-import { type MemberRecord, memberKeyPrefix } from './raft-thread-protocol.ts';
-import { checkDeleteRange, checkPut, checkRange, checkTxn, maxLeaseTtl } from './request-rules.ts';
-import { type SnapshotStream, streamSnapshotFile } from './snapshot-file.ts';
+} from '../etcd-messages.ts';
+import { checkDeleteRange, checkPut, checkRange, checkTxn, maxLeaseTtl } from '../request-rules.ts';
+import { type SnapshotStream, streamSnapshotFile } from '../snapshot/snapshot-file.ts';
 import {
   type DeleteRangeRequest,
   type KeyValue,
@@ -34,8 +33,13 @@ import {
   type Watcher,
   type WatchHandler,
   type WatchRequest,
-} from './store.ts';
-import { storeError } from './store-error-table.ts';
+} from '../store.ts';
+import { storeError } from '../store-error-table.ts';
+import { DiskGuard } from './disk-guard.ts';
+import { MembershipChanges } from './membership.ts';
+import type { NativeStore, NativeWatchHub, RequestKind } from './native.ts';
+import type { RaftThread } from './raft-thread.ts';
+import { type MemberRecord, memberKeyPrefix } from './raft-thread-protocol.ts';
 
 /** What `status` says the store is compatible with. */
 export const etcdVersion = '3.6.0';

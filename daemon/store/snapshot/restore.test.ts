@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import t from 'tap';
-import { createLogger } from '../lib/logger.ts';
-import { startEmbeddedStore } from './embedded.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { startEmbeddedStore } from '../embedded/embedded.ts';
 import { restoreStore } from './restore.ts';
 import { SnapshotFileError, snapshotStatus } from './snapshot-file.ts';
 
