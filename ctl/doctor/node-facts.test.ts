@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { loadOrCreatePki } from '../../daemon/cluster/pki/pki.ts';
-import { redateCertificates } from '../../daemon/cluster/pki/testing-dates.ts';
+import { redateCertificates } from '../../daemon/cluster/pki/testing/dates.ts';
 import { configFromArguments } from '../../daemon/config/config.ts';
 import { gatherNodeFacts } from './node-facts.ts';
 

@@ -8,8 +8,8 @@ import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import type { TokenReview } from '../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../apimachinery/types/authorization-v1.ts';
-import { TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 /** One server stands for an OpenID Connect issuer, a token webhook and an authorization webhook. */
 const authority = await startTestingServer();

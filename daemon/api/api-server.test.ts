@@ -1,7 +1,7 @@
 import t from 'tap';
-import { MemoryStore } from '../store/memory.ts';
-import { TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { MemoryStore } from '../store/testing/memory-store.ts';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 const store = new MemoryStore();
 // Revisions from before the server started: it cannot tell what happened then.

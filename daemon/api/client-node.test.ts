@@ -1,9 +1,9 @@
 import t from 'tap';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { resourceRows } from './resources/table.ts';
-import { type GroupApi, loadClientNode } from './testing-client-node.ts';
-import { oneOfEach } from './testing-objects.ts';
-import { startTestingServer } from './testing-server.ts';
+import { type GroupApi, loadClientNode } from './testing/client-node.ts';
+import { oneOfEach } from './testing/objects.ts';
+import { startTestingServer } from './testing/server.ts';
 
 t.setTimeout(900_000);
 const client = await loadClientNode();

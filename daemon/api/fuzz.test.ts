@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { resourceRows } from './resources/table.ts';
-import { type Answer, TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { type Answer, TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 /**
  * Whatever is sent, the answer is a client's error or a success: never a failure of the server, never silence. A few refusals

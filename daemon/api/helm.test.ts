@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
-import { TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 const secrets = '/api/v1/namespaces/default/secrets';
 const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { startTestingServer } from './testing-server.ts';
+import { startTestingServer } from './testing/server.ts';
 
 interface Run {
   readonly code: number;

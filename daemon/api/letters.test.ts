@@ -1,8 +1,8 @@
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
 import { request } from 'undici';
-import { TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 const server = await startTestingServer();
 const clients = [new TestingHttp(server), new TestingHttp(server, server.admin, { http2: true })];

@@ -8,11 +8,11 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { controllerRows } from '../controllers/controller-table.ts';
 import { startControllers } from '../controllers/controllers.ts';
 import { createLogger } from '../lib/logger.ts';
-import { MemoryStore } from '../store/memory.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';
-import { TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { MemoryStore } from '../store/testing/memory-store.ts';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 const logger = createLogger('test', 'silent');
 const admin = { name: 'test', groups: ['system:masters'] };

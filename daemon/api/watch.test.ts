@@ -5,8 +5,8 @@ import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { configmaps, namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient, ListOptions } from '../client/api-client.ts';
-import { TestingHttp } from './testing-http.ts';
-import { startTestingServer } from './testing-server.ts';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
 
 const server = await startTestingServer();
 t.teardown(() => server.stop());

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import t, { type Test } from 'tap';
-import { startTestingServer } from '../api/testing-server.ts';
+import { startTestingServer } from '../api/testing/server.ts';
 import { ApiError } from '../apimachinery/api-error.ts';
 import type { ConfigMap, Pod } from '../apimachinery/types/core-v1.ts';
 import {
@@ -12,8 +12,8 @@ import {
   serviceaccounts,
 } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from './api-client.ts';
-import { FakeClient } from './fake-client.ts';
 import { createHttpsClient } from './https-client.ts';
+import { FakeClient } from './testing/fake-client.ts';
 
 const namespace = 'contract';
 

@@ -2,9 +2,9 @@ import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { Event } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
-import { ManualClock } from '../lib/clock.ts';
+import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { createEventRecorder } from './event-recorder.ts';
-import { FakeClient } from './fake-client.ts';
+import { FakeClient } from './testing/fake-client.ts';
 
 const pod = {
   apiVersion: 'v1',

@@ -1,10 +1,10 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { leases } from '../apimachinery/types/resources.ts';
-import { ManualClock } from '../lib/clock.ts';
 import { createLogger } from '../lib/logger.ts';
-import { FakeClient } from './fake-client.ts';
+import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { startLeaderElection } from './leader-election.ts';
+import { FakeClient } from './testing/fake-client.ts';
 
 const logger = createLogger('test', 'silent');
 const key = { namespace: 'kube-system', name: 'manager' };

@@ -5,10 +5,10 @@ import { keyOf } from '../apimachinery/object-key.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { configmaps, pods } from '../apimachinery/types/resources.ts';
 import { unreadableCause } from '../apimachinery/unreadable-error.ts';
-import { ManualClock } from '../lib/clock.ts';
 import { createLogger } from '../lib/logger.ts';
-import { FakeClient } from './fake-client.ts';
+import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { createSharedInformers } from './shared-informers.ts';
+import { FakeClient } from './testing/fake-client.ts';
 
 const logger = createLogger('test', 'silent');
 const map = (name: string, data: Record<string, string> = {}, namespace = 'x'): ConfigMap => ({

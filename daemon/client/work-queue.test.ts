@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { storageLimitCause } from '../apimachinery/storage-limit-error.ts';
-import { ManualClock } from '../lib/clock.ts';
+import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { createWorkQueue } from './work-queue.ts';
 
 /** Lets everything that is ready to run do so. */

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { nodes } from '../apimachinery/types/resources.ts';
-import { FakeClient } from '../client/fake-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
+import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
 import { labelServers } from './control-plane-label.ts';
 

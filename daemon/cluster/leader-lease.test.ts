@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { events, leases } from '../apimachinery/types/resources.ts';
-import { FakeClient } from '../client/fake-client.ts';
+import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
 import { showLeader } from './leader-lease.ts';
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { pino } from 'pino';
 import t from 'tap';
-import { startTestingServer } from '../api/testing-server.ts';
+import { startTestingServer } from '../api/testing/server.ts';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { formatTime } from '../apimachinery/time.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';

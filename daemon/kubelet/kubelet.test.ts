@@ -5,11 +5,11 @@ import t from 'tap';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { configmaps, events, leases, nodes, pods } from '../apimachinery/types/resources.ts';
-import { FakeClient } from '../client/fake-client.ts';
+import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
-import { type HollowOptions, HollowRuntime } from './hollow-runtime.ts';
 import { type Kubelet, startKubelet } from './kubelet.ts';
 import type { ContainerRuntime } from './runtime.ts';
+import { type HollowOptions, HollowRuntime } from './testing/hollow-runtime.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'balsa-kubelet-'));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));

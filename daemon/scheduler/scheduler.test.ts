@@ -14,10 +14,10 @@ import {
   pods,
   storageclasses,
 } from '../apimachinery/types/resources.ts';
-import { FakeClient } from '../client/fake-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { ManualClock } from '../lib/clock.ts';
+import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
+import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { startScheduler } from './scheduler.ts';
 
 const logger = createLogger('test', 'silent');

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
-import { ManualClock } from '../lib/clock.ts';
+import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { Heap } from './heap.ts';
 import type { SchedulerPlugin } from './plugin.ts';
 import { SchedulingQueue } from './scheduling-queue.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { startTestingServer } from '../api/testing-server.ts';
+import { startTestingServer } from '../api/testing/server.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { events, namespaces, nodes, pods, serviceaccounts } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';

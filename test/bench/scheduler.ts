@@ -4,7 +4,7 @@
  *
  *     node --import=tsx test/bench/scheduler.ts [nodes] [pods] [plain|spread|affinity|api]
  */
-import { startTestingServer } from '../../daemon/api/testing-server.ts';
+import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import type { Node, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
   namespaces,
@@ -14,8 +14,8 @@ import {
   serviceaccounts,
   services,
 } from '../../daemon/apimachinery/types/resources.ts';
-import { FakeClient } from '../../daemon/client/fake-client.ts';
 import { createSharedInformers } from '../../daemon/client/shared-informers.ts';
+import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { startScheduler } from '../../daemon/scheduler/scheduler.ts';
 

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { startTestingServer } from '../../daemon/api/testing-server.ts';
+import { startTestingServer } from '../../daemon/api/testing/server.ts';
 
 const server = await startTestingServer({ logLevel: 'warn' });
 const go = spawn('go', ['run', '.', server.kubeconfig, ...process.argv.slice(2)], {

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Answer } from '../../daemon/api/testing-http.ts';
+import type { Answer } from '../../daemon/api/testing/http.ts';
 import { comparable, differencesOf, settledValue, valueDifferences } from './differences.ts';
 import { mutatingPolicyFlags } from './kube-apiserver.ts';
 import type { Part } from './pair.ts';

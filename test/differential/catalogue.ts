@@ -1,4 +1,4 @@
-import type { Answer } from '../../daemon/api/testing-http.ts';
+import type { Answer } from '../../daemon/api/testing/http.ts';
 import { comparable, setDifferences, valueDifferences } from './differences.ts';
 import type { Pair } from './pair.ts';
 import { withoutProse } from './surveys/publication.ts';

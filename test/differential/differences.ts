@@ -1,4 +1,4 @@
-import type { Answer } from '../../daemon/api/testing-http.ts';
+import type { Answer } from '../../daemon/api/testing/http.ts';
 import { isObject } from '../../daemon/apimachinery/json-value.ts';
 import { rewordings } from './known-differences.ts';
 

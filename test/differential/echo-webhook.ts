@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { sortedByName } from '../../daemon/api/codec/field-order.ts';
 import { applyMergePatch } from '../../daemon/api/patch/merge-patch.ts';
-import type { TestingServer } from '../../daemon/api/testing-server.ts';
+import type { TestingServer } from '../../daemon/api/testing/server.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 
 export interface EchoWebhook {

@@ -1,4 +1,4 @@
-import type { Answer } from '../../daemon/api/testing-http.ts';
+import type { Answer } from '../../daemon/api/testing/http.ts';
 import { definitionOfKind, resourceFacts } from '../../daemon/apimachinery/codec/schema.ts';
 import type { Both, Pair } from './pair.ts';
 import { type Sample, samples } from './samples.ts';

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { TestingHttp } from '../../daemon/api/testing-http.ts';
-import type { TestingServer } from '../../daemon/api/testing-server.ts';
+import { TestingHttp } from '../../daemon/api/testing/http.ts';
+import type { TestingServer } from '../../daemon/api/testing/server.ts';
 import { freePorts } from '../integration/cluster/debian-etcd.ts';
 import { eventually } from '../integration/cluster/test-node.ts';
 import { startProgram } from './programs.ts';

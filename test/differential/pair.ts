@@ -1,7 +1,7 @@
 import type { ApiServerOptions } from '../../daemon/api/api-server.ts';
-import type { TestingPair } from '../../daemon/api/testing-certificates.ts';
-import { type Answer, TestingHttp } from '../../daemon/api/testing-http.ts';
-import { startTestingServer, type TestingServer } from '../../daemon/api/testing-server.ts';
+import type { TestingPair } from '../../daemon/api/testing/certificates.ts';
+import { type Answer, TestingHttp } from '../../daemon/api/testing/http.ts';
+import { startTestingServer, type TestingServer } from '../../daemon/api/testing/server.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { ExternalStore } from '../../daemon/store/external/external.ts';
 import { startDebianEtcd } from '../integration/cluster/debian-etcd.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
 import { resourceRows } from '../../daemon/api/resources/table.ts';
-import { certificateRequest, oneOfEach } from '../../daemon/api/testing-objects.ts';
+import { certificateRequest, oneOfEach } from '../../daemon/api/testing/objects.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../daemon/apimachinery/resource.ts';
 
 /** An object to make variants of. */

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parse } from 'yaml';
-import type { Answer } from '../../daemon/api/testing-http.ts';
+import type { Answer } from '../../daemon/api/testing/http.ts';
 import { comparable, differencesOf } from './differences.ts';
 import { startEchoWebhook } from './echo-webhook.ts';
 import type { Both, Pair, Request } from './pair.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { ExternalStore } from '../../daemon/store/external/external.ts';
-import { storeContract } from '../../daemon/store/store-contract.ts';
+import { storeContract } from '../../daemon/store/testing/store-contract.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from './cluster/debian-etcd.ts';
 import { eventually } from './cluster/test-node.ts';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { TestingHttp } from '../../daemon/api/testing-http.ts';
-import { startTestingServer } from '../../daemon/api/testing-server.ts';
+import { TestingHttp } from '../../daemon/api/testing/http.ts';
+import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import { comparable, differencesOf } from '../differential/differences.ts';
 import { samples } from '../differential/samples.ts';
 import { titleOf, Variants, withVariant } from '../differential/variants.ts';

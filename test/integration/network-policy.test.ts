@@ -3,7 +3,7 @@ import t from 'tap';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { NetworkPolicySpec } from '../../daemon/apimachinery/types/networking-v1.ts';
 import { namespaces, networkpolicies, pods } from '../../daemon/apimachinery/types/resources.ts';
-import { FakeClient } from '../../daemon/client/fake-client.ts';
+import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { removeNetworkPolicy, startNetworkPolicy } from '../../daemon/network/policy/network-policy.ts';
 import { NftablesBackend } from '../../daemon/proxy/nftables/nftables-backend.ts';

@@ -5,7 +5,7 @@ import { pino } from 'pino';
 import t from 'tap';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
-import { FakeClient } from '../../daemon/client/fake-client.ts';
+import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { type KernelEvent, loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { virtualAddress } from '../../daemon/netlink/virtual-address.ts';
 import { type Network, removeNetwork, startNetwork } from '../../daemon/network/network.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { TestingHttp } from '../../daemon/api/testing-http.ts';
-import { startTestingServer } from '../../daemon/api/testing-server.ts';
+import { TestingHttp } from '../../daemon/api/testing/http.ts';
+import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import { type Comparable, comparable, differencesOf } from '../differential/differences.ts';
 import { startEchoWebhook } from '../differential/echo-webhook.ts';
 import { reasonFor } from '../differential/known-differences.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { startTestingServer } from '../../daemon/api/testing-server.ts';
+import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import { valueDifferences } from '../differential/differences.ts';
 import { reasonFor } from '../differential/known-differences.ts';
 import { readRecording } from '../differential/recordings.ts';

@@ -17,7 +17,7 @@ import { AuthGate } from '../../daemon/store/etcd/auth-gate.ts';
 import { etcdMethods } from '../../daemon/store/etcd/services.ts';
 import { encodeRange } from '../../daemon/store/etcd-messages.ts';
 import { piecesOf, recordsOf, type SnapshotRecord } from '../../daemon/store/snapshot/snapshot-chunks.ts';
-import { storeContract } from '../../daemon/store/store-contract.ts';
+import { storeContract } from '../../daemon/store/testing/store-contract.ts';
 import type { Caller } from '../../daemon/transport/grpc/server.ts';
 import { Permission_Type } from '../../proto/generated/etcd/auth.ts';
 import {

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { pino } from 'pino';
 import t from 'tap';
 import { endpointslices, namespaces, nodes, services } from '../../daemon/apimachinery/types/resources.ts';
-import { FakeClient } from '../../daemon/client/fake-client.ts';
+import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { startDns } from '../../daemon/dns/dns.ts';
 import { removeNetwork } from '../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../daemon/proxy/proxy.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { createSigningRequest } from '../../transport/tls/certificate.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();
 const http = new TestingHttp(server);

@@ -8,7 +8,7 @@ import {
   serviceaccounts,
   services,
 } from '../../apimachinery/types/resources.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();
 t.teardown(() => server.stop());

@@ -7,8 +7,8 @@ import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import t from 'tap';
 import { createAuthority, issue } from '../../transport/tls/certificate.ts';
-import { type Answer, TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { type Answer, TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const services = '/apis/apiregistration.k8s.io/v1/apiservices';
 

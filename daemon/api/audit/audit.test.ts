@@ -6,8 +6,8 @@ import { namespaces } from '../../apimachinery/types/resources.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { parseRequest } from '../filters/request-info.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { decide, parseAuditPolicy } from './policy.ts';
 
 const policyText = `

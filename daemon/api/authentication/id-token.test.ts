@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
-import { newAuthority, servingCertificate } from '../testing-certificates.ts';
+import { newAuthority, servingCertificate } from '../testing/certificates.ts';
 import { IdTokenVerifier } from './id-token.ts';
 
 const claims = { aud: 'cluster', exp: Math.floor(Date.now() / 1000) + 3600 };

@@ -4,8 +4,8 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { startControllers } from '../../controllers/controllers.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { type Answer, TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { type Answer, TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { serviceAccountIdentity } from './service-account-token.ts';
 
 const server = await startTestingServer();

@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
-import { newKey } from '../testing-certificates.ts';
+import { newKey } from '../testing/certificates.ts';
 import { ServiceAccountTokens } from './service-account-token.ts';
 
 const account = { namespace: 'n', name: 'a', uid: '1' };

@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { ingressclasses, ingresses, secrets } from '../../apimachinery/types/resources.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 t.test('a node that serves Ingresses reads the TLS secrets that they name, and no others', async (t) => {
   const server = await startTestingServer();

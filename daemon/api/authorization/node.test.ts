@@ -13,7 +13,7 @@ import {
   serviceaccounts,
   volumeattachments,
 } from '../../apimachinery/types/resources.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();
 t.teardown(() => server.stop());

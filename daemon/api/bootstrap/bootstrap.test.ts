@@ -1,8 +1,8 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/memory.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 /** Reports changes after the write that made them has been answered, as a store with a thread of its own does. */
 class LateStore extends MemoryStore {

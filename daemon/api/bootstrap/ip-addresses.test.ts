@@ -1,8 +1,8 @@
 import t from 'tap';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { repairsOf } from './ip-addresses.ts';
 
 const service = (name: string, ...clusterIPs: string[]): Service =>

@@ -2,8 +2,8 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { createAuthority, issue } from '../../transport/tls/certificate.ts';
-import { type Answer, TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { type Answer, TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 interface Endpoint {
   apiVersion: string;

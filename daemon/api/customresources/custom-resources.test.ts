@@ -1,7 +1,7 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { type Answer, TestingHttp } from '../testing-http.ts';
-import { startTestingServer, type TestingServer } from '../testing-server.ts';
+import { type Answer, TestingHttp } from '../testing/http.ts';
+import { startTestingServer, type TestingServer } from '../testing/server.ts';
 
 const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const widgets = '/apis/example.com/v1/namespaces/default/widgets';

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/memory.ts';
-import { type Answer, TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { type Answer, TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const gears = '/apis/example.com/v1/gears';

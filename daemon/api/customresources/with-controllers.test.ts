@@ -7,7 +7,7 @@ import { controllerRows } from '../../controllers/controller-table.ts';
 import { startControllers } from '../../controllers/controllers.ts';
 import { builtInResources } from '../../controllers/served-resources.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const boxes: Resource = {
   group: 'example.com',

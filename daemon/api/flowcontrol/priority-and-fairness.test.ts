@@ -1,7 +1,7 @@
 import { request } from 'node:https';
 import t from 'tap';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();
 const http = new TestingHttp(server);

@@ -3,8 +3,8 @@ import { request } from 'undici';
 import { configmaps, storageclasses } from '../../apimachinery/types/resources.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
 import { decodeObject } from '../protobuf/envelope.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';
 const as = (form: string) => `application/json;as=${form};v=v1;g=meta.k8s.io`;

@@ -4,7 +4,7 @@ import { BinaryReader } from '@bufbuild/protobuf/wire';
 import t from 'tap';
 import { decodeProtobuf, openEnvelope } from '../protobuf/decode.ts';
 import { decodeObject, encodeObject } from '../protobuf/envelope.ts';
-import { startTestingServer, type TestingServer } from '../testing-server.ts';
+import { startTestingServer, type TestingServer } from '../testing/server.ts';
 
 const protobuf = 'application/vnd.kubernetes.protobuf';
 

@@ -5,8 +5,8 @@ import { connect } from 'node:tls';
 import { constants, inflateSync } from 'node:zlib';
 import t from 'tap';
 import { WebSocket } from 'ws';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 /** A kubelet that says what it was asked, and echoes what comes through an upgraded connection. */
 const server = await startTestingServer();

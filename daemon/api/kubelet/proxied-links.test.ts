@@ -6,8 +6,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
 import { request } from 'undici';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { proxiedUrl } from './proxied-links.ts';
 
 t.test('a URL of the server leads through the proxy, others stay', (t) => {

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/memory.ts';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { resourceRows } from '../resources/table.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { Contention } from './contention.ts';
 
 /** A store whose writes take a moment, as those to a disk do. */

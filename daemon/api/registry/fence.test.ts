@@ -3,7 +3,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { Store, StoreStatus } from '../../store/store.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { raiseFence } from './fence.ts';
 
 const controller: Identity = { name: 'controller', groups: ['system:masters', 'system:authenticated'] };

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/memory.ts';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { memoryBudget } from '../memory-budget.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { parseMaxStoredBytes } from './storage-limit.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';

@@ -1,9 +1,9 @@
 import t from 'tap';
 import { recentLines } from '../../lib/recent-log-lines.ts';
-import { MemoryStore } from '../../store/memory.ts';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { encodeObject } from '../protobuf/envelope.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const line = (object: object) => Buffer.from(`${JSON.stringify(object)}\n`);
 const metadata = { name: 'a', namespace: 'default', uid: '1' };

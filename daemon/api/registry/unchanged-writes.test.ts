@@ -1,6 +1,6 @@
 import t from 'tap';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();
 const http = new TestingHttp(server);

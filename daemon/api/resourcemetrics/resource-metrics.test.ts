@@ -3,8 +3,8 @@ import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import t from 'tap';
 import { podMetricsResource } from '../../controllers/autoscaling/pod-metrics.ts';
-import { TestingHttp } from '../testing-http.ts';
-import { startTestingServer } from '../testing-server.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
 import { NodeUsage, type StatsSummary } from './usage.ts';
 
 const use = (millicores: number | undefined, mebibytes: number) => ({

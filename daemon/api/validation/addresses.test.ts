@@ -1,6 +1,6 @@
 import t from 'tap';
 import { canonicalCidr, cidrErrors, ipErrors } from './addresses.ts';
-import { create, update } from './testing-rules.ts';
+import { create, update } from './testing/rules.ts';
 
 t.test('addresses and ranges that could mean something else', (t) => {
   for (const fine of ['10.0.0.1', '0.0.0.0', 'fd00::1', 'FD00:0:0::1']) t.same(ipErrors(fine), [], fine);

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { oneOfEach } from '../testing-objects.ts';
-import { create, update } from './testing-rules.ts';
+import { oneOfEach } from '../testing/objects.ts';
+import { create, update } from './testing/rules.ts';
 
 t.test('autoscalers', (t) => {
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };

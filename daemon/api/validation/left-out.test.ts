@@ -1,8 +1,8 @@
 import t from 'tap';
 import { type Definition, definitionOf, type FieldType } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from '../resources/table.ts';
-import { oneOfEach } from '../testing-objects.ts';
-import { create, update, updateStatus } from './testing-rules.ts';
+import { oneOfEach } from '../testing/objects.ts';
+import { create, update, updateStatus } from './testing/rules.ts';
 
 /** Objects that say nothing at one place, each as the path to it and what stands there: `{}` or `[{}]`. */
 function* hollow(type: FieldType, above: readonly string[]): Generator<(leaf: unknown) => unknown> {

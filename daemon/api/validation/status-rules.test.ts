@@ -1,5 +1,5 @@
 import t from 'tap';
-import { updateStatus } from './testing-rules.ts';
+import { updateStatus } from './testing/rules.ts';
 
 const template = { metadata: { labels: { app: 'a' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
 const workload = { spec: { selector: { matchLabels: { app: 'a' } }, template } };

@@ -2,8 +2,8 @@ import t from 'tap';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { resourceRows } from '../resources/table.ts';
-import { invalidError } from './invalid-error.ts';
-import { context, create, created, rowOf, update } from './testing-rules.ts';
+import { invalidError } from './testing/invalid-error.ts';
+import { context, create, created, rowOf, update } from './testing/rules.ts';
 
 const container = { name: 'c', image: 'nginx' };
 const podSpec = (more: object = {}) => ({ spec: { containers: [container], ...more } });

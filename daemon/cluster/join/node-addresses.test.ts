@@ -1,6 +1,6 @@
 import t from 'tap';
 import { nodes } from '../../apimachinery/types/resources.ts';
-import { FakeClient } from '../../client/fake-client.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
 import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
 
 const [x, y, z] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];

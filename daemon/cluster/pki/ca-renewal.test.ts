@@ -8,7 +8,7 @@ import { createAuthority, issue } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
 import { loadOrCreatePki } from './pki.ts';
 import { authorityIn } from './rotation.ts';
-import { redateCertificates } from './testing-dates.ts';
+import { redateCertificates } from './testing/dates.ts';
 
 const inYear = (year: number): Date => new Date(Date.UTC(year, 5));
 const configIn = (dataDir: string) => configFromArguments(['--data-dir', dataDir, '--node-ip', '10.9.8.1']);

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { startTestingServer } from '../../api/testing-server.ts';
+import { startTestingServer } from '../../api/testing/server.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { certificatesigningrequests, clusterrolebindings } from '../../apimachinery/types/resources.ts';

@@ -6,10 +6,10 @@ import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts'
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Event, Node, Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import { events, nodes, pods } from '../../apimachinery/types/resources.ts';
-import { FakeClient } from '../../client/fake-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
-import { ManualClock } from '../../lib/clock.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import type { ControllerRow } from '../controller-context.ts';
 import { controllerRows } from '../controller-table.ts';
 import { type Controllers, type ControllersOptions, startControllers } from '../controllers.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { csinodes, nodes } from '../../apimachinery/types/resources.ts';
-import { FakeClient } from '../../client/fake-client.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
 import { CsiNodeObject } from './csi-node.ts';
 
 t.test('the API knows of the drivers of a node', async (t) => {

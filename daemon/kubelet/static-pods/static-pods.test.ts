@@ -8,10 +8,10 @@ import t from 'tap';
 import { completePod, decodePod } from '../../api/resources/complete-pod.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
-import { FakeClient } from '../../client/fake-client.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { HollowRuntime } from '../hollow-runtime.ts';
 import { startKubelet } from '../kubelet.ts';
+import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { readManifest } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
 

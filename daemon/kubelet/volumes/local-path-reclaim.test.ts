@@ -8,7 +8,7 @@ import {
   orphansOf,
 } from '../../apimachinery/local-path.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { FakeClient } from '../../client/fake-client.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { LocalPathVolumes } from './local-path-reclaim.ts';
 

@@ -1,9 +1,9 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Node, Pod, PodSpec, Service } from '../../apimachinery/types/core-v1.ts';
-import { FakeClient } from '../../client/fake-client.ts';
 import { IndexedCache } from '../../client/indexed-cache.ts';
 import type { Informer } from '../../client/informer.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
 import type { Cycle, SchedulerPlugin } from '../plugin.ts';
 import { podInfoOf } from '../pod-info.ts';
 import { SchedulerCache } from '../scheduler-cache.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { storeContract } from '../store-contract.ts';
+import { storeContract } from '../testing/store-contract.ts';
 import { startEmbeddedStore } from './embedded.ts';
 
 const logger = createLogger('test', 'warn');

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { constants, monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
-import { startTestingServer, type TestingServer } from '../../../daemon/api/testing-server.ts';
+import { startTestingServer, type TestingServer } from '../../../daemon/api/testing/server.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
-import { MemoryStore } from '../../../daemon/store/memory.ts';
+import { MemoryStore } from '../../../daemon/store/testing/memory-store.ts';
 import type { LoadResult, LoadTask } from './load.ts';
 
 /** What a row of a bench varies; the address and the certificates are the server's. */

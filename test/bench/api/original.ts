@@ -1,4 +1,4 @@
-import { TestingHttp } from '../../../daemon/api/testing-http.ts';
+import { TestingHttp } from '../../../daemon/api/testing/http.ts';
 import { startKubeApiserver } from '../../differential/kube-apiserver.ts';
 import { findProgram } from '../../differential/programs.ts';
 import { startDebianEtcd } from '../../integration/cluster/debian-etcd.ts';

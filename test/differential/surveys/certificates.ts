@@ -4,7 +4,7 @@ import {
   newAuthority,
   servingCertificate,
   type TestingPair,
-} from '../../../daemon/api/testing-certificates.ts';
+} from '../../../daemon/api/testing/certificates.ts';
 import { type Survey, whoIs, writeFile } from './survey.ts';
 
 const ca = 'basicConstraints=critical,CA:TRUE';

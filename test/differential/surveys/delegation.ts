@@ -1,5 +1,5 @@
-import { newAuthority } from '../../../daemon/api/testing-certificates.ts';
-import type { Answer } from '../../../daemon/api/testing-http.ts';
+import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { comparable } from '../differences.ts';
 import { type Survey, startNeighbour, webhookConfig, whoIs, writeFile } from './survey.ts';
 

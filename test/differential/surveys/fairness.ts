@@ -1,5 +1,5 @@
-import { newAuthority } from '../../../daemon/api/testing-certificates.ts';
-import type { Answer } from '../../../daemon/api/testing-http.ts';
+import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { eventually } from '../../integration/cluster/test-node.ts';
 import { type Survey, startNeighbour, type Visit } from './survey.ts';
 

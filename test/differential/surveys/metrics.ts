@@ -1,4 +1,4 @@
-import type { TestingHttp } from '../../../daemon/api/testing-http.ts';
+import type { TestingHttp } from '../../../daemon/api/testing/http.ts';
 import type { Survey } from './survey.ts';
 
 /** Those that Kubernetes calls stable or beta, and those that the dashboards and alerts of kubernetes-mixin ask for. */

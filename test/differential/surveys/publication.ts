@@ -1,4 +1,4 @@
-import type { Answer } from '../../../daemon/api/testing-http.ts';
+import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { eventually } from '../../integration/cluster/test-node.ts';
 import type { Survey } from './survey.ts';
 

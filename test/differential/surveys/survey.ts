@@ -5,9 +5,9 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { servingCertificate, type TestingPair } from '../../../daemon/api/testing-certificates.ts';
-import { type Answer, TestingHttp } from '../../../daemon/api/testing-http.ts';
-import type { TestingServer } from '../../../daemon/api/testing-server.ts';
+import { servingCertificate, type TestingPair } from '../../../daemon/api/testing/certificates.ts';
+import { type Answer, TestingHttp } from '../../../daemon/api/testing/http.ts';
+import type { TestingServer } from '../../../daemon/api/testing/server.ts';
 import { settledValue } from '../differences.ts';
 import type { Setup } from '../pair.ts';
 

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ApiServer } from '../../../daemon/api/api-server.ts';
-import { startTestingServer } from '../../../daemon/api/testing-server.ts';
+import { startTestingServer } from '../../../daemon/api/testing/server.ts';
 import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
 import { startControllers } from '../../../daemon/controllers/controllers.ts';
 import { builtInResources } from '../../../daemon/controllers/served-resources.ts';
-import { HollowRuntime } from '../../../daemon/kubelet/hollow-runtime.ts';
 import { startKubelet } from '../../../daemon/kubelet/kubelet.ts';
+import { HollowRuntime } from '../../../daemon/kubelet/testing/hollow-runtime.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startScheduler } from '../../../daemon/scheduler/scheduler.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { events, pods } from '../../../daemon/apimachinery/types/resources.ts';
-import { FakeClient } from '../../../daemon/client/fake-client.ts';
+import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { loadOrCreatePki, type Pki } from '../../../daemon/cluster/pki/pki.ts';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { type Containerd, startContainerd } from '../../../daemon/kubelet/containerd.ts';

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { pino } from 'pino';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { FakeClient } from '../../../daemon/client/fake-client.ts';
+import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { startNetwork } from '../../../daemon/network/network.ts';
 import { cniBinDir } from './cni.ts';
 

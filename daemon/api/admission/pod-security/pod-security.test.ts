@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { PodSpec } from '../../../apimachinery/types/core-v1.ts';
-import { TestingHttp } from '../../testing-http.ts';
-import { startTestingServer } from '../../testing-server.ts';
+import { TestingHttp } from '../../testing/http.ts';
+import { startTestingServer } from '../../testing/server.ts';
 import { violations } from './checks.ts';
 import { describeLevel, latest, policyOf } from './policy.ts';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { TestingHttp } from '../../testing-http.ts';
-import { startTestingServer } from '../../testing-server.ts';
+import { TestingHttp } from '../../testing/http.ts';
+import { startTestingServer } from '../../testing/server.ts';
 
 const base = '/apis/admissionregistration.k8s.io/v1';
 const pods = '/api/v1/namespaces/default/pods';

@@ -2,8 +2,8 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { createAuthority, issue } from '../../../transport/tls/certificate.ts';
-import { TestingHttp } from '../../testing-http.ts';
-import { startTestingServer } from '../../testing-server.ts';
+import { TestingHttp } from '../../testing/http.ts';
+import { startTestingServer } from '../../testing/server.ts';
 
 interface Review {
   readonly apiVersion: string;

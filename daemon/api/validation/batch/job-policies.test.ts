@@ -1,5 +1,5 @@
 import t from 'tap';
-import { create, update } from '../testing-rules.ts';
+import { create, update } from '../testing/rules.ts';
 import { countIndexes } from './job-policies.ts';
 
 const template = { spec: { containers: [{ name: 'c', image: 'nginx' }], restartPolicy: 'Never' } };

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { oneOfEach } from '../../testing-objects.ts';
-import { type Anything, context, created, rowOf, updateStatus } from '../testing-rules.ts';
+import { oneOfEach } from '../../testing/objects.ts';
+import { type Anything, context, created, rowOf, updateStatus } from '../testing/rules.ts';
 
 const group = 'certificates.k8s.io';
 const resource = 'certificatesigningrequests';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import type { Errors } from '../field-error.ts';
-import { create, created, update } from '../testing-rules.ts';
+import { create, created, update } from '../testing/rules.ts';
 import {
   validatePersistentVolumeClaimStatus,
   validatePersistentVolumeClaimUpdate,

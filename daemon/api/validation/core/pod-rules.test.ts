@@ -1,5 +1,5 @@
 import t from 'tap';
-import { create, update, updateThrough } from '../testing-rules.ts';
+import { create, update, updateThrough } from '../testing/rules.ts';
 
 const container = { name: 'c', image: 'nginx' };
 const pod = (more: object, metadata: object = {}) => ({ metadata, spec: { containers: [container], ...more } });

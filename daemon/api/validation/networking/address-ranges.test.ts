@@ -1,5 +1,5 @@
 import t from 'tap';
-import { context, create, created, rowOf, update } from '../testing-rules.ts';
+import { context, create, created, rowOf, update } from '../testing/rules.ts';
 
 t.test('a range of service addresses may get a second IP family, and change in nothing else', async (t) => {
   const ranges = (...cidrs: string[]) => ({ spec: { cidrs } });

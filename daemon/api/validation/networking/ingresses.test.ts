@@ -1,5 +1,5 @@
 import t from 'tap';
-import { create, update, updateStatus } from '../testing-rules.ts';
+import { create, update, updateStatus } from '../testing/rules.ts';
 
 const group = 'networking.k8s.io';
 const service = { name: 'web', port: { number: 80 } };

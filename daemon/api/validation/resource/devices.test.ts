@@ -1,5 +1,5 @@
 import t from 'tap';
-import { create, update, updateStatus } from '../testing-rules.ts';
+import { create, update, updateStatus } from '../testing/rules.ts';
 
 const group = 'resource.k8s.io';
 const exactly = { deviceClassName: 'gpu' };

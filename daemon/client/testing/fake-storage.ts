@@ -1,9 +1,9 @@
-import { apiError } from '../apimachinery/api-error.ts';
-import { keyOf } from '../apimachinery/object-key.ts';
-import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
-import { formatTime } from '../apimachinery/time.ts';
-import type { Clock } from '../lib/clock.ts';
-import type { ObjectKey, WatchEvent, WatchOptions } from './api-client.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
+import { formatTime } from '../../apimachinery/time.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { ObjectKey, WatchEvent, WatchOptions } from '../api-client.ts';
 import { EventQueue } from './event-queue.ts';
 import { type Change, collectionName, deepFreeze, eventOf, keyText, matcherOf, notFound } from './fake-objects.ts';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { MemoryStore } from './memory.ts';
+import { MemoryStore } from './memory-store.ts';
 import { storeContract } from './store-contract.ts';
 
 await storeContract(t, async () => {

@@ -1,12 +1,12 @@
-import { applyPatch } from '../api/patch/patch.ts';
-import { apiError } from '../apimachinery/api-error.ts';
-import { randomSuffix } from '../apimachinery/hash.ts';
-import type { Identity } from '../apimachinery/identity.ts';
-import { keyOf } from '../apimachinery/object-key.ts';
-import { apiVersionOf, type KubernetesObject, type ObjectList, type Resource } from '../apimachinery/resource.ts';
-import type { Binding, Pod } from '../apimachinery/types/core-v1.ts';
-import type { Status } from '../apimachinery/types/meta-v1.ts';
-import { type Clock, systemClock } from '../lib/clock.ts';
+import { applyPatch } from '../../api/patch/patch.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
+import { randomSuffix } from '../../apimachinery/hash.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import { apiVersionOf, type KubernetesObject, type ObjectList, type Resource } from '../../apimachinery/resource.ts';
+import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Status } from '../../apimachinery/types/meta-v1.ts';
+import { type Clock, systemClock } from '../../lib/clock.ts';
 import type {
   ApiClient,
   DeleteOptions,
@@ -17,7 +17,7 @@ import type {
   WatchEvent,
   WatchOptions,
   WriteOptions,
-} from './api-client.ts';
+} from '../api-client.ts';
 import {
   conflict,
   exists,

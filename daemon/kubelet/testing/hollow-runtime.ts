@@ -7,7 +7,7 @@ import {
   type PodSandbox,
   PodSandboxState,
   PodSandboxStatus,
-} from '../../proto/generated/cri/runtime/v1/api.ts';
+} from '../../../proto/generated/cri/runtime/v1/api.ts';
 import {
   type Container,
   type ContainerConfig,
@@ -15,7 +15,7 @@ import {
   type ExecResult,
   type PodSandboxConfig,
   RuntimeError,
-} from './runtime.ts';
+} from '../runtime.ts';
 
 export interface HollowOptions {
   /** Names of images that need not be pulled. */

@@ -1,6 +1,6 @@
 import type { Test } from 'tap';
-import type { KeyValue, Store, StoreErrorCode, TxnRequest, WatchEvent, WatchRequest } from './store.ts';
-import { StoreError } from './store.ts';
+import type { KeyValue, Store, StoreErrorCode, TxnRequest, WatchEvent, WatchRequest } from '../store.ts';
+import { StoreError } from '../store.ts';
 
 export interface StoreUnderTest {
   readonly store: Store;

@@ -1,5 +1,5 @@
 import { Agent, type Dispatcher, request } from 'undici';
-import type { TestingServer } from './testing-server.ts';
+import type { TestingServer } from './server.ts';
 
 export interface Answer {
   readonly code: number;

@@ -1,7 +1,7 @@
-import { decodeObject } from '../../apimachinery/codec/decode.ts';
-import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ResourceRow, WriteContext } from '../resources/resource-row.ts';
-import { resourceRows } from '../resources/table.ts';
+import { decodeObject } from '../../../apimachinery/codec/decode.ts';
+import type { KubernetesObject } from '../../../apimachinery/resource.ts';
+import type { ResourceRow, WriteContext } from '../../resources/resource-row.ts';
+import { resourceRows } from '../../resources/table.ts';
 
 /** For tests: objects taken through decoder, defaults and strategy to their rules, as the API does it. */
 

@@ -1,10 +1,10 @@
-import { type ApiError, apiError } from '../apimachinery/api-error.ts';
-import { parseFieldSelector } from '../apimachinery/field-selector.ts';
-import { parseLabelSelector } from '../apimachinery/label-selector.ts';
-import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
-import type { Pod } from '../apimachinery/types/core-v1.ts';
-import type { Status } from '../apimachinery/types/meta-v1.ts';
-import type { ListOptions, ObjectKey, WatchEvent } from './api-client.ts';
+import { type ApiError, apiError } from '../../apimachinery/api-error.ts';
+import { parseFieldSelector } from '../../apimachinery/field-selector.ts';
+import { parseLabelSelector } from '../../apimachinery/label-selector.ts';
+import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Status } from '../../apimachinery/types/meta-v1.ts';
+import type { ListOptions, ObjectKey, WatchEvent } from '../api-client.ts';
 
 /** One write, as watchers see it. */
 export interface Change {

@@ -1,17 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createLogger } from '../lib/logger.ts';
-import { MemoryStore } from '../store/memory.ts';
-import type { Store } from '../store/store.ts';
-import { type ApiServer, type ApiServerOptions, startApiServer } from './api-server.ts';
-import {
-  clientCertificate,
-  newAuthority,
-  newKey,
-  servingCertificate,
-  type TestingPair,
-} from './testing-certificates.ts';
+import { createLogger } from '../../lib/logger.ts';
+import type { Store } from '../../store/store.ts';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { type ApiServer, type ApiServerOptions, startApiServer } from '../api-server.ts';
+import { clientCertificate, newAuthority, newKey, servingCertificate, type TestingPair } from './certificates.ts';
 
 /** An API server over a store in memory with throwaway certificates, for tests and benches. */
 export interface TestingServer {

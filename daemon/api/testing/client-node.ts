@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import type { KubernetesObject } from '../apimachinery/resource.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
 
 /** For tests: the official JavaScript client, as far as they use it. */
 export interface ClientNode {

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { isApiError } from '../apimachinery/api-error.ts';
-import type { ConfigMap, Pod } from '../apimachinery/types/core-v1.ts';
-import { configmaps, deployments, nodes, pods } from '../apimachinery/types/resources.ts';
+import { isApiError } from '../../apimachinery/api-error.ts';
+import type { ConfigMap, Pod } from '../../apimachinery/types/core-v1.ts';
+import { configmaps, deployments, nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from './fake-client.ts';
 
 const pod = (name: string, more: Partial<Pod> = {}): Pod => ({
