@@ -1,19 +1,19 @@
 import { Command, CommanderError, Option } from 'commander';
 import { resetCluster } from './cluster/backup/cluster-reset.ts';
 import { finishReplacement } from './cluster/backup/replace-state.ts';
-import { addCleanOptions, clean } from './cluster/clean.ts';
 import { leave } from './cluster/leave.ts';
 import { doNotRestart, LeftClusterError, rejoinAdvice } from './cluster/left-cluster.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
 import { addConfigOptions, type Config, ConfigError, loadConfig } from './config/config.ts';
-import { startFollowingAddress } from './follow-address.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
 import { version } from './lib/version.ts';
-import { startNode } from './node.ts';
-import { catchUncaught, onUncaught } from './supervisor.ts';
+import { addCleanOptions, clean } from './node/clean.ts';
+import { startFollowingAddress } from './node/follow-address.ts';
+import { startNode } from './node/node.ts';
+import { catchUncaught, onUncaught } from './node/supervisor.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;

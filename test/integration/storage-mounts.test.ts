@@ -12,11 +12,11 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { removeState } from '../../daemon/cluster/clean.ts';
-import { planVolumes } from '../../daemon/cluster/clean-volumes.ts';
 import { pinSubPath } from '../../daemon/kubelet/container/sub-path.ts';
 import { removeTree } from '../../daemon/kubelet/files.ts';
 import { isMountPoint, unmountBelow } from '../../daemon/kubelet/mount-table.ts';
+import { removeState } from '../../daemon/node/clean.ts';
+import { planVolumes } from '../../daemon/node/clean-volumes.ts';
 import { inPrivateNetwork } from './network-lab/private-network.ts';
 
 function sandbox(t: Test) {

@@ -20,9 +20,9 @@ import { addToKeyFile } from '../secrets-encryption/key-file.ts';
 import { parseKeySet } from '../secrets-encryption/key-set.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { authorityOf } from './authority-check.ts';
+import { withSecondFamily } from './dual-stack.ts';
 import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
-import { withSecondFamily } from './second-family.ts';
 import { parseToken } from './token.ts';
 
 /** What a server says is read by the same rules as what a user writes. */

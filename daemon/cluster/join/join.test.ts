@@ -19,11 +19,11 @@ import { loadOrCreatePki } from '../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { nextKey, noKeys } from '../secrets-encryption/key-set.ts';
 import { openAgentPki } from './agent-pki.ts';
-import { followBelonging } from './belonging.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
 import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { clockProblem, startJoinServer } from './join-server.ts';
+import { followBelonging } from './membership-check.ts';
 import { authorityHash, formatToken, parseToken } from './token.ts';
 
 const logger = createLogger('test', 'silent');

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { learnSecondFamily } from './dual-stack.ts';
 import { joinedCluster } from './join-client.ts';
 import { writeMembership } from './membership-file.ts';
-import { learnSecondFamily } from './second-family.ts';
 
 const logger = createLogger('test', 'silent');
 const dual = { podCidr: '10.244.0.0/16,fd00:1::/56', serviceCidr: '10.96.0.0/12,fd00:2::/112' };

@@ -1,7 +1,7 @@
-import type { AccessOptions } from './api/access.ts';
-import { readTextFile } from './apimachinery/text-file.ts';
-import { readKubeconfig } from './client/kubeconfig.ts';
-import { type Config, ConfigError } from './config/config.ts';
+import type { AccessOptions } from '../api/access.ts';
+import { readTextFile } from '../apimachinery/text-file.ts';
+import { readKubeconfig } from '../client/kubeconfig.ts';
+import { type Config, ConfigError } from '../config/config.ts';
 
 /** What the configuration says of who may use the API. Throws ConfigError when a part of it is missing. */
 export function accessOf(config: Config): AccessOptions {

@@ -1,9 +1,9 @@
+import { readMembership } from '../cluster/join/membership-file.ts';
+import { watchNodeIp } from '../config/address-watch.ts';
+import type { Config } from '../config/config.ts';
+import { hostAddresses } from '../config/host-facts.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { Role } from './agent-access.ts';
-import { readMembership } from './cluster/join/membership-file.ts';
-import { watchNodeIp } from './config/address-watch.ts';
-import type { Config } from './config/config.ts';
-import { hostAddresses } from './config/host-facts.ts';
-import type { Logger } from './lib/logger.ts';
 
 /** Connections from the old address are dead, and each component takes some seconds to give up on its own. */
 const stopTimeoutMs = 90_000;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { Logger } from './lib/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 
 interface Component {
   stop(): Promise<void>;
