@@ -4,9 +4,9 @@ import { autoscalingRows } from './autoscaling.ts';
 import { batchRows } from './batch.ts';
 import { coreRows } from './core.ts';
 import { networkingRows } from './networking.ts';
-import { platformRows } from './platform.ts';
 import { rbacRows } from './rbac.ts';
 import type { ResourceRow } from './resource-row.ts';
+import { platformRows } from './small-groups.ts';
 import { storageRows } from './storage.ts';
 
 /** Every built-in kind that is stored, in each version it is served in. */

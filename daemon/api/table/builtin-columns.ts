@@ -1,11 +1,23 @@
 import type { Resource } from '../../apimachinery/resource.ts';
 import type { Column } from '../resources/resource-row.ts';
+import {
+  mutatingPolicyColumns,
+  policyBindingColumns,
+  validatingPolicyColumns,
+  webhookColumns,
+} from './admission-columns.ts';
 import * as autoscaler from './autoscaler-columns.ts';
+import { certificateRequestColumns } from './certificate-columns.ts';
 import { ageColumn, nameColumn } from './column.ts';
 import * as core from './core-columns.ts';
+import { resourceClaimColumns, resourceSliceColumns } from './device-columns.ts';
+import { apiServiceColumns, customResourceDefinitionColumns } from './extension-columns.ts';
+import { flowSchemaColumns, priorityLevelColumns } from './flowcontrol-columns.ts';
+import { leaseColumns } from './lease-columns.ts';
 import * as network from './network-columns.ts';
-import * as platform from './platform-columns.ts';
 import { podColumns } from './pod-columns.ts';
+import { roleBindingColumns, roleColumns } from './rbac-columns.ts';
+import { priorityClassColumns, runtimeClassColumns } from './scheduling-columns.ts';
 import * as storage from './storage-columns.ts';
 import * as workload from './workload-columns.ts';
 
@@ -30,14 +42,14 @@ const columns: Readonly<Record<string, readonly Column<never>[]>> = {
   '/secrets': core.secretColumns,
   '/serviceaccounts': core.serviceAccountColumns,
   '/services': network.serviceColumns,
-  'admissionregistration.k8s.io/mutatingadmissionpolicies': platform.mutatingPolicyColumns,
-  'admissionregistration.k8s.io/mutatingadmissionpolicybindings': platform.policyBindingColumns,
-  'admissionregistration.k8s.io/mutatingwebhookconfigurations': platform.webhookColumns,
-  'admissionregistration.k8s.io/validatingadmissionpolicies': platform.validatingPolicyColumns,
-  'admissionregistration.k8s.io/validatingadmissionpolicybindings': platform.policyBindingColumns,
-  'admissionregistration.k8s.io/validatingwebhookconfigurations': platform.webhookColumns,
-  'apiextensions.k8s.io/customresourcedefinitions': platform.customResourceDefinitionColumns,
-  'apiregistration.k8s.io/apiservices': platform.apiServiceColumns,
+  'admissionregistration.k8s.io/mutatingadmissionpolicies': mutatingPolicyColumns,
+  'admissionregistration.k8s.io/mutatingadmissionpolicybindings': policyBindingColumns,
+  'admissionregistration.k8s.io/mutatingwebhookconfigurations': webhookColumns,
+  'admissionregistration.k8s.io/validatingadmissionpolicies': validatingPolicyColumns,
+  'admissionregistration.k8s.io/validatingadmissionpolicybindings': policyBindingColumns,
+  'admissionregistration.k8s.io/validatingwebhookconfigurations': webhookColumns,
+  'apiextensions.k8s.io/customresourcedefinitions': customResourceDefinitionColumns,
+  'apiregistration.k8s.io/apiservices': apiServiceColumns,
   'apps/controllerrevisions': workload.controllerRevisionColumns,
   'apps/daemonsets': workload.daemonSetColumns,
   'apps/deployments': workload.deploymentColumns,
@@ -47,26 +59,26 @@ const columns: Readonly<Record<string, readonly Column<never>[]>> = {
   'autoscaling/v1/horizontalpodautoscalers': autoscaler.autoscalerV1Columns,
   'batch/cronjobs': workload.cronJobColumns,
   'batch/jobs': workload.jobColumns,
-  'certificates.k8s.io/certificatesigningrequests': platform.certificateRequestColumns,
-  'coordination.k8s.io/leases': platform.leaseColumns,
+  'certificates.k8s.io/certificatesigningrequests': certificateRequestColumns,
+  'coordination.k8s.io/leases': leaseColumns,
   'discovery.k8s.io/endpointslices': network.endpointSliceColumns,
   'events.k8s.io/events': core.groupEventColumns,
-  'flowcontrol.apiserver.k8s.io/flowschemas': platform.flowSchemaColumns,
-  'flowcontrol.apiserver.k8s.io/prioritylevelconfigurations': platform.priorityLevelColumns,
+  'flowcontrol.apiserver.k8s.io/flowschemas': flowSchemaColumns,
+  'flowcontrol.apiserver.k8s.io/prioritylevelconfigurations': priorityLevelColumns,
   'networking.k8s.io/ingressclasses': network.ingressClassColumns,
   'networking.k8s.io/ingresses': network.ingressColumns,
   'networking.k8s.io/ipaddresses': network.ipAddressColumns,
   'networking.k8s.io/networkpolicies': network.networkPolicyColumns,
   'networking.k8s.io/servicecidrs': network.serviceCidrColumns,
-  'node.k8s.io/runtimeclasses': platform.runtimeClassColumns,
+  'node.k8s.io/runtimeclasses': runtimeClassColumns,
   'policy/poddisruptionbudgets': workload.disruptionBudgetColumns,
-  'rbac.authorization.k8s.io/clusterrolebindings': platform.roleBindingColumns,
-  'rbac.authorization.k8s.io/clusterroles': platform.roleColumns,
-  'rbac.authorization.k8s.io/rolebindings': platform.roleBindingColumns,
-  'rbac.authorization.k8s.io/roles': platform.roleColumns,
-  'resource.k8s.io/resourceclaims': platform.resourceClaimColumns,
-  'resource.k8s.io/resourceslices': platform.resourceSliceColumns,
-  'scheduling.k8s.io/priorityclasses': platform.priorityClassColumns,
+  'rbac.authorization.k8s.io/clusterrolebindings': roleBindingColumns,
+  'rbac.authorization.k8s.io/clusterroles': roleColumns,
+  'rbac.authorization.k8s.io/rolebindings': roleBindingColumns,
+  'rbac.authorization.k8s.io/roles': roleColumns,
+  'resource.k8s.io/resourceclaims': resourceClaimColumns,
+  'resource.k8s.io/resourceslices': resourceSliceColumns,
+  'scheduling.k8s.io/priorityclasses': priorityClassColumns,
   'storage.k8s.io/csidrivers': storage.csiDriverColumns,
   'storage.k8s.io/csinodes': storage.csiNodeColumns,
   'storage.k8s.io/csistoragecapacities': storage.csiStorageCapacityColumns,

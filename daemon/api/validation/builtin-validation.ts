@@ -3,6 +3,12 @@ import { formatIp, parseIp } from '../../lib/ip-range.ts';
 import { ipErrors } from './addresses.ts';
 import * as policies from './admissionregistration/admission-policies.ts';
 import * as webhooks from './admissionregistration/webhooks.ts';
+import {
+  validateCustomResourceDefinition,
+  validateCustomResourceDefinitionUpdate,
+  validateDefinitionStatus,
+} from './apiextensions/crds.ts';
+import { validateApiService, validateApiServiceStatus } from './apiregistration/api-services.ts';
 import { validateStatefulSet, validateStatefulSetUpdate } from './apps/stateful-sets.ts';
 import * as workloadStatus from './apps/workload-status.ts';
 import * as workloads from './apps/workloads.ts';
@@ -10,6 +16,7 @@ import * as autoscaling from './autoscaling/autoscaling.ts';
 import { validateJobStatus } from './batch/job-status.ts';
 import * as batch from './batch/jobs.ts';
 import * as requests from './certificates/certificate-requests.ts';
+import { validateLease } from './coordination/leases.ts';
 import * as data from './core/data.ts';
 import * as endpoints from './core/endpoints.ts';
 import * as events from './core/events.ts';
@@ -27,12 +34,14 @@ import * as flowcontrol from './flowcontrol/flowcontrol.ts';
 import { dns1123Label, dns1123Subdomain, pathSegment } from './names.ts';
 import * as ingresses from './networking/ingresses.ts';
 import * as networking from './networking/networking.ts';
+import { validateRuntimeClass, validateRuntimeClassUpdate } from './node/runtime-classes.ts';
 import type { NameCheck } from './object-meta.ts';
-import * as platform from './platform.ts';
+import { validateDisruptionBudget, validateDisruptionStatus } from './policy/disruption-budgets.ts';
 import * as rbac from './rbac/rbac.ts';
 import { validateResourceClaimStatus } from './resource/device-allocation.ts';
 import * as devices from './resource/devices.ts';
 import * as slices from './resource/resource-slices.ts';
+import { validatePriorityClass, validatePriorityClassUpdate } from './scheduling/priority-classes.ts';
 import * as storage from './storage/storage.ts';
 
 type Validate = (object: never, errors: Errors) => void;
@@ -121,14 +130,14 @@ const rules: Readonly<Record<string, KindRules>> = {
   'admissionregistration.k8s.io/validatingadmissionpolicybindings': { validate: policies.validatePolicyBinding },
   'admissionregistration.k8s.io/validatingwebhookconfigurations': { validate: webhooks.validateWebhooks },
   'apiextensions.k8s.io/customresourcedefinitions': {
-    validate: platform.validateCustomResourceDefinition,
-    validateUpdate: platform.validateCustomResourceDefinitionUpdate,
-    validateStatusUpdate: platform.validateDefinitionStatus,
+    validate: validateCustomResourceDefinition,
+    validateUpdate: validateCustomResourceDefinitionUpdate,
+    validateStatusUpdate: validateDefinitionStatus,
   },
   'apiregistration.k8s.io/apiservices': {
     name: pathSegment,
-    validate: platform.validateApiService,
-    validateStatusUpdate: platform.validateApiServiceStatus,
+    validate: validateApiService,
+    validateStatusUpdate: validateApiServiceStatus,
   },
   'apps/controllerrevisions': {
     validate: workloads.validateControllerRevision,
@@ -183,7 +192,7 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateStatusUpdate: requests.validateRequestStatus,
     subresources: { approval: requests.validateRequestApproval },
   },
-  'coordination.k8s.io/leases': { validate: platform.validateLease },
+  'coordination.k8s.io/leases': { validate: validateLease },
   'discovery.k8s.io/endpointslices': {
     validate: endpoints.validateEndpointSlice,
     validateUpdate: endpoints.validateEndpointSliceUpdate,
@@ -221,13 +230,13 @@ const rules: Readonly<Record<string, KindRules>> = {
   },
   'node.k8s.io/runtimeclasses': {
     anyFinalizer: true,
-    validate: platform.validateRuntimeClass,
-    validateUpdate: platform.validateRuntimeClassUpdate,
+    validate: validateRuntimeClass,
+    validateUpdate: validateRuntimeClassUpdate,
   },
   'policy/poddisruptionbudgets': {
     name: pathSegment,
-    validate: platform.validateDisruptionBudget,
-    validateStatusUpdate: platform.validateDisruptionStatus,
+    validate: validateDisruptionBudget,
+    validateStatusUpdate: validateDisruptionStatus,
   },
   'rbac.authorization.k8s.io/clusterrolebindings': {
     name: pathSegment,
@@ -256,8 +265,8 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateUpdate: slices.validateResourceSliceUpdate,
   },
   'scheduling.k8s.io/priorityclasses': {
-    validate: platform.validatePriorityClass,
-    validateUpdate: platform.validatePriorityClassUpdate,
+    validate: validatePriorityClass,
+    validateUpdate: validatePriorityClassUpdate,
   },
   'storage.k8s.io/csidrivers': { validate: storage.validateCsiDriver, validateUpdate: storage.validateCsiDriverUpdate },
   'storage.k8s.io/csinodes': { validate: storage.validateCsiNode, validateUpdate: storage.validateCsiNodeUpdate },

@@ -22,19 +22,14 @@ import {
   prepareRequestForUpdate,
   prepareRequestStatus,
 } from './csr-strategy.ts';
-import {
-  defaultApiService,
-  defaultCertificateSigningRequest,
-  defaultCustomResourceDefinition,
-  defaultDisruptionBudget,
-  defaultFlowSchema,
-  defaultLease,
-  defaultPriorityClass,
-  defaultPriorityLevel,
-  defaultResourceClaim,
-  defaultResourceClaimTemplate,
-  defaultResourceSlice,
-} from './defaults/platform.ts';
+import { defaultCustomResourceDefinition } from './defaults/apiextensions.ts';
+import { defaultApiService } from './defaults/apiregistration.ts';
+import { defaultCertificateSigningRequest } from './defaults/certificates.ts';
+import { defaultLease } from './defaults/coordination.ts';
+import { defaultFlowSchema, defaultPriorityLevel } from './defaults/flowcontrol.ts';
+import { defaultDisruptionBudget } from './defaults/policy.ts';
+import { defaultResourceClaim, defaultResourceClaimTemplate, defaultResourceSlice } from './defaults/resource.ts';
+import { defaultPriorityClass } from './defaults/scheduling.ts';
 import { defaultEndpointSlice } from './defaults/service.ts';
 import { defineRow } from './define-row.ts';
 import { markDefinitionDeleted, prepareDefinitionForUpdate } from './definition-strategy.ts';

@@ -1,0 +1,24 @@
+import { humanDuration } from '../../apimachinery/duration.ts';
+import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
+import type { Column } from '../resources/resource-row.ts';
+import { ageColumn, nameColumn, orNone, text } from './column.ts';
+
+/** `Approved,Issued`; a decision wins over `Pending`. */
+function requestCondition({ status }: CertificateSigningRequest): string {
+  const has = (type: string) => status?.conditions?.some((condition) => condition.type === type) === true;
+  const words = [has('Denied') ? 'Denied' : has('Approved') ? 'Approved' : 'Pending'];
+  if (has('Failed')) words.push('Failed');
+  if (status?.certificate) words.push('Issued');
+  return words.join(',');
+}
+
+export const certificateRequestColumns: readonly Column<CertificateSigningRequest>[] = [
+  nameColumn,
+  ageColumn,
+  text('SignerName', ({ spec }) => orNone(spec.signerName)),
+  text('Requestor', ({ spec }) => spec.username ?? ''),
+  text('RequestedDuration', ({ spec }) =>
+    spec.expirationSeconds === undefined ? '<none>' : humanDuration(spec.expirationSeconds * 1000),
+  ),
+  text('Condition', requestCondition),
+];

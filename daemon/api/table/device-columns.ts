@@ -1,0 +1,25 @@
+import type { ResourceClaim, ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
+import type { Column } from '../resources/resource-row.ts';
+import { ageColumn, nameColumn, text } from './column.ts';
+
+function claimState({ metadata, status }: ResourceClaim): string {
+  const states = metadata.deletionTimestamp === undefined ? [] : ['deleted'];
+  if (status?.allocation === undefined) return states[0] ?? 'pending';
+  states.push('allocated');
+  if ((status.reservedFor?.length ?? 0) > 0) states.push('reserved');
+  return states.join(',');
+}
+
+export const resourceClaimColumns: readonly Column<ResourceClaim>[] = [
+  nameColumn,
+  text('State', claimState),
+  ageColumn,
+];
+
+export const resourceSliceColumns: readonly Column<ResourceSlice>[] = [
+  nameColumn,
+  text('Node', ({ spec }) => spec?.nodeName ?? ''),
+  text('Driver', ({ spec }) => spec?.driver ?? ''),
+  text('Pool', ({ spec }) => spec?.pool?.name ?? ''),
+  ageColumn,
+];

@@ -1,0 +1,23 @@
+import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
+import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
+import type { Column } from '../resources/resource-row.ts';
+import { ageColumn, createdAtColumn, nameColumn, text } from './column.ts';
+
+export const customResourceDefinitionColumns: readonly Column<CustomResourceDefinition>[] = [
+  nameColumn,
+  createdAtColumn,
+];
+
+export const apiServiceColumns: readonly Column<APIService>[] = [
+  nameColumn,
+  text('Service', ({ spec }) => {
+    const service = spec?.service;
+    return service === undefined ? 'Local' : `${service.namespace}/${service.name}`;
+  }),
+  text('Available', ({ status }) => {
+    const available = status?.conditions?.find(({ type }) => type === 'Available');
+    if (available === undefined) return 'Unknown';
+    return available.status === 'True' ? 'True' : `${available.status} (${available.reason ?? ''})`;
+  }),
+  ageColumn,
+];
