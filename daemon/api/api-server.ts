@@ -47,7 +47,7 @@ import { componentStatuses } from './discovery/component-statuses.ts';
 import { Discovery } from './discovery/discovery.ts';
 import { versionInfo } from './discovery/version.ts';
 import { EncryptionKeys } from './encryption/encryption-keys.ts';
-import { FrontDoor } from './filters/handler-chain.ts';
+import { HandlerChain } from './filters/handler-chain.ts';
 import { PriorityAndFairness } from './flowcontrol/priority-and-fairness.ts';
 import { seatsOf } from './flowcontrol/work-estimate.ts';
 import { serverHealth } from './http/health.ts';
@@ -333,7 +333,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     limit: options.maxRequestsInflight ?? 600,
     queueWaitMs: requestTimeoutMs / 4,
   });
-  let door: FrontDoor | undefined;
+  let door: HandlerChain | undefined;
   const listener = await listen({
     ...options.listen,
     tls: live<ListenerTls>({
@@ -347,7 +347,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     logger,
   });
   const { port } = listener.address;
-  door = new FrontDoor({
+  door = new HandlerChain({
     authenticators,
     authorizer,
     resources,

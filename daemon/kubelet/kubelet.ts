@@ -8,7 +8,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../lib/logger.ts';
-import { lookRegularly } from '../lib/periodic.ts';
+import { startPeriodicCheck } from '../lib/periodic.ts';
 import { kubernetesVersion } from '../lib/version.ts';
 import { BackOff } from './back-off.ts';
 import { QosTiers } from './container/qos-tiers.ts';
@@ -273,7 +273,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     releaseVolumes: () => storage.volumes.releaseUnused(),
   });
   housekeeping.start();
-  const clock = lookRegularly(Number.POSITIVE_INFINITY, async () => {
+  const clock = startPeriodicCheck(Number.POSITIVE_INFINITY, async () => {
     workers.renewVolumes();
     return true;
   });

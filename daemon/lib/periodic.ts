@@ -7,7 +7,7 @@ const retryMs = 10_000;
  * Calls `look` every so often, sooner again when that yields false, and soon after this host's clock was set or the host has slept:
  * certificates and tokens that were good for long may have expired meanwhile, or not be valid yet. `everyMs` Infinity: only then.
  */
-export function lookRegularly(everyMs: number, look: () => Promise<boolean>): { stop(): Promise<void> } {
+export function startPeriodicCheck(everyMs: number, look: () => Promise<boolean>): { stop(): Promise<void> } {
   const clockAhead = (): number => Date.now() - performance.now();
   let known = clockAhead();
   let dueAt = performance.now() + everyMs;

@@ -5,7 +5,7 @@ import { openAgentPki } from '../cluster/join/agent-pki.ts';
 import { learnSecondFamily } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
-import { followBelonging } from '../cluster/join/membership-check.ts';
+import { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership, type Membership } from '../cluster/join/membership-file.ts';
 import { followServers } from '../cluster/join/server-list.ts';
 import { endRemoved } from '../cluster/left-cluster.ts';
@@ -91,7 +91,7 @@ export async function remoteAccess(
   const { pairs } = pki;
   started(
     'belonging',
-    followBelonging({
+    startMembershipCheck({
       pair: pairs.kubelet,
       ca: () => pki.ca,
       servers: async () => servers,

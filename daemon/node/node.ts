@@ -24,7 +24,7 @@ import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { joinedCluster, ownClusterError } from '../cluster/join/join-client.ts';
 import { startJoinServer } from '../cluster/join/join-server.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
-import { followBelonging } from '../cluster/join/membership-check.ts';
+import { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership, type Membership, withMembership } from '../cluster/join/membership-file.ts';
 import { becomeVoter } from '../cluster/join/promotion.ts';
 import { followServers } from '../cluster/join/server-list.ts';
@@ -400,7 +400,7 @@ async function startServer(
   );
   const belonging = started(
     'belonging',
-    followBelonging({
+    startMembershipCheck({
       pair: pki.leaves.kubelet,
       ca: () => ca.cert,
       servers: async () =>

@@ -18,7 +18,7 @@ import { takeBearerProtocol } from '../http/websocket.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
 import { attempts } from './access-metrics.ts';
-import { joinCohort } from './request-batch.ts';
+import { joinRequestBatch } from './request-batch.ts';
 import { isConnection, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
 import { type IsServed, inflightRequests, observeRequest, observeTermination } from './request-metrics.ts';
 
@@ -38,7 +38,7 @@ export interface PathContext {
 /** Yields false when the path is not one of its own. */
 export type PathHandler = (context: PathContext) => boolean | Promise<boolean>;
 
-export interface FrontDoorOptions {
+export interface HandlerChainOptions {
   readonly authenticators: AuthenticatorChain;
   readonly authorizer: AuthorizerChain;
   readonly resources: ResourceHandler;
@@ -55,16 +55,16 @@ export interface FrontDoorOptions {
 }
 
 /** Every request's way in: who is it, may they, what is it about; and every failure's way out. */
-export class FrontDoor {
-  readonly #options: FrontDoorOptions;
+export class HandlerChain {
+  readonly #options: HandlerChainOptions;
 
-  constructor(options: FrontDoorOptions) {
+  constructor(options: HandlerChainOptions) {
     this.#options = options;
   }
 
   async handle(exchange: Exchange): Promise<void> {
     const started = performance.now();
-    await joinCohort();
+    await joinRequestBatch();
     const info = parseRequest(exchange.method, exchange.url);
     const { isServed } = this.#options;
     const warnings: string[] = [];

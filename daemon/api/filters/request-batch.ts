@@ -13,7 +13,7 @@ let gathering: Promise<void> | undefined;
 let size = 0;
 
 /** Resolves when the caller may begin; callers do so in their order. */
-export function joinCohort(): Promise<void> {
+export function joinRequestBatch(): Promise<void> {
   if (gathering === undefined || size === largest) {
     size = 0;
     gathering = nextTurn().then(() => {

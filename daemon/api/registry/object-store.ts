@@ -5,7 +5,7 @@ import { alreadyExists, entityTooLarge, internalError, serviceUnavailable, timeo
 import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
 import type { OwnWrite } from '../watchcache/own-writes.ts';
 import { readable, type UnreadableObject } from '../watchcache/unreadable-object.ts';
-import { type CacheHub, decodeKeyValue, storeKey } from '../watchcache/watch-caches.ts';
+import { decodeKeyValue, storeKey, type WatchCaches } from '../watchcache/watch-caches.ts';
 import { checkFence, type Fence, holding, whoHolds } from './fence.ts';
 import type { Growth, StorageLimit } from './storage-limit.ts';
 import { encodeForStore, type StoredObject, viewOf } from './stored-object.ts';
@@ -21,10 +21,10 @@ type Writer = Pick<WriteRequest, 'identity' | 'fence'>;
 /** Objects in the store, each write conditional on the revision it was computed from. */
 export class ObjectStore {
   readonly #store: Store;
-  readonly #hub: CacheHub;
+  readonly #hub: WatchCaches;
   readonly #limit: StorageLimit;
 
-  constructor(store: Store, hub: CacheHub, limit: StorageLimit) {
+  constructor(store: Store, hub: WatchCaches, limit: StorageLimit) {
     this.#limit = limit;
     this.#store = store;
     this.#hub = hub;

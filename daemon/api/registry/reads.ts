@@ -7,7 +7,7 @@ import type { ReadBarrier } from '../watchcache/read-barrier.ts';
 import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import { storePages } from '../watchcache/store-pages.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
-import { type CacheHub, decodeKeyValue, registryPrefix } from '../watchcache/watch-caches.ts';
+import { decodeKeyValue, registryPrefix, type WatchCaches } from '../watchcache/watch-caches.ts';
 import { type ContinueToken, decodeContinue, encodeContinue, justAfter } from './continue-token.ts';
 import { looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
 import { cacheKey, type StoredObject, viewOf, viewsOf } from './stored-object.ts';
@@ -38,12 +38,12 @@ const pastPageBytes = 4 * 2 ** 20;
 /** GET and LIST: from the caches where that is correct, else from the store's past revisions. */
 export class Reads {
   readonly #store: Store;
-  readonly #hub: CacheHub;
+  readonly #hub: WatchCaches;
   readonly #barrier: ReadBarrier;
   /** Lists of past revisions read the store one after the other: each holds a page of values while it does. */
   #lastPastList: Promise<unknown> = Promise.resolve();
 
-  constructor(store: Store, hub: CacheHub, barrier: ReadBarrier) {
+  constructor(store: Store, hub: WatchCaches, barrier: ReadBarrier) {
     this.#store = store;
     this.#hub = hub;
     this.#barrier = barrier;

@@ -6,7 +6,7 @@ import { memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { CacheUsage } from '../watchcache/cache-usage.ts';
 import { ReadBarrier } from '../watchcache/read-barrier.ts';
-import { CacheHub } from '../watchcache/watch-caches.ts';
+import { WatchCaches } from '../watchcache/watch-caches.ts';
 import { Watches } from '../watchcache/watches.ts';
 import { Contention } from './contention.ts';
 import { type DeleteRequest, Deletion } from './deletion.ts';
@@ -24,7 +24,7 @@ const deleteWorkers = 8;
 export class Registry {
   #rows: readonly ResourceRow[];
   readonly store: Store;
-  readonly hub: CacheHub;
+  readonly hub: WatchCaches;
   readonly limit: StorageLimit;
   readonly objects: ObjectStore;
   readonly reads: Reads;
@@ -49,7 +49,12 @@ export class Registry {
     this.store = store;
     this.admission = admission;
     // A limit that the administrator has raised holds with its reserves, whatever the heap.
-    this.hub = new CacheHub(store, rows, logger, new CacheUsage(Math.max(memoryBudget.overload, 2 * maxStoredBytes)));
+    this.hub = new WatchCaches(
+      store,
+      rows,
+      logger,
+      new CacheUsage(Math.max(memoryBudget.overload, 2 * maxStoredBytes)),
+    );
     this.limit = new StorageLimit(this.hub, maxStoredBytes, logger);
     this.objects = new ObjectStore(store, this.hub, this.limit);
     this.reads = new Reads(store, this.hub, new ReadBarrier(store));

@@ -7,7 +7,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
-import type { CacheHub } from '../watchcache/watch-caches.ts';
+import type { WatchCaches } from '../watchcache/watch-caches.ts';
 
 /** The value of `--max-stored-bytes`. Throws when it is no size. */
 export function parseMaxStoredBytes(text: string | undefined): number {
@@ -60,7 +60,7 @@ export function priorityOf({ row, object, identity, isCreate, bytes }: Growth): 
 /** Keeps what is stored within what the server can hold in memory. */
 export class StorageLimit {
   readonly maxBytes: number;
-  readonly #hub: CacheHub;
+  readonly #hub: WatchCaches;
   readonly #logger: Logger;
   readonly #reserveBytes: number;
   /** Where the reserves begin: at the limit, or at the least that was stored since a start above it. */
@@ -69,7 +69,7 @@ export class StorageLimit {
   #inFlightBytes = 0;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(hub: CacheHub, maxBytes: number, logger: Logger) {
+  constructor(hub: WatchCaches, maxBytes: number, logger: Logger) {
     this.#hub = hub;
     this.maxBytes = maxBytes;
     this.#logger = logger;

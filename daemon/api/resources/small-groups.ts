@@ -41,7 +41,7 @@ import { separateStatus } from './status-separation.ts';
 const emptyStatus = { initialStatus: () => ({}), statusKeeps: 'metadata' } as const;
 
 /** The groups that serve only a kind or two each. */
-export const platformRows: readonly ResourceRow[] = [
+export const smallGroupRows: readonly ResourceRow[] = [
   defineRow(apiservices, {
     categories: ['api-extensions'],
     storage: 'apiregistration.k8s.io/apiservices',

@@ -6,7 +6,7 @@ import { coreRows } from './core.ts';
 import { networkingRows } from './networking.ts';
 import { rbacRows } from './rbac.ts';
 import type { ResourceRow } from './resource-row.ts';
-import { platformRows } from './small-groups.ts';
+import { smallGroupRows } from './small-groups.ts';
 import { storageRows } from './storage.ts';
 
 /** Every built-in kind that is stored, in each version it is served in. */
@@ -19,5 +19,5 @@ export const resourceRows: readonly ResourceRow[] = [
   ...rbacRows,
   ...storageRows,
   ...admissionregistrationRows,
-  ...platformRows,
+  ...smallGroupRows,
 ];

@@ -37,7 +37,7 @@ const eventOverheadBytes = 512;
 
 /**
  * Every object of one stored resource in memory, in key order, with the recent changes: what reads, lists and watches
- * are answered from. Fed by the `CacheHub`.
+ * are answered from. Fed by the `WatchCaches`.
  */
 export class ResourceCache {
   readonly row: ResourceRow;

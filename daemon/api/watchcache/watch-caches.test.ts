@@ -4,7 +4,7 @@ import { createLogger } from '../../lib/logger.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
 import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { defineRow } from '../resources/define-row.ts';
-import { CacheHub, storeKey } from './watch-caches.ts';
+import { storeKey, WatchCaches } from './watch-caches.ts';
 
 const configMapRow = defineRow(configmaps);
 const serviceRow = defineRow(services, { storage: 'services/specs' });
@@ -38,8 +38,8 @@ const text = (name: string, data: string) =>
     `{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"${name}","namespace":"n"},"data":{"a":"${data}"}}`,
   );
 
-async function started(store: Store): Promise<CacheHub> {
-  const hub = new CacheHub(store, [configMapRow, serviceRow], logger);
+async function started(store: Store): Promise<WatchCaches> {
+  const hub = new WatchCaches(store, [configMapRow, serviceRow], logger);
   await hub.start();
   return hub;
 }

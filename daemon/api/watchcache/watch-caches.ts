@@ -40,7 +40,7 @@ export function storeKey(row: ResourceRow, key: string): Buffer {
  * Feeds the caches of all resources from one watch of the whole registry: one revision says how far all of them are, so
  * a read that must be fresh waits for nothing when only other resources changed.
  */
-export class CacheHub {
+export class WatchCaches {
   readonly #store: Store;
   readonly #logger: Logger;
   readonly #byStorage = new Map<string, ResourceCache>();

@@ -11,7 +11,7 @@ import {
 } from '../registry/selection.ts';
 import { viewsOf } from '../registry/stored-object.ts';
 import { expired, timeout, toApiError, tooLargeResourceVersion, tooOldResourceVersion } from '../status-errors.ts';
-import type { CacheHub } from './watch-caches.ts';
+import type { WatchCaches } from './watch-caches.ts';
 import { missedOf, type Receiver, stateOf, WatchFeed } from './watch-feed.ts';
 import { type WatchBatch, WatchGroups } from './watch-groups.ts';
 
@@ -40,13 +40,13 @@ const minTimeoutSeconds = 1800;
 
 /** WATCH from the caches. */
 export class Watches {
-  readonly #hub: CacheHub;
+  readonly #hub: WatchCaches;
   readonly #reads: Reads;
   readonly #groups = new WatchGroups();
   readonly #open = new Set<(error?: ApiError) => void>();
   #stopping = false;
 
-  constructor(hub: CacheHub, reads: Reads) {
+  constructor(hub: WatchCaches, reads: Reads) {
     this.#hub = hub;
     this.#reads = reads;
   }

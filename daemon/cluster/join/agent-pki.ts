@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Metadata } from '@grpc/grpc-js';
 import type { ConfirmStepResponse, JoinAgentResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { lookRegularly } from '../../lib/periodic.ts';
+import { startPeriodicCheck } from '../../lib/periodic.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
@@ -149,7 +149,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     if (!isGood) await delay(retryMs, undefined, { signal: options.signal });
   }
   // A refusal has been logged; the node may be welcome again.
-  const looking = lookRegularly(lookEveryMs(lifetimeOf(own())), () => look().catch(() => false));
+  const looking = startPeriodicCheck(lookEveryMs(lifetimeOf(own())), () => look().catch(() => false));
   return {
     pairs: Object.fromEntries(
       agentLeafRows.map(({ name }) => [name, livePair(() => current.pairs[name])]),

@@ -23,7 +23,7 @@ import { admittedRole } from './bootstrap-tokens.ts';
 import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { clockProblem, startJoinServer } from './join-server.ts';
-import { followBelonging } from './membership-check.ts';
+import { startMembershipCheck } from './membership-check.ts';
 import { authorityHash, formatToken, parseToken } from './token.ts';
 
 const logger = createLogger('test', 'silent');
@@ -186,7 +186,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   t.ok(renewed.checkPrivateKey(createPrivateKey(kubelet.key)));
   let isRevoked = false;
   const removal = new Promise<boolean>((resolve) => {
-    const belonging = followBelonging({
+    const belonging = startMembershipCheck({
       pair: kubelet,
       ca: () => agent.ca,
       servers: async () => ['https://127.0.0.1:1'],

@@ -6,7 +6,7 @@ import { proveHolder } from './agent-certificates.ts';
 import { askServers } from './ask-servers.ts';
 import type { JoinAddress } from './join-call.ts';
 
-export interface BelongingOptions {
+export interface MembershipCheckOptions {
   /** The node's certificate `kubelet`, as it is now. */
   readonly pair: KeyPair;
   readonly ca: () => string;
@@ -33,7 +33,7 @@ const defaultEveryMs = 15_000;
  * Asks the servers now and then whether this node still belongs to the cluster: to one that was removed while it was cut off or
  * stopped nobody speaks any more, and it would try to come back for ever.
  */
-export function followBelonging(options: BelongingOptions): {
+export function startMembershipCheck(options: MembershipCheckOptions): {
   /** Resolves when the first check is over, whatever came of it. */
   readonly checked: Promise<void>;
   stop(): Promise<void>;

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { lookRegularly } from '../../lib/periodic.ts';
+import { startPeriodicCheck } from '../../lib/periodic.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { live } from '../../transport/tls/live.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
@@ -93,7 +93,7 @@ export async function openPki(
     renewing = next.catch(() => {});
     return next;
   };
-  const looking = lookRegularly(lookEveryMs(config.certificateLifetime), async () => {
+  const looking = startPeriodicCheck(lookEveryMs(config.certificateLifetime), async () => {
     try {
       await renew(new Date());
       return true;

@@ -15,7 +15,7 @@ import { keyValueToWire } from '../etcd-messages.ts';
 import type { KeyValue } from '../store.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { headerOf } from './header.ts';
-import { Contest, inWordsOnly, leaseOf, wordsOf } from './lock-queue.ts';
+import { inWordsOnly, LockQueue, leaseOf, wordsOf } from './lock-queue.ts';
 import type { ServiceMethods } from './services.ts';
 
 /** Elections for clients that cannot hold them by themselves. */
@@ -32,7 +32,7 @@ export function electionMethods(store: EmbeddedStore, gate: AuthGate): ServiceMe
         drained = resolve;
       });
     };
-    const contest = new Contest(store, gate, call.caller, name);
+    const contest = new LockQueue(store, gate, call.caller, name);
     for (;;) {
       const holder = await contest.holder();
       const leader = holder.kv ?? (await contest.newcomer(holder.revision));
@@ -50,7 +50,7 @@ export function electionMethods(store: EmbeddedStore, gate: AuthGate): ServiceMe
       Campaign: inWordsOnly(async (request, caller) => {
         const { name, lease: given, value } = CampaignRequest.decode(request);
         const lease = await leaseOf(store, gate, caller, given);
-        const contest = new Contest(store, gate, caller, name);
+        const contest = new LockQueue(store, gate, caller, name);
         const entry = await contest.enter(lease, value);
         if (!entry.value.equals(value)) await contest.rewrite(entry, lease, value);
         await contest.turn(entry);
@@ -60,20 +60,20 @@ export function electionMethods(store: EmbeddedStore, gate: AuthGate): ServiceMe
       Proclaim: inWordsOnly(async (request, caller) => {
         const { leader, value } = ProclaimRequest.decode(request);
         const { name, key, rev, lease } = required(leader);
-        const contest = new Contest(store, gate, caller, name);
+        const contest = new LockQueue(store, gate, caller, name);
         const entry = { key, createRevision: Number(rev) };
         const revision = await contest.rewrite(entry, await leaseOf(store, gate, caller, lease), value);
         return ProclaimResponse.encode({ header: headerOf(store, revision) }).finish();
       }),
       Leader: inWordsOnly(async (request, caller) => {
         const { name } = LeaderRequest.decode(request);
-        const { kv, revision } = await new Contest(store, gate, caller, name).holder();
+        const { kv, revision } = await new LockQueue(store, gate, caller, name).holder();
         if (kv === undefined) throw new Error('election: no leader');
         return leaderResponse(kv, revision);
       }),
       Resign: inWordsOnly(async (request, caller) => {
         const { name, key, rev } = required(ResignRequest.decode(request).leader);
-        const revision = await new Contest(store, gate, caller, name).leave({ key, createRevision: Number(rev) });
+        const revision = await new LockQueue(store, gate, caller, name).leave({ key, createRevision: Number(rev) });
         return ResignResponse.encode({ header: headerOf(store, revision) }).finish();
       }),
     },

@@ -24,7 +24,7 @@ const forLearners: Readonly<Record<string, (request: Uint8Array) => boolean>> = 
 const noRequest = new Uint8Array();
 
 /** Refuses the calls that this member must not answer as it stands: as a learner, or without a leader. */
-export class Standing {
+export class LeaderGuard {
   readonly #store: EmbeddedStore;
   /** Streams that end when there has been no leader for a while. */
   readonly #streams = new Set<GrpcCall>();

@@ -3,7 +3,7 @@ import { createLogger } from '../../lib/logger.ts';
 import { startEmbeddedStore } from '../embedded/embedded.ts';
 import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { AuthGate } from './auth-gate.ts';
-import { Contest } from './lock-queue.ts';
+import { LockQueue } from './lock-queue.ts';
 
 t.test('who has gone before its turn came leaves nothing behind', async (t) => {
   const running = await startEmbeddedStore({
@@ -16,7 +16,7 @@ t.test('who has gone before its turn came leaves nothing behind', async (t) => {
   const store = running.store as EmbeddedStore;
   const gone = new AbortController();
   const caller = { headers: {}, commonName: undefined, gone: gone.signal };
-  const contest = new Contest(store, new AuthGate(store), caller, Buffer.from('lock'));
+  const contest = new LockQueue(store, new AuthGate(store), caller, Buffer.from('lock'));
   const first = await contest.enter((await store.leaseGrant(60)).id, Buffer.alloc(0));
   await contest.turn(first);
   const second = await contest.enter((await store.leaseGrant(60)).id, Buffer.alloc(0));

@@ -30,7 +30,7 @@ export interface Change {
  * What locks and elections have in common: everybody who wants the same has a key below its name, called after their lease and bound
  * to it, and the oldest key has it. Clients that do this by themselves, as `etcdctl lock` does, do it with the same keys.
  */
-export class Contest {
+export class LockQueue {
   readonly #store: EmbeddedStore;
   readonly #gate: AuthGate;
   readonly #caller: Caller;

@@ -3,7 +3,7 @@ import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { encodeDeleteRange } from '../etcd-messages.ts';
 import type { AuthGate } from './auth-gate.ts';
 import { headerOf } from './header.ts';
-import { Contest, inWordsOnly, leaseOf } from './lock-queue.ts';
+import { inWordsOnly, LockQueue, leaseOf } from './lock-queue.ts';
 import type { ServiceMethods } from './services.ts';
 
 /** Locks for clients that cannot take them by themselves. */
@@ -12,7 +12,7 @@ export function lockMethods(store: EmbeddedStore, gate: AuthGate): ServiceMethod
     unary: {
       Lock: inWordsOnly(async (request, caller) => {
         const { name, lease } = LockRequest.decode(request);
-        const contest = new Contest(store, gate, caller, name);
+        const contest = new LockQueue(store, gate, caller, name);
         const entry = await contest.enter(await leaseOf(store, gate, caller, lease), Buffer.alloc(0));
         await contest.turn(entry);
         // Its lease may have ended while it waited.

@@ -6,7 +6,7 @@ import { clusterMethods } from './cluster.ts';
 import { electionMethods } from './election.ts';
 import { healthMethods } from './grpc-health.ts';
 import { kvMethods } from './kv.ts';
-import { Standing } from './leader-guard.ts';
+import { LeaderGuard } from './leader-guard.ts';
 import { leaseMethods } from './lease.ts';
 import { lockMethods } from './lock.ts';
 import { maintenanceMethods } from './maintenance.ts';
@@ -21,7 +21,7 @@ export interface ServiceMethods {
 /** etcd's v3 API by path, in front of the embedded store. */
 export function etcdMethods(store: EmbeddedStore): Map<string, GrpcMethod> {
   const gate = new AuthGate(store);
-  const standing = new Standing(store);
+  const standing = new LeaderGuard(store);
   const services: Record<string, ServiceMethods> = {
     'etcdserverpb.KV': kvMethods(store, gate),
     'etcdserverpb.Watch': watchMethods(store, gate),

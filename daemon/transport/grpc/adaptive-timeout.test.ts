@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import t from 'tap';
-import { Patience, within } from './adaptive-timeout.ts';
+import { AdaptiveTimeout, within } from './adaptive-timeout.ts';
 
 t.test('a side that answers soon is given up soon', async (t) => {
-  const patience = new Patience();
+  const patience = new AdaptiveTimeout();
   for (let i = 0; i < 100; i++) patience.answered(1);
   t.equal(patience.ms, 4000);
 });
 
 t.test('a slow side is waited for ever longer until it answers, and then as long as it takes', async (t) => {
-  const patience = new Patience();
+  const patience = new AdaptiveTimeout();
   const slowHandshake = 30_000;
   let tries = 0;
   while (patience.ms < slowHandshake && tries < 100) {

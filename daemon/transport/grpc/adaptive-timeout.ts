@@ -11,7 +11,7 @@ const decay = 0.98;
  * How long the other side may be silent before its connection is given up. A machine that is short of everything takes seconds to shake hands, and
  * whoever gives up on it too soon makes it begin anew, for ever: so each time that nothing came is followed by a longer wait.
  */
-export class Patience {
+export class AdaptiveTimeout {
   #ms = first;
 
   get ms(): number {

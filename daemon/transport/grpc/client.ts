@@ -5,7 +5,7 @@ import { errorCode } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
-import { Patience, within } from './adaptive-timeout.ts';
+import { AdaptiveTimeout, within } from './adaptive-timeout.ts';
 import { frame, Unframer } from './framing.ts';
 import { GrpcError, grpcStatus } from './status.ts';
 
@@ -41,7 +41,7 @@ export class GrpcSession {
   readonly #options: GrpcSessionOptions;
   readonly #address: { readonly host: string; readonly port: number };
   readonly #blocks = new Map<string, Buffer>();
-  readonly #patience = new Patience();
+  readonly #patience = new AdaptiveTimeout();
   #connection: Http2Connection | undefined;
 
   constructor(options: GrpcSessionOptions) {
