@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { UsageError } from './usage-error.ts';
 
-/** What the shell sees. Listed in docs/balsactl.md; scripts may rely on them. */
+/** What the shell sees. Listed in docs/reference/balsactl.md; scripts may rely on them. */
 export const exitCodes = {
   ok: 0,
   /** The server refused the request, or part of it. */

@@ -11,7 +11,7 @@ const leavesOf = (command: Command, words: readonly string[] = []): readonly (re
     ? [[words.join(' '), command]]
     : command.commands.flatMap((each) => leavesOf(each, [...words, each.name()]));
 
-const page = readFileSync(new URL('../docs/balsactl.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../docs/reference/balsactl.md', import.meta.url), 'utf8');
 /** The first cells of the table that says what each command answers, such as `cert list`, `top nodes\|pods`. */
 const documented = (page.split('\n## JSON')[1]?.split('\n## ')[0] ?? '')
   .split('\n')
@@ -26,5 +26,5 @@ for (const [name, command] of leavesOf(program))
   t.test(`${name} answers scripts`, async (t) => {
     const takesJson = command.options.some(({ short, long }) => short === '-o' && long === '--output');
     t.equal(takesJson, !withoutJson.includes(name), 'has -o json');
-    t.equal(documented.includes(name), takesJson, 'docs/balsactl.md says what it answers');
+    t.equal(documented.includes(name), takesJson, 'docs/reference/balsactl.md says what it answers');
   });

@@ -14,7 +14,7 @@ function heapSize(): number {
 
 export const heapBytes: number = heapSize();
 
-/** How the heap is shared out, in bytes. docs/limits.md has the same table. */
+/** How the heap is shared out, in bytes. docs/reference/limits.md has the same table. */
 export const memoryBudget = {
   /** The default of `--max-stored-bytes`. An object is in memory as text, decoded for the controllers, and in their indexes. */
   stored: Math.floor(heapBytes / 8 / mebibyte) * mebibyte,

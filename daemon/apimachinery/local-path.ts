@@ -1,7 +1,7 @@
 import { basename, isAbsolute } from 'node:path';
 import type { Node, PersistentVolume } from './types/core-v1.ts';
 
-// What the controller, the kubelet and balsactl agree on about local-path volumes; docs/storage.md has the protocol.
+// What the controller, the kubelet and balsactl agree on about local-path volumes; docs/guide/storage.md has the protocol.
 
 /** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
 export const localPathProvisioner = 'balsa.io/local-path';

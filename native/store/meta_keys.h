@@ -8,7 +8,7 @@
 
 namespace balsa::meta_key {
 
-/// Keys of the `meta` column family (docs/store-format.md).
+/// Keys of the `meta` column family (docs/internals/store-format.md).
 inline constexpr std::string_view kFormat = "format";            // u32
 inline constexpr std::string_view kApplied = "applied";          // u64 index, u64 term, i64 revision
 inline constexpr std::string_view kHardState = "hard_state";     // u64 term, u64 vote, u64 commit

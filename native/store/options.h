@@ -17,7 +17,7 @@ struct StoreOptions {
   uint64_t quota_bytes = uint64_t{2} << 30;
 };
 
-/// The layout of what is on disk (docs/store-format.md). A directory with a higher number is refused.
+/// The layout of what is on disk (docs/internals/store-format.md). A directory with a higher number is refused.
 inline constexpr uint32_t kFormatVersion = 1;
 
 }  // namespace balsa

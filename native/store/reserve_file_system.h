@@ -11,7 +11,7 @@
 
 namespace balsa {
 
-/// The file system of one database. It keeps a full disk from reaching RocksDB as an error (docs/store-format.md):
+/// The file system of one database. It keeps a full disk from reaching RocksDB as an error (docs/internals/store-format.md):
 /// the WAL has a reserve preallocated behind its end, files needed to open come from spares, and other writes wait for room.
 class ReserveFileSystem : public rocksdb::FileSystemWrapper {
  public:

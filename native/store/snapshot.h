@@ -7,7 +7,7 @@
 
 namespace balsa {
 
-/// A consistent view of a store as a series of pieces (docs/store-format.md): a head, records, an end that counts them. Each piece has its
+/// A consistent view of a store as a series of pieces (docs/internals/store-format.md): a head, records, an end that counts them. Each piece has its
 /// own checksum.
 class SnapshotReader {
  public:

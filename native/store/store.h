@@ -54,7 +54,7 @@ struct HashResult {
 using Done = std::function<void(const rocksdb::Status&)>;
 
 /// etcd v3's state machine on RocksDB, one per directory and process, used by any number of threads: one appends to the log and
-/// applies, all others read. See docs/store-format.md for what is on disk and docs of each method for its thread.
+/// applies, all others read. See docs/internals/store-format.md for what is on disk and docs of each method for its thread.
 class Store : public std::enable_shared_from_this<Store> {
  public:
   /// Opens, or joins what this process has open already. A failure's message is one line for the operator.

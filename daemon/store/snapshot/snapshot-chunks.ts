@@ -1,6 +1,6 @@
 import { crc32c } from './crc32c.ts';
 
-/** The pieces in which the native store hands out and takes in its whole state: `docs/store-format.md`, "Snapshots". */
+/** The pieces in which the native store hands out and takes in its whole state: `docs/internals/store-format.md`, "Snapshots". */
 
 export interface SnapshotRecord {
   /** A change of a key, or what else there is to know. */
