@@ -1,5 +1,5 @@
+import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
-import { hostOf } from '../https-url.ts';
 import { authorityOf } from './authority-check.ts';
 import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';
 import { authorityHash } from './token.ts';

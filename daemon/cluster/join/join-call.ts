@@ -1,7 +1,7 @@
 import { type CallOptions, type ClientUnaryCall, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { JoinClient } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { hostOf } from '../../lib/host-port.ts';
 import { setClockAdvice } from '../../lib/plausible-clock.ts';
-import { hostOf } from '../https-url.ts';
 
 export const defaultJoinPort = 6441;
 /** A join waits for a change of the store's members, which needs a quorum. */

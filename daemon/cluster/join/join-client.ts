@@ -10,9 +10,9 @@ import type {
 import type { Config } from '../../config/config.ts';
 import { optionRows } from '../../config/options.ts';
 import { parseOption } from '../../config/parse.ts';
+import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
-import { httpsUrl } from '../https-url.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
