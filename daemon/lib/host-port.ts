@@ -1,5 +1,10 @@
-export const httpsUrl = (host: string, port: number): string =>
-  `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
+/** A host as it is written before a port or in a URL: an IPv6 address gets brackets. */
+export const bracketHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
+
+/** `10.0.0.1:443`, `example.com:443` or `[fd00::1]:443`. */
+export const hostPort = (host: string, port: number | string): string => `${bracketHost(host)}:${port}`;
+
+export const httpsUrl = (host: string, port: number): string => `https://${hostPort(host, port)}`;
 
 /** The host of a URL; an IPv6 address without its brackets. */
 export const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, '');

@@ -1,0 +1,45 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
+/** Returns `undefined` or `false` for "not yet"; any other value ends the wait. */
+type Check<T> = () => T | undefined | false | Promise<T | undefined | false>;
+
+/** Polls until `check` returns a value. A check that throws is tried again; the timeout's error quotes the last one. */
+export async function eventually<T>(what: string, check: Check<T>, timeoutMs = 60_000, intervalMs = 200): Promise<T> {
+  const end = Date.now() + timeoutMs;
+  let last: unknown;
+  do {
+    try {
+      const value = await check();
+      if (value !== undefined && value !== false) return value;
+    } catch (error) {
+      last = error;
+    }
+    await delay(intervalMs);
+  } while (Date.now() < end);
+  throw new Error(`not within ${timeoutMs} ms: ${what}${last instanceof Error ? `\n${last.message}` : ''}`);
+}
+
+/** Polls until `check` returns a value. A check that throws fails the wait; the only timeout is the test's own. */
+export async function until<T>(check: Check<T>, intervalMs = 10): Promise<T> {
+  for (;;) {
+    const value = await check();
+    if (value !== undefined && value !== false) return value;
+    await delay(intervalMs);
+  }
+}
+
+/**
+ * Repeats `ask`, without a pause, until its answer is wanted or the time is up. Returns the last answer either way,
+ * so that the test's assertion shows the difference.
+ */
+export async function lastAnswer<T>(
+  ask: () => Promise<T>,
+  isWanted: (answer: T) => boolean,
+  timeoutMs = 5000,
+): Promise<T> {
+  const end = Date.now() + timeoutMs;
+  for (;;) {
+    const answer = await ask();
+    if (isWanted(answer) || Date.now() > end) return answer;
+  }
+}
