@@ -18,301 +18,363 @@ export type OptionKind =
 export interface OptionRow {
   readonly name: string;
   readonly kind: OptionKind;
-  /** Absent: found out on this host at start (see `host-facts.ts`), or unset. */
+  /** The default. Absent: the option is unset, or detected at start (`host-facts.ts`) as `help` describes. */
   readonly fallback?: string | number | boolean | readonly string[];
   readonly choices?: readonly string[];
+  /** Shown by `--help` and in the manual. Ends in `(default: ...)` if the default is detected. */
   readonly help: string;
 }
 
 /**
- * Every option of `balsad`, once: the flag is `--kebab-case`, the environment variable `BALSA_SNAKE_CASE`, the key in the
- * configuration file the camelCase name itself. A flag beats the environment, which beats the file.
+ * Every option of `balsad`, by topic. The flag is `--kebab-case`, the environment variable `BALSA_SNAKE_CASE`, and the key in the
+ * configuration file the name itself. `dataDir` stays first, because defaults of later options are read from that directory.
+ * After a change, run `node --import=tsx scripts/generate-configuration-docs.ts`.
  */
-export const optionRows = [
-  { name: 'dataDir', kind: 'path', fallback: '/var/lib/balsa', help: 'where all state of this node lives' },
-  {
-    name: 'podLogsDir',
-    kind: 'path',
-    help: "where pods' logs are (default: /var/log/pods, or `logs/pods` in another data directory than the usual)",
-  },
-  { name: 'runDir', kind: 'path', fallback: '/run/balsa', help: 'sockets and process ids (short paths)' },
-  {
-    name: 'role',
-    kind: 'list',
-    fallback: ['server', 'agent'],
-    choices: ['server', 'agent'],
-    help: 'what this node does',
-  },
-  {
-    name: 'join',
-    kind: 'string',
-    fallback: '',
-    help: "a server of the cluster to join, host[:port]; on a node that has joined: a server's new address",
-  },
-  {
-    name: 'token',
-    kind: 'string',
-    fallback: '',
-    help: 'what `balsactl token create` printed; used at the first start only',
-  },
-  { name: 'nodeName', kind: 'string', help: 'name of the Node object (default: the host name)' },
-  {
-    name: 'nodeIp',
-    kind: 'ip',
-    help: 'address other nodes reach this one at (default: that of the default route, followed when it changes)',
-  },
-  { name: 'nodeIpv6', kind: 'ip', help: 'the same for IPv6, where pods have both (default: one of the same link)' },
-  {
-    name: 'bindAddress',
-    kind: 'ip',
-    fallback: '0.0.0.0',
-    help: 'address the API, the kubelet and the control API listen on',
-  },
-  {
-    name: 'apiAddress',
-    kind: 'ip',
-    help: "a free address of the servers' network, for the API: the server that leads holds it; servers that join take it over",
-  },
-  { name: 'apiPort', kind: 'port', fallback: 6443, help: 'port of the Kubernetes API' },
-  { name: 'kubeletPort', kind: 'port', fallback: 10250, help: "port of the kubelet's API" },
-  { name: 'storeClientPort', kind: 'port', fallback: 2379, help: "port of the store's etcd API" },
-  { name: 'storePeerPort', kind: 'port', fallback: 2380, help: 'port of the Raft peer transport' },
-  { name: 'controlPort', kind: 'port', fallback: 6440, help: 'port of the control API (balsactl)' },
-  { name: 'joinPort', kind: 'port', fallback: 6441, help: 'port that nodes join the cluster at' },
-  {
-    name: 'apiRelayPort',
-    kind: 'port',
-    fallback: 6444,
-    help: 'local port at which this node reaches the Kubernetes API of any server that is ready; 0: none',
-  },
-  {
-    name: 'podManifestPath',
-    kind: 'path',
-    help: 'directory of manifests of static pods, such as /etc/kubernetes/manifests (default: none)',
-  },
-  { name: 'maxPods', kind: 'integer', fallback: 110, help: 'how many pods this node takes' },
-  {
-    name: 'allowedUnsafeSysctls',
-    kind: 'list',
-    fallback: [],
-    help: 'kernel settings that pods may have besides the safe ones, such as net.core.*',
-  },
-  { name: 'proxyHealthPort', kind: 'port', fallback: 10256, help: "port of the service proxy's health check" },
-  { name: 'ingressHttpPort', kind: 'port', fallback: 80, help: 'port that Ingresses are served at; 0: none' },
-  {
-    name: 'ingressHttpsPort',
-    kind: 'port',
-    fallback: 443,
-    help: 'port that Ingresses are served at with TLS; 0: none',
-  },
-  {
-    name: 'ingressMetricsPort',
-    kind: 'port',
-    fallback: 10254,
-    help: "local port of HAProxy's metrics and health check; 0: none",
-  },
-  {
-    name: 'loadBalancerPool',
-    kind: 'list',
-    fallback: [],
-    help: 'addresses for Services of type LoadBalancer: CIDRs and ranges a-b; the same on every node',
-  },
-  {
-    name: 'podCidr',
-    kind: 'cidrs',
-    fallback: '10.244.0.0/16',
-    help: 'addresses of pods, IPv4 or IPv4,IPv6; each node gets a part',
-  },
-  {
-    name: 'nodeCidrMaskSize',
-    kind: 'integer',
-    fallback: 24,
-    help: "prefix length of a node's part of podCidr (of the IPv6 one: 64)",
-  },
-  { name: 'serviceCidr', kind: 'cidrs', fallback: '10.96.0.0/12', help: 'addresses of Services, IPv4 or IPv4,IPv6' },
-  { name: 'nodePortRange', kind: 'port-range', fallback: '30000-32767', help: 'ports that NodePort Services use' },
-  {
-    name: 'auditPolicyFile',
-    kind: 'path',
-    fallback: '',
-    help: 'which API requests are recorded: a Policy of audit.k8s.io/v1 (default: none is)',
-  },
-  {
-    name: 'auditLogPath',
-    kind: 'path',
-    fallback: '',
-    help: 'file the records go to (default: audit.log in the data directory)',
-  },
-  {
-    name: 'encryptionProviderConfig',
-    kind: 'path',
-    fallback: '',
-    help: 'which resources are encrypted in the store: an EncryptionConfiguration (default: Secrets, see balsactl secrets-encrypt)',
-  },
-  {
-    name: 'anonymousAuth',
-    kind: 'boolean',
-    fallback: true,
-    help: 'whether the API serves requests without credentials, as system:anonymous',
-  },
-  {
-    name: 'tokenAuthFile',
-    kind: 'path',
-    fallback: '',
-    help: 'file of API tokens: token,user,uid,"group1,group2" in each line',
-  },
-  { name: 'oidcIssuerUrl', kind: 'string', fallback: '', help: 'OpenID Connect issuer whose ID tokens the API takes' },
-  { name: 'oidcClientId', kind: 'string', fallback: '', help: 'audience that ID tokens must be for' },
-  { name: 'oidcCaFile', kind: 'path', fallback: '', help: "authority of the issuer's certificate" },
-  { name: 'oidcUsernameClaim', kind: 'string', fallback: 'sub', help: 'claim that names the user' },
-  {
-    name: 'oidcUsernamePrefix',
-    kind: 'string',
-    fallback: '',
-    help: 'put before the name; -: nothing (default: the issuer and #)',
-  },
-  { name: 'oidcGroupsClaim', kind: 'string', fallback: '', help: "claim that names the user's groups" },
-  { name: 'oidcGroupsPrefix', kind: 'string', fallback: '', help: 'put before each group' },
-  { name: 'oidcRequiredClaim', kind: 'list', fallback: [], help: 'claim=value that ID tokens must have' },
-  { name: 'oidcSigningAlgs', kind: 'list', fallback: ['RS256'], help: 'signature algorithms that count' },
-  {
-    name: 'authenticationTokenWebhookConfigFile',
-    kind: 'path',
-    fallback: '',
-    help: 'kubeconfig of a server that is asked who a token is',
-  },
-  {
-    name: 'authorizationMode',
-    kind: 'list',
-    fallback: ['Node', 'RBAC'],
-    choices: ['AlwaysAllow', 'AlwaysDeny', 'Node', 'RBAC', 'Webhook'],
-    help: 'what decides who may do what, in this order',
-  },
-  {
-    name: 'authorizationWebhookConfigFile',
-    kind: 'path',
-    fallback: '',
-    help: 'kubeconfig of the server that authorization mode Webhook asks',
-  },
-  {
-    name: 'maxRequestsInflight',
-    kind: 'integer',
-    fallback: 400,
-    help: 'API requests served at once, with those of the next option; priority and fairness shares them out',
-  },
-  { name: 'maxMutatingRequestsInflight', kind: 'integer', fallback: 200, help: 'see maxRequestsInflight' },
-  {
-    name: 'maxStoredBytes',
-    kind: 'string',
-    fallback: '',
-    help: 'size of all stored objects, such as 200Mi, past which creates are refused; empty: derived from the heap',
-  },
-  {
-    name: 'enableAdmissionPlugins',
-    kind: 'list',
-    fallback: [],
-    choices: ['DenyServiceExternalIPs'],
-    help: 'admission plug-ins to add to the default ones: DenyServiceExternalIPs',
-  },
-  { name: 'requestTimeout', kind: 'duration', fallback: '1m0s', help: 'when an API request is given up' },
-  {
-    name: 'shutdownDelayDuration',
-    kind: 'duration',
-    fallback: '0s',
-    help: 'how long the API still serves after it has said that it is not ready any more',
-  },
-  {
-    name: 'nodeMonitorGracePeriod',
-    kind: 'duration',
-    fallback: '50s',
-    help: 'how long a node may be silent before it is marked unhealthy',
-  },
-  { name: 'nodeMonitorPeriod', kind: 'duration', fallback: '5s', help: "time between two looks at the nodes' health" },
-  {
-    name: 'nodeStartupGracePeriod',
-    kind: 'duration',
-    fallback: '1m',
-    help: 'how long a new node may be silent before it is marked unhealthy',
-  },
-  {
-    name: 'nodeEvictionRate',
-    kind: 'number',
-    fallback: 0.1,
-    help: 'nodes per second whose pods are evicted when nodes of a healthy zone fail',
-  },
-  {
-    name: 'secondaryNodeEvictionRate',
-    kind: 'number',
-    fallback: 0.01,
-    help: 'the same in a zone that is unhealthy; 0 if the zone is not large',
-  },
-  {
-    name: 'unhealthyZoneThreshold',
-    kind: 'number',
-    fallback: 0.55,
-    help: 'share of nodes not ready (at least 3) from which on a zone is unhealthy',
-  },
-  {
-    name: 'largeClusterSizeThreshold',
-    kind: 'integer',
-    fallback: 50,
-    help: 'a zone with more nodes than this is large',
-  },
-  {
-    name: 'terminatedPodGcThreshold',
-    kind: 'integer',
-    fallback: 12_500,
-    help: 'finished pods that are kept before the oldest are deleted; 0: all',
-  },
-  { name: 'clusterDomain', kind: 'string', fallback: 'cluster.local', help: 'DNS domain of the cluster' },
-  { name: 'clusterDns', kind: 'ip', help: 'address of the cluster DNS (default: the tenth of serviceCidr)' },
-  {
-    name: 'proxyMode',
-    kind: 'choice',
-    fallback: 'auto',
-    choices: ['auto', 'nftables', 'iptables', 'ipvs'],
-    help: 'how Services are programmed into the kernel',
-  },
-  {
-    name: 'containerRuntimeEndpoint',
-    kind: 'string',
-    fallback: '',
-    help: 'socket of a CRI v1 runtime (default: a containerd of our own)',
-  },
-  {
-    name: 'cniBinDir',
-    kind: 'path',
-    help: `where the CNI plugins are (default: the first of ${cniBinDirs.join(', ')} that has them)`,
-  },
-  {
-    name: 'storeEndpoints',
-    kind: 'list',
-    fallback: [],
-    help: 'use this etcd v3 cluster instead of the embedded store',
-  },
-  { name: 'tlsSan', kind: 'list', fallback: [], help: "further names and addresses in the API server's certificate" },
-  {
-    name: 'tlsMinVersion',
-    kind: 'choice',
-    fallback: 'VersionTLS12',
-    choices: ['VersionTLS12', 'VersionTLS13'],
-    help: 'oldest TLS version that the API and the kubelet accept: VersionTLS12 or VersionTLS13',
-  },
-  {
-    name: 'certificateLifetime',
-    kind: 'duration',
-    fallback: '2160h',
-    help: 'how long certificates of nodes and components last; they are renewed in time',
-  },
-  { name: 'pluginDir', kind: 'path', fallback: '', help: 'TypeScript plug-ins to load' },
-  {
-    name: 'logLevel',
-    kind: 'choice',
-    fallback: 'info',
-    choices: ['trace', 'debug', 'info', 'warn', 'error', 'silent'],
-    help: 'least severe message that is logged',
-  },
-] as const satisfies readonly OptionRow[];
+export const optionGroups = {
+  Node: [
+    { name: 'dataDir', kind: 'path', fallback: '/var/lib/balsa', help: 'directory for all state of this node' },
+    {
+      name: 'runDir',
+      kind: 'path',
+      fallback: '/run/balsa',
+      help: 'directory for sockets and PID files; keep its path short',
+    },
+    {
+      name: 'role',
+      kind: 'list',
+      fallback: ['server', 'agent'],
+      choices: ['server', 'agent'],
+      help: 'what this node runs: server (control plane), agent (pods) or both; with --join, a new node defaults to agent',
+    },
+    { name: 'nodeName', kind: 'string', help: 'name of the Node object (default: the host name)' },
+    {
+      name: 'nodeIp',
+      kind: 'ip',
+      help: "address at which other nodes reach this one (default: the address of the default route's interface, followed when it changes)",
+    },
+    {
+      name: 'nodeIpv6',
+      kind: 'ip',
+      help: 'IPv6 address of this node in a dual-stack cluster (default: one on the interface of --node-ip)',
+    },
+    {
+      name: 'logLevel',
+      kind: 'choice',
+      fallback: 'info',
+      choices: ['trace', 'debug', 'info', 'warn', 'error', 'silent'],
+      help: 'minimum level of logged messages',
+    },
+  ],
+  Cluster: [
+    {
+      name: 'join',
+      kind: 'string',
+      fallback: '',
+      help: "server to join, as host[:port]; on a node that has already joined, a server's new address",
+    },
+    {
+      name: 'token',
+      kind: 'string',
+      fallback: '',
+      help: 'join token from `balsactl token create`; used only at the first start',
+    },
+    {
+      name: 'apiAddress',
+      kind: 'ip',
+      help: "virtual IP for a highly available API: a free address on the servers' network, held by the leader; joining servers inherit it",
+    },
+    {
+      name: 'tlsSan',
+      kind: 'list',
+      fallback: [],
+      help: "extra host names and IP addresses for the API server's certificate",
+    },
+    {
+      name: 'tlsMinVersion',
+      kind: 'choice',
+      fallback: 'VersionTLS12',
+      choices: ['VersionTLS12', 'VersionTLS13'],
+      help: 'minimum TLS version of the API and the kubelet: VersionTLS12 or VersionTLS13',
+    },
+    {
+      name: 'certificateLifetime',
+      kind: 'duration',
+      fallback: '2160h',
+      help: 'lifetime of node and component certificates, which are renewed automatically',
+    },
+  ],
+  Listeners: [
+    {
+      name: 'bindAddress',
+      kind: 'ip',
+      fallback: '0.0.0.0',
+      help: 'address that the API, store, control API, join API, kubelet and proxy health check listen on',
+    },
+    { name: 'apiPort', kind: 'port', fallback: 6443, help: 'port of the Kubernetes API' },
+    { name: 'kubeletPort', kind: 'port', fallback: 10250, help: 'port of the kubelet API' },
+    { name: 'storeClientPort', kind: 'port', fallback: 2379, help: "port of the store's etcd API" },
+    { name: 'storePeerPort', kind: 'port', fallback: 2380, help: 'port for Raft traffic between servers' },
+    { name: 'controlPort', kind: 'port', fallback: 6440, help: 'port of the control API, which balsactl uses' },
+    {
+      name: 'joinPort',
+      kind: 'port',
+      fallback: 6441,
+      help: 'port of the join API, where nodes join and renew certificates',
+    },
+    {
+      name: 'apiRelayPort',
+      kind: 'port',
+      fallback: 6444,
+      help: 'port on 127.0.0.1 that forwards to the Kubernetes API of a ready server; 0 disables it',
+    },
+    { name: 'proxyHealthPort', kind: 'port', fallback: 10256, help: "port of the service proxy's health check" },
+    { name: 'ingressHttpPort', kind: 'port', fallback: 80, help: 'HTTP port for Ingresses; 0 disables it' },
+    { name: 'ingressHttpsPort', kind: 'port', fallback: 443, help: 'HTTPS port for Ingresses; 0 disables it' },
+    {
+      name: 'ingressMetricsPort',
+      kind: 'port',
+      fallback: 10254,
+      help: "port on 127.0.0.1 for HAProxy's metrics and health check; 0 disables it",
+    },
+  ],
+  Networking: [
+    {
+      name: 'podCidr',
+      kind: 'cidrs',
+      fallback: '10.244.0.0/16',
+      help: 'pod address range: an IPv4 CIDR, or IPv4,IPv6 for dual-stack',
+    },
+    {
+      name: 'nodeCidrMaskSize',
+      kind: 'integer',
+      fallback: 24,
+      help: "prefix length of each node's IPv4 pod subnet; IPv6 subnets are /64",
+    },
+    {
+      name: 'serviceCidr',
+      kind: 'cidrs',
+      fallback: '10.96.0.0/12',
+      help: 'Service address range: an IPv4 CIDR, or IPv4,IPv6 for dual-stack',
+    },
+    { name: 'nodePortRange', kind: 'port-range', fallback: '30000-32767', help: 'port range for NodePort Services' },
+    { name: 'clusterDomain', kind: 'string', fallback: 'cluster.local', help: 'DNS domain of the cluster' },
+    {
+      name: 'clusterDns',
+      kind: 'ip',
+      help: 'address of the cluster DNS (default: the tenth address of --service-cidr)',
+    },
+    {
+      name: 'proxyMode',
+      kind: 'choice',
+      fallback: 'auto',
+      choices: ['auto', 'nftables', 'iptables', 'ipvs'],
+      help: 'backend that programs Services into the kernel',
+    },
+    {
+      name: 'loadBalancerPool',
+      kind: 'list',
+      fallback: [],
+      help: 'addresses for LoadBalancer Services, as CIDRs or first-last ranges; must be the same on every node',
+    },
+    {
+      name: 'cniBinDir',
+      kind: 'path',
+      help: `directory of the CNI plugins (default: the first of ${cniBinDirs.join(', ')} that has them)`,
+    },
+  ],
+  Pods: [
+    { name: 'maxPods', kind: 'integer', fallback: 110, help: 'maximum number of pods on this node' },
+    {
+      name: 'podManifestPath',
+      kind: 'path',
+      help: 'directory of static pod manifests, such as /etc/kubernetes/manifests',
+    },
+    {
+      name: 'podLogsDir',
+      kind: 'path',
+      help: 'directory for pod logs (default: /var/log/pods, or logs/pods under a custom --data-dir)',
+    },
+    {
+      name: 'allowedUnsafeSysctls',
+      kind: 'list',
+      fallback: [],
+      help: 'unsafe sysctls that pods may set, such as net.core.*',
+    },
+    {
+      name: 'containerRuntimeEndpoint',
+      kind: 'string',
+      fallback: '',
+      help: 'socket of an external CRI v1 runtime; if unset, balsad runs its own containerd',
+    },
+  ],
+  'API server': [
+    {
+      name: 'maxRequestsInflight',
+      kind: 'integer',
+      fallback: 400,
+      help: 'added to --max-mutating-requests-inflight to give the concurrency limit that API Priority and Fairness divides',
+    },
+    { name: 'maxMutatingRequestsInflight', kind: 'integer', fallback: 200, help: 'added to --max-requests-inflight' },
+    {
+      name: 'maxStoredBytes',
+      kind: 'string',
+      fallback: '',
+      help: 'total size of stored objects, such as 200Mi, above which creates are refused; if unset, an eighth of the heap',
+    },
+    {
+      name: 'requestTimeout',
+      kind: 'duration',
+      fallback: '1m0s',
+      help: 'timeout of API requests, except long-running ones such as watches',
+    },
+    {
+      name: 'shutdownDelayDuration',
+      kind: 'duration',
+      fallback: '0s',
+      help: 'how long the API keeps serving at shutdown after /readyz starts to fail',
+    },
+    {
+      name: 'enableAdmissionPlugins',
+      kind: 'list',
+      fallback: [],
+      choices: ['DenyServiceExternalIPs'],
+      help: 'admission plug-ins to enable besides the default ones: DenyServiceExternalIPs',
+    },
+    {
+      name: 'auditPolicyFile',
+      kind: 'path',
+      fallback: '',
+      help: 'audit policy file (audit.k8s.io/v1 Policy); if unset, nothing is audited',
+    },
+    {
+      name: 'auditLogPath',
+      kind: 'path',
+      fallback: '',
+      help: 'audit log file; if unset, audit.log in the data directory',
+    },
+    {
+      name: 'encryptionProviderConfig',
+      kind: 'path',
+      fallback: '',
+      help: 'EncryptionConfiguration file for encryption at rest; if unset, `balsactl secrets-encrypt` manages the encryption of Secrets',
+    },
+  ],
+  'Authentication and authorization': [
+    {
+      name: 'anonymousAuth',
+      kind: 'boolean',
+      fallback: true,
+      help: 'treat API requests without credentials as system:anonymous instead of rejecting them',
+    },
+    {
+      name: 'tokenAuthFile',
+      kind: 'path',
+      fallback: '',
+      help: 'CSV file of static API tokens, with token,user,uid,"group1,group2" on each line',
+    },
+    {
+      name: 'oidcIssuerUrl',
+      kind: 'string',
+      fallback: '',
+      help: 'https:// URL of the OpenID Connect (OIDC) issuer whose ID tokens the API accepts',
+    },
+    {
+      name: 'oidcClientId',
+      kind: 'string',
+      fallback: '',
+      help: 'client ID that ID tokens must have as their audience; required with --oidc-issuer-url',
+    },
+    { name: 'oidcCaFile', kind: 'path', fallback: '', help: 'CA certificate that verifies the OIDC issuer' },
+    { name: 'oidcUsernameClaim', kind: 'string', fallback: 'sub', help: 'claim that holds the user name' },
+    {
+      name: 'oidcUsernamePrefix',
+      kind: 'string',
+      fallback: '',
+      help: 'prefix for user names, or - for none; if unset, the issuer URL and #, except for the email claim',
+    },
+    { name: 'oidcGroupsClaim', kind: 'string', fallback: '', help: "claim that holds the user's groups" },
+    { name: 'oidcGroupsPrefix', kind: 'string', fallback: '', help: 'prefix for group names' },
+    { name: 'oidcRequiredClaim', kind: 'list', fallback: [], help: 'claim=value pairs that ID tokens must contain' },
+    { name: 'oidcSigningAlgs', kind: 'list', fallback: ['RS256'], help: 'accepted signature algorithms of ID tokens' },
+    {
+      name: 'authenticationTokenWebhookConfigFile',
+      kind: 'path',
+      fallback: '',
+      help: 'kubeconfig of a webhook that authenticates bearer tokens',
+    },
+    {
+      name: 'authorizationMode',
+      kind: 'list',
+      fallback: ['Node', 'RBAC'],
+      choices: ['AlwaysAllow', 'AlwaysDeny', 'Node', 'RBAC', 'Webhook'],
+      help: 'authorizers, in the order in which they are asked',
+    },
+    {
+      name: 'authorizationWebhookConfigFile',
+      kind: 'path',
+      fallback: '',
+      help: 'kubeconfig of the authorization webhook; required with the mode Webhook',
+    },
+  ],
+  Controllers: [
+    {
+      name: 'nodeMonitorGracePeriod',
+      kind: 'duration',
+      fallback: '50s',
+      help: 'how long a node may miss heartbeats before it is marked unhealthy',
+    },
+    { name: 'nodeMonitorPeriod', kind: 'duration', fallback: '5s', help: 'interval between node health checks' },
+    {
+      name: 'nodeStartupGracePeriod',
+      kind: 'duration',
+      fallback: '1m',
+      help: 'how long a new node may miss heartbeats before it is marked unhealthy',
+    },
+    {
+      name: 'nodeEvictionRate',
+      kind: 'number',
+      fallback: 0.1,
+      help: 'failed nodes per second whose pods are evicted in a healthy zone',
+    },
+    {
+      name: 'secondaryNodeEvictionRate',
+      kind: 'number',
+      fallback: 0.01,
+      help: 'failed nodes per second whose pods are evicted in a large unhealthy zone; a small one evicts none',
+    },
+    {
+      name: 'unhealthyZoneThreshold',
+      kind: 'number',
+      fallback: 0.55,
+      help: 'fraction of NotReady nodes (at least 3 nodes) at which a zone is unhealthy',
+    },
+    {
+      name: 'largeClusterSizeThreshold',
+      kind: 'integer',
+      fallback: 50,
+      help: 'number of nodes above which a zone is large',
+    },
+    {
+      name: 'terminatedPodGcThreshold',
+      kind: 'integer',
+      fallback: 12_500,
+      help: 'number of finished pods to keep before the oldest are deleted; 0 keeps all',
+    },
+  ],
+  'Not implemented': [
+    {
+      name: 'storeEndpoints',
+      kind: 'list',
+      fallback: [],
+      help: 'has no effect: the embedded store is always used, never an external etcd',
+    },
+    { name: 'pluginDir', kind: 'path', fallback: '', help: 'has no effect: no plug-ins are loaded' },
+  ],
+} as const satisfies Record<string, readonly OptionRow[]>;
+
+type Rows = (typeof optionGroups)[keyof typeof optionGroups][number];
+
+export const optionRows: readonly Rows[] = Object.values(optionGroups).flat();
 
 /** Both ends belong to the range. */
 export interface PortRange {
@@ -320,7 +382,6 @@ export interface PortRange {
   readonly to: number;
 }
 
-type Rows = (typeof optionRows)[number];
 type ValueOf<Row extends OptionRow> = Row extends { kind: 'port' | 'integer' | 'number' | 'duration' }
   ? number
   : Row extends { kind: 'boolean' }

@@ -1,0 +1,116 @@
+// Writes docs/reference/configuration.md from the options table: node --import=tsx scripts/generate-configuration-docs.ts
+import { writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { environmentName, kebab, type OptionKind, type OptionRow, optionGroups } from '../daemon/config/options.ts';
+
+export const pagePath = fileURLToPath(new URL('../docs/reference/configuration.md', import.meta.url));
+
+const formats: Readonly<Record<OptionKind, string>> = {
+  string: 'text; in the file, quote a value that YAML would read as a number or a boolean',
+  path: 'a path; a relative one starts at the working directory of `balsad`',
+  port: '0 to 65535',
+  integer: 'a whole number, 0 or more',
+  number: 'a decimal number, 0 or more',
+  list: 'comma-separated values; in the file, also a YAML list. A repeated flag replaces the earlier one',
+  boolean: '`true`, `yes`, `on`, `false`, `no` or `off`; the flag needs a value too',
+  duration: 'a Go duration, such as `1m30s`',
+  ip: 'an IP address',
+  cidrs: 'an IPv4 CIDR, optionally followed by a comma and an IPv6 CIDR',
+  'port-range': '`first-last`, both included',
+  choice: 'one of the listed values',
+};
+
+const code = (text: string): string => `\`${text}\``;
+
+function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  return [line(header), `|${'---|'.repeat(header.length)}`, ...rows.map(line)].join('\n');
+}
+
+/** Sets the flags, absolute paths and patterns of a help text as code. */
+const markdown = (help: string): string => help.replace(/(?<=^|\s)(--[a-z0-9-]+|\/[a-z][\w/]*|\S+\*)/g, code);
+
+/** Uses only the table, never a loaded configuration, so that the page is the same on every host. */
+function optionCells(row: OptionRow): string[] {
+  const [, help = row.help, detected = 'none'] = /^(.*) \(default: (.*)\)$/.exec(row.help) ?? [];
+  const fallback = [row.fallback ?? []].flat().join(',');
+  const unlisted = row.choices?.every((choice) => help.includes(choice)) === false;
+  const values = unlisted ? `. Values: ${row.choices?.map(code).join(', ')}` : '';
+  return [
+    [`--${kebab(row.name)}`, environmentName(row.name), row.name].map(code).join('<br>'),
+    row.kind,
+    fallback === '' ? markdown(detected) : code(fallback),
+    markdown(help) + values,
+  ];
+}
+
+const optionSection = ([title, rows]: [string, readonly OptionRow[]]): string =>
+  `### ${title}\n\n${table(['flag, variable, key', 'type', 'default', 'meaning'], rows.map(optionCells))}`;
+
+export const configurationPage = (): string => `<!-- Generated from the options table; do not edit. -->
+# Configuration
+
+Every option of \`balsad\` can be given as a flag, an environment variable or a key in a YAML file. These three are equivalent:
+
+    balsad --max-pods 200
+    BALSA_MAX_PODS=200 balsad
+    balsad --config /etc/balsa/balsad.yaml     # the file contains "maxPods: 200"
+
+The systemd service reads variables from \`/etc/default/balsad\`, and \`balsactl install\` writes its flags there. Options are read at
+start: restart \`balsad\` after a change. An unknown flag or key, or an invalid value, stops the start. An unknown variable is ignored.
+
+## Precedence
+
+For each option, the first of these that sets it wins. Lists are not merged.
+
+1. The flag.
+2. The environment variable.
+3. The configuration file. A key without a value sets nothing.
+4. The cluster's options that a [restore](../guide/backup.md) left in \`restored-options.json\` in the data directory.
+5. The default.
+
+A node that has joined a cluster keeps the \`--role\` that it joined with. It takes \`--pod-cidr\`, \`--node-cidr-mask-size\`, \`--service-cidr\`,
+\`--node-port-range\`, \`--cluster-domain\` and \`--cluster-dns\` from the cluster and ignores its own values, except for added IPv6 ranges
+([dual-stack](../guide/networking.md)). Apart from these and \`--api-address\`, options are not shared: give every server the same API server,
+authentication and controller options.
+
+## Commands
+
+| command | what it does |
+|---|---|
+| \`balsad\` | runs a node in the foreground. SIGINT or SIGTERM stops it; pods keep running |
+| \`balsad join <server>\` | short for \`balsad --join <server>\`: see [clusters](../guide/clusters.md) |
+| \`balsad leave\` | drains this node, removes it from its cluster for good and stops the \`balsad\` that runs here |
+
+These flags have no key in the file, and only \`--config\` has a variable:
+
+| flag | what it does |
+|---|---|
+| \`--config\` | reads options from this YAML file; also \`BALSA_CONFIG\`. No file is read by default |
+| \`--clean\` | stops this node's pods, removes everything that \`balsad\` created, **including volumes**, and exits |
+| \`--keep-volumes\` | with \`--clean\`: keeps the data of local-path volumes |
+| \`--yes\` | with \`--clean\`: does not ask before deleting volumes |
+| \`--cluster-reset\` | after the loss of quorum: saves a snapshot, makes this server the only member and exits. See [backup](../guide/backup.md) |
+| \`--version\`, \`-V\` | prints the version |
+| \`--help\`, \`-h\` | prints all flags |
+
+| exit code | meaning |
+|---|---|
+| 0 | stopped in order, or the command finished |
+| 1 | an error, including an invalid option value |
+| 2 | an unknown flag or a malformed command line |
+| 78 | the node has left its cluster or was removed; systemd does not restart it |
+
+## Options
+
+${Object.entries(optionGroups).map(optionSection).join('\n\n')}
+
+## Types
+
+${table(['type', 'format'], Object.entries(formats))}
+
+[Ports](ports.md) says who connects to each port. [Limits](limits.md#the-heap) explains how to size the heap with \`NODE_OPTIONS\`.
+`;
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) writeFileSync(pagePath, configurationPage());
