@@ -1,4 +1,5 @@
 import { status } from '@grpc/grpc-js';
+import { errorMessage } from '../daemon/lib/errors.ts';
 import { UsageError } from './usage-error.ts';
 
 /** What the shell sees. Listed in docs/reference/balsactl.md; scripts may rely on them. */
@@ -54,7 +55,7 @@ export const plainly = (details: string): string =>
 export function explainFailure(error: unknown): number {
   const failure = error as Partial<GrpcFailure>;
   if (typeof failure.code !== 'number' || failure.details === undefined) {
-    process.stderr.write(`balsactl: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`balsactl: ${errorMessage(error)}\n`);
     return error instanceof UsageError ? exitCodes.usage : exitCodes.refused;
   }
   const row = rows[failure.code] ?? { exit: exitCodes.refused };

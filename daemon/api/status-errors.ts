@@ -1,6 +1,7 @@
 import { ApiError, apiError } from '../apimachinery/api-error.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { Status, StatusDetails } from '../apimachinery/types/meta-v1.ts';
+import { errorMessage } from '../lib/errors.ts';
 import type { FieldError } from './resources/resource-row.ts';
 
 /**
@@ -190,5 +191,5 @@ export function successStatus(resource: GroupResource, name: string, uid: string
 /** Any thrown value as the Status a client gets; an unexpected one is a 500 and the caller's to log. */
 export function toApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
-  return internalError(error instanceof Error ? error.message : String(error));
+  return internalError(errorMessage(error));
 }

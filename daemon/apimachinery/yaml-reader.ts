@@ -9,6 +9,7 @@ import {
   visit,
   type YAMLError,
 } from 'yaml';
+import { errorMessage } from '../lib/errors.ts';
 import { parseExact } from './exact-json.ts';
 import { InputError, normalizeText } from './text-file.ts';
 import { kubernetesYaml } from './yaml.ts';
@@ -80,7 +81,7 @@ function readDocument(document: Document.Parsed, lineAt: (position: number) => n
     JSON.stringify(value, (_, item: unknown) => (typeof item === 'bigint' ? 0 : item));
     return { value, line, repeated };
   } catch (error) {
-    return { value: null, line, repeated, refusal: { line, cause: (error as Error).message } };
+    return { value: null, line, repeated, refusal: { line, cause: errorMessage(error) } };
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type OutgoingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2';
+import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
 export interface Http2PoolOptions {
@@ -124,7 +125,7 @@ export class Http2Pool {
       }
     }
     this.#session = undefined;
-    const why = last instanceof Error ? last.message : String(last);
+    const why = errorMessage(last);
     throw new ConnectionError(`no server can be reached: ${why}`, true, last);
   }
 

@@ -4,6 +4,7 @@ import { ApiError, apiError, type StatusReason, statusReasons } from '../apimach
 import type { Identity } from '../apimachinery/identity.ts';
 import { type KubernetesObject, type ObjectList, type Resource, withItemTypes } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
+import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import type {
   ApiClient,
@@ -188,7 +189,7 @@ class Http2Client implements HttpsClient {
     try {
       return JSON.parse(text) as T;
     } catch (error) {
-      throw apiError('InternalError', `the server's answer is not JSON: ${(error as Error).message}`);
+      throw apiError('InternalError', `the server's answer is not JSON: ${errorMessage(error)}`);
     }
   }
 
@@ -288,7 +289,7 @@ async function textOf(stream: ClientHttp2Stream): Promise<string> {
       text += piece;
     }
   } catch (error) {
-    throw apiError('ServiceUnavailable', `the connection was lost: ${(error as Error).message}`);
+    throw apiError('ServiceUnavailable', `the connection was lost: ${errorMessage(error)}`);
   }
   return text;
 }

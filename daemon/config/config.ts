@@ -4,6 +4,7 @@ import { Command, Option } from 'commander';
 import { InputError, readTextFile } from '../apimachinery/text-file.ts';
 import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 import { AddressPool } from '../lib/address-pool.ts';
+import { errorMessage } from '../lib/errors.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir, nthAddress } from './host-facts.ts';
 import { type Config, environmentName, kebab, type OptionRow, optionRows } from './options.ts';
@@ -93,7 +94,7 @@ function validate(config: Config): Config {
     if (config.apiAddress !== undefined && pool.includes(config.apiAddress))
       throw new Error(`--api-address: ${config.apiAddress} is in --load-balancer-pool, which Services are given`);
   } catch (error) {
-    throw new ConfigError((error as Error).message);
+    throw new ConfigError(errorMessage(error));
   }
   if (config.apiAddress !== undefined && config.apiAddress === config.nodeIp)
     throw new ConfigError(`--api-address: ${config.apiAddress} is this node's own; it has to be free`);

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '../lib/errors.ts';
 import { type Config, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
 
@@ -78,8 +79,6 @@ export function readRestoredOptions(dataDir: string): WrittenOptions {
     if (typeof options !== 'object' || options === null) throw new Error('it has no options');
     return options;
   } catch (error) {
-    throw new ConfigError(
-      `${file}: ${(error as Error).message}; repair it, or remove it and give the options as flags`,
-    );
+    throw new ConfigError(`${file}: ${errorMessage(error)}; repair it, or remove it and give the options as flags`);
   }
 }

@@ -2,8 +2,8 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../lib/clock.ts';
+import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { messageOf } from './workload/pod-control.ts';
 
 const firstDelayMs = 1_000;
 const lastDelayMs = 60_000;
@@ -101,7 +101,7 @@ export class MetadataFeed {
     } catch (error) {
       if (this.#abort.signal.aborted) return version;
       if (isApiError(error, 'Expired') || isApiError(error, 'Gone')) return undefined;
-      this.#logger.info({ resource: this.#resource.resource, err: messageOf(error) }, 'watch failed');
+      this.#logger.info({ resource: this.#resource.resource, err: errorMessage(error) }, 'watch failed');
     }
     return version;
   }

@@ -4,6 +4,7 @@ import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import type { Clock } from '../lib/clock.ts';
+import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { fitMessage, noNodesMessage } from './fit-error.ts';
 import { countAlgorithm, countAttempt, countPreemption, countScheduledPod, setCacheSize } from './metrics.ts';
@@ -260,7 +261,7 @@ export class SchedulingLoop {
   #failed(queued: QueuedPod, error: unknown, start: number): void {
     this.queue.failed(queued.info.uid);
     countAttempt('error', (performance.now() - start) / 1000);
-    this.#report(queued.info.pod, 'SchedulerError', error instanceof Error ? error.message : String(error), undefined);
+    this.#report(queued.info.pod, 'SchedulerError', errorMessage(error), undefined);
   }
 
   #report(pod: Pod, reason: string, message: string, nominatedNodeName: string | undefined): void {

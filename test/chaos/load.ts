@@ -7,6 +7,7 @@ import { get as getSecurely } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { configmaps } from '../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient, type HttpsClient } from '../../daemon/client/https-client.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 
 export interface LoadTarget {
   /** URLs of all API servers. */
@@ -270,7 +271,7 @@ const handle = async (command: LoadCommand): Promise<unknown> => {
 process.on('message', (command: LoadCommand) => {
   handle(command).then(
     (result) => process.send?.({ result }),
-    (error: unknown) => process.send?.({ error: error instanceof Error ? error.message : String(error) }),
+    (error: unknown) => process.send?.({ error: errorMessage(error) }),
   );
 });
 process.on('disconnect', () => process.exit());

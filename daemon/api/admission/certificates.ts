@@ -4,6 +4,7 @@ import { refusal } from './admission.ts';
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 
@@ -70,7 +71,7 @@ export function subjectField(request: AdmissionRequest, name: 'CN' | 'O'): reado
   try {
     return new x509.Pkcs10CertificateRequest(pem).subjectName.getField(name);
   } catch (error) {
-    throw refusal(request, `unable to parse csr: ${error instanceof Error ? error.message : String(error)}`);
+    throw refusal(request, `unable to parse csr: ${errorMessage(error)}`);
   }
 }
 

@@ -4,6 +4,7 @@ import { withCondition } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { APIService, APIServiceCondition } from '../../apimachinery/types/apiregistration-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
@@ -273,7 +274,7 @@ export class Aggregator {
       const document = JSON.parse(text) as { resources?: ForeignVersion['resources'] };
       return { list: document.resources ?? [] };
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = errorMessage(error);
       return failed(`failing or missing response from ${url}: Get "${url}": ${why}`);
     }
   }

@@ -1,5 +1,6 @@
 import { decodeJwt } from 'jose';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { goQuoted } from '../codec/go-value.ts';
 import type { Authenticated, Authenticator, Credentials } from './authenticator.ts';
 
@@ -55,7 +56,7 @@ export class BearerTokens {
           );
       } catch (error) {
         // The next source may know it; if none does, this is why.
-        errors.push((error as Error).message);
+        errors.push(errorMessage(error));
       }
     }
     return { error: errors.length === 0 ? 'invalid bearer token' : `[invalid bearer token, ${errors.join(', ')}]` };

@@ -1,4 +1,5 @@
 import type { ResourceAttributes, SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ReviewWebhook } from '../authentication/review-webhook.ts';
 import type { Attributes, AuthorizedResource, Authorizer, Decision } from './authorizer.ts';
@@ -30,7 +31,7 @@ export class WebhookAuthorizer implements Authorizer {
     try {
       await this.#webhook.ask(reviewOf(attributes));
     } catch (error) {
-      this.#failures.set(attributes, (error as Error).message);
+      this.#failures.set(attributes, errorMessage(error));
       this.#logger.warn({ err: error }, 'the authorization webhook does not answer');
     }
   }

@@ -2,6 +2,7 @@ import { mostStrictProblems } from '../../apimachinery/codec/duplicate-keys.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { normalizeText } from '../../apimachinery/text-file.ts';
 import { parseYamlDocuments } from '../../apimachinery/yaml-reader.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { yamlSyntaxError } from './yaml-syntax.ts';
 
 /** `repeated`: what a strict reader says of keys that are there twice. `refusal`: in the words of Go's decoder. */
@@ -22,6 +23,6 @@ export function yamlToJson(text: string): ConvertedYaml {
     if (json.length > longestJson) return { refusal: 'yaml: document contains excessive aliasing' };
     return { json, repeated: repeated.slice(0, mostStrictProblems).map(({ line, cause }) => `line ${line}: ${cause}`) };
   } catch (error) {
-    return { refusal: `yaml: ${error instanceof Error ? error.message : String(error)}` };
+    return { refusal: `yaml: ${errorMessage(error)}` };
   }
 }

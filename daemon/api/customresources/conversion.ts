@@ -3,6 +3,7 @@ import { equalJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceConversion } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import { unexplained } from '../status-errors.ts';
 import type { Errors } from '../validation/field-error.ts';
@@ -35,7 +36,7 @@ export function webhookConversion(
     try {
       answer = await client.post(webhook.clientConfig, review, timeoutMs);
     } catch (error) {
-      throw fail(`failed: ${error instanceof Error ? error.message : String(error)}`);
+      throw fail(`failed: ${errorMessage(error)}`);
     }
     return read(answer, uid, objects, apiVersionOf(handle), fail);
   };

@@ -1,5 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ComponentStatus } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Store } from '../../store/store.ts';
 import type { VirtualResource } from '../resource-api.ts';
 import { notFound } from '../status-errors.ts';
@@ -17,7 +18,7 @@ export function componentStatuses(store: Store): VirtualResource {
   const all = async () => {
     const etcd = await store.status().then(
       (found) => (found.errors.length === 0 ? undefined : found.errors.join(', ')),
-      (error: unknown) => (error instanceof Error ? error.message : String(error)),
+      (error: unknown) => errorMessage(error),
     );
     return [
       status('controller-manager', true, 'ok'),

@@ -2,6 +2,7 @@ import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/options.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import {
@@ -114,7 +115,7 @@ export function startSnapshotSchedule(options: {
       })
       // Tried again at the next poll: a full disk may have room by then.
       .catch((error: unknown) => {
-        failure = (error as Error).message;
+        failure = errorMessage(error);
         if (!stopping.signal.aborted) logger.error({ err: error }, 'the scheduled snapshot failed');
       })
       .finally(() => {

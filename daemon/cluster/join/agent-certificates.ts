@@ -5,6 +5,7 @@ import type {
   CertificateRequest,
   JoinAgentResponse,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { createSigningRequest, type KeyPair, sign } from '../../transport/tls/certificate.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import { type AgentLeafRow, agentLeafRows } from '../pki/layout.ts';
@@ -62,7 +63,7 @@ export async function signCertificates(
       try {
         return { name, cert: await sign(authority, csr, leaf, issuedAt) };
       } catch (error) {
-        throw new Error(`certificate request ${name}: ${(error as Error).message}`);
+        throw new Error(`certificate request ${name}: ${errorMessage(error)}`);
       }
     }),
   );

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Metadata } from '@grpc/grpc-js';
 import type { ConfirmStepResponse, JoinAgentResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { startPeriodicCheck } from '../../lib/periodic.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
@@ -138,7 +139,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     } catch (error) {
       logger.warn({ err: error, until: own().validTo }, 'certificates could not be renewed yet');
       if (error instanceof JoinError && error.isRefusal) throw error;
-      onWaiting?.(`waiting for new certificates: ${(error as Error).message}`);
+      onWaiting?.(`waiting for new certificates: ${errorMessage(error)}`);
       return false;
     }
   };

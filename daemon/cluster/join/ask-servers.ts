@@ -1,3 +1,4 @@
+import { errorMessage } from '../../lib/errors.ts';
 import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import { authorityOf } from './authority-check.ts';
@@ -40,7 +41,7 @@ export async function askServers<Reply>(
       return await callJoinServer(address, await validCa(address, ca), use);
     } catch (error) {
       if (error instanceof JoinError && !error.isUnavailable) answer = error;
-      failure = (error as Error).message;
+      failure = errorMessage(error);
     }
   }
   throw answer ?? new Error(`no server answers (${failure}); ${newAddressAdvice}`);

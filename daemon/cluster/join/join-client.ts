@@ -10,6 +10,7 @@ import type {
 import type { Config } from '../../config/config.ts';
 import { optionRows } from '../../config/options.ts';
 import { parseOption } from '../../config/parse.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
@@ -167,7 +168,7 @@ export async function joinedCluster(config: Config, logger: Logger): Promise<Mem
   try {
     membership = await enrol(config, logger);
   } catch (error) {
-    throw new Error(`cannot join ${config.join}: ${(error as Error).message}`);
+    throw new Error(`cannot join ${config.join}: ${errorMessage(error)}`);
   }
   // Last: with this file the node counts as joined.
   writeMembership(config.dataDir, membership);

@@ -20,6 +20,7 @@ import { formatDuration } from '../../apimachinery/duration.ts';
 import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/config.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
@@ -195,7 +196,7 @@ class Joins {
       held = new X509Certificate(certificate);
       if (!isProof(text, held, signature)) throw new Error('not signed by its key');
     } catch (error) {
-      throw joinAnew(`no good certificate of a node (${(error as Error).message})`);
+      throw joinAnew(`no good certificate of a node (${errorMessage(error)})`);
     }
     const node = nodeOf(held);
     const issuer = certificatesOf(pki.authorities.ca.cert).find((authority) => held.verify(authority.publicKey));
@@ -223,7 +224,7 @@ class Joins {
       return { settings: await this.#settings(), ca: pki.authorities.ca.cert, certificates };
     } catch (error) {
       if (isApiError(error)) throw error;
-      throw new Refusal(status.INVALID_ARGUMENT, (error as Error).message);
+      throw new Refusal(status.INVALID_ARGUMENT, errorMessage(error));
     }
   }
 
@@ -374,7 +375,7 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
         (error: unknown) => {
           if (error instanceof Refusal) return callback({ code: error.code, details: error.message });
           logger.error({ err: error }, 'a join failed');
-          const details = error instanceof Error ? error.message : String(error);
+          const details = errorMessage(error);
           callback({ code: isApiError(error) ? status.UNAVAILABLE : status.INTERNAL, details });
         },
       );

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 
@@ -41,7 +42,7 @@ export function readMembership(dataDir: string): Membership | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8')) as Membership;
   } catch (error) {
-    throw new Error(`${file} is damaged (${(error as Error).message}): repair it, or ${rejoinAdvice}`);
+    throw new Error(`${file} is damaged (${errorMessage(error)}): repair it, or ${rejoinAdvice}`);
   }
 }
 

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 
@@ -24,7 +25,7 @@ export async function becomeVoter(running: RunningStore, logger: Logger, signal?
       if (own === undefined) say('no word from the other members: are they up, and was this one not removed?');
       else await membership.promote(memberId);
     } catch (error) {
-      say((error as Error).message);
+      say(errorMessage(error));
     }
     await delay(everyMs, undefined, { signal });
   }

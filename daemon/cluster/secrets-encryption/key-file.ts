@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorMessage } from '../../lib/errors.ts';
 import { claimDataFormat } from '../data-format.ts';
 import { writeStateFile } from '../state-file.ts';
 import { type KeySet, mergeKeys, noKeys, parseKeySet } from './key-set.ts';
@@ -12,7 +13,7 @@ export function readKeyFile(dataDir: string): KeySet {
     return parseKeySet(readFileSync(keyFileOf(dataDir), 'utf8'), keyFileOf(dataDir));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return noKeys;
-    throw new Error(`${(error as Error).message}: copy the file from another server, or restore a snapshot`);
+    throw new Error(`${errorMessage(error)}: copy the file from another server, or restore a snapshot`);
   }
 }
 

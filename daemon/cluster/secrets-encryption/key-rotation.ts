@@ -1,5 +1,6 @@
 import type { RotateSecretsKeyStep, SecretsStatusResponse } from '../../../proto/generated/balsa/control/v1/secrets.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Member, Store } from '../../store/store.ts';
 import type { KeyExchange, ServerKeys } from './key-exchange.ts';
 import { type KeySet, mergeKeys, nextKey, noKeys } from './key-set.ts';
@@ -36,7 +37,7 @@ async function exchangeWithAll({ store, exchange }: SecretsEncryption, keys?: Ke
     );
   };
   const answers = await Promise.allSettled(members.map(ask));
-  const failures = answers.flatMap((answer) => (answer.status === 'rejected' ? (answer.reason as Error).message : []));
+  const failures = answers.flatMap((answer) => (answer.status === 'rejected' ? errorMessage(answer.reason) : []));
   if (failures.length > 0) throw refusal(failures.join('; '));
   if ((await currentMembers(store)).some(({ id }) => !members.some((member) => member.id === id)))
     throw refusal('a server is joining: wait until it has');

@@ -14,9 +14,9 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { horizontalpodautoscalers, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { groupOf } from '../workload/owner-reference.ts';
-import { messageOf } from '../workload/pod-control.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { replicasForMetric } from './metric-replicas.ts';
 import { applyBehavior, recordChange, rulesOf, type ScalingHistory } from './scaling-behavior.ts';
@@ -78,8 +78,8 @@ class Autoscaler {
     try {
       target = await this.#fetchScale(autoscaler);
     } catch (error) {
-      this.#event(autoscaler, 'Warning', 'FailedGetScale', messageOf(error));
-      const message = `the HPA controller was unable to get the target's current scale: ${messageOf(error)}`;
+      this.#event(autoscaler, 'Warning', 'FailedGetScale', errorMessage(error));
+      const message = `the HPA controller was unable to get the target's current scale: ${errorMessage(error)}`;
       await this.#write(autoscaler, {
         conditions: this.#set(conditions, 'AbleToScale', 'False', 'FailedGetScale', message),
       });
@@ -244,9 +244,9 @@ class Autoscaler {
     try {
       await this.#context.client.update(target.resource, wanted, { subresource: 'scale' });
     } catch (error) {
-      const text = `New size: ${desired}; reason: ${reason}; error: ${messageOf(error)}`;
+      const text = `New size: ${desired}; reason: ${reason}; error: ${errorMessage(error)}`;
       this.#event(autoscaler, 'Warning', 'FailedRescale', text);
-      const message = `the HPA controller was unable to update the target scale: ${messageOf(error)}`;
+      const message = `the HPA controller was unable to update the target scale: ${errorMessage(error)}`;
       conditions = this.#set(conditions, 'AbleToScale', 'False', 'FailedUpdateScale', message);
       await this.#write(autoscaler, { currentReplicas: current, conditions });
       throw error;

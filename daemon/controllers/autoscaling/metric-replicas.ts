@@ -2,7 +2,7 @@ import { milliOf, Quantity } from '../../apimachinery/quantity.ts';
 import type { HPAScalingRules, MetricSpec, MetricStatus } from '../../apimachinery/types/autoscaling-v2.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { messageOf } from '../workload/pod-control.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { podUsage } from './pod-metrics.ts';
 import { type CalculatedReplicas, replicasForAverageValue, replicasForUtilization } from './replica-calculator.ts';
 
@@ -87,7 +87,7 @@ async function resourceMetric(input: MetricInput, source: ResourceTarget): Promi
     return { replicas: calculated.replicas, name: label, status: statusOf(source, calculated) };
   } catch (error) {
     const detail = byUtilization ? 'utilization' : 'usage';
-    const message = `failed to get ${resource} ${detail}: ${messageOf(error)}`;
+    const message = `failed to get ${resource} ${detail}: ${errorMessage(error)}`;
     return {
       reason: failedReason,
       error: message,

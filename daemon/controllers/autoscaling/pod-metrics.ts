@@ -2,7 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { milliOf } from '../../apimachinery/quantity.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { messageOf } from '../workload/pod-control.ts';
+import { errorMessage } from '../../lib/errors.ts';
 
 interface PodMetricsObject extends KubernetesObject {
   timestamp?: string;
@@ -41,7 +41,7 @@ export async function podUsage(
   } catch (error) {
     const reason = isApiError(error, 'NotFound')
       ? 'the server could not find the requested resource (get pods.metrics.k8s.io)'
-      : messageOf(error);
+      : errorMessage(error);
     throw new Error(
       `unable to get metrics for resource ${resource}: unable to fetch metrics from resource metrics API: ${reason}`,
     );

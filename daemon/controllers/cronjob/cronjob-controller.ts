@@ -8,11 +8,12 @@ import type { ObjectReference } from '../../apimachinery/types/core-v1.ts';
 import { cronjobs, jobs } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { isJobFinished, jobCondition } from '../job/job-conditions.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { refersTo } from '../workload/owner-reference.ts';
-import { isNamespaceTerminating, messageOf } from '../workload/pod-control.ts';
+import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { controlledBy, indexByController } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { isTimeZone, missedTimes, parseSchedule, type Schedule, ScheduleError } from './schedule.ts';
@@ -148,7 +149,7 @@ class CronJobController {
       this.#event(cronJob, 'Normal', 'SuccessfulDelete', `Deleted job ${name}`);
     } catch (error) {
       if (isApiError(error, 'NotFound')) return;
-      this.#event(cronJob, 'Warning', 'FailedDelete', `Deleted job: ${messageOf(error)}`);
+      this.#event(cronJob, 'Warning', 'FailedDelete', `Deleted job: ${errorMessage(error)}`);
       throw error;
     }
   }
@@ -221,7 +222,7 @@ class CronJobController {
         // Made just before a crash: all that is missing is our record of it.
         if (isControlledBy(existing, cronJob)) return existing;
       }
-      this.#event(cronJob, 'Warning', 'FailedCreate', `Error creating job: ${messageOf(error)}`);
+      this.#event(cronJob, 'Warning', 'FailedCreate', `Error creating job: ${errorMessage(error)}`);
       throw error;
     }
   }

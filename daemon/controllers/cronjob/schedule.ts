@@ -1,5 +1,6 @@
 import { CronExpressionParser } from 'cron-parser';
 import { parseDuration } from '../../apimachinery/duration.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 
 /** A schedule that cannot be read. */
@@ -41,7 +42,7 @@ export function parseSchedule(text: string, timeZone: string | undefined): Sched
   try {
     from(0);
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     // Well-formed, but a day that no month of it has: it never comes, and that is no error.
     if (/explicit day of month/.test(message)) return { next: () => undefined, latest: () => undefined };
     throw new ScheduleError(message);

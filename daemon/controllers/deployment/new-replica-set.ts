@@ -3,9 +3,10 @@ import { findCondition } from '../../apimachinery/conditions.ts';
 import { controllerOf, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { Deployment, DeploymentStatus, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import { deployments, replicasets } from '../../apimachinery/types/resources.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
-import { isNamespaceTerminating, messageOf } from '../workload/pod-control.ts';
+import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { equalIgnoringHash, podTemplateHashLabel, templateHash } from '../workload/pod-template.ts';
 import { newCondition, progressing, reasons, setCondition } from './deployment-conditions.ts';
 import { progressDeadlineMs } from './deployment-status.ts';
@@ -164,7 +165,7 @@ async function recordCreateFailure(
   wanted: ReplicaSet,
   error: unknown,
 ): Promise<void> {
-  const message = `Failed to create new replica set "${wanted.metadata.name}": ${messageOf(error)}`;
+  const message = `Failed to create new replica set "${wanted.metadata.name}": ${errorMessage(error)}`;
   if (progressDeadlineMs(deployment) !== undefined) {
     const condition = newCondition(progressing, 'False', reasons.setCreateError, message, context.now());
     const conditions = setCondition(deployment.status?.conditions ?? [], condition);

@@ -18,10 +18,10 @@ import {
 } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { refersTo } from '../workload/owner-reference.ts';
-import { messageOf } from '../workload/pod-control.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { budgetStatus, disruptionCondition, type ExpectedScale } from './budget-status.ts';
 
@@ -77,7 +77,7 @@ class DisruptionController {
       await this.#sync(key, budget);
     } catch (error) {
       if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) throw error;
-      await this.#failSafe(budget, messageOf(error));
+      await this.#failSafe(budget, errorMessage(error));
       throw error;
     }
   }

@@ -3,10 +3,10 @@ import { isControlledBy, makeControllerReference } from '../../apimachinery/owne
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointPort, EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { endpointslices, nodes, services } from '../../apimachinery/types/resources.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { indexPodsByNode } from '../node/node-lifecycle.ts';
 import { joinKey, objectKey } from '../object-key.ts';
-import { messageOf } from '../workload/pod-control.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { groupByPorts, planSlices, type SliceContent } from './desired-slices.ts';
 import { type AddressType, addressTypesOf, belongsInEndpoints, endpointPortsOf, podEndpoint } from './pod-endpoint.ts';
@@ -78,7 +78,7 @@ export function startEndpointSliceController(context: ControllerContext, workers
     try {
       await syncSlices(key, service, members, existing, trigger);
     } catch (error) {
-      const message = `Error updating Endpoint Slices for Service ${key}: ${messageOf(error)}`;
+      const message = `Error updating Endpoint Slices for Service ${key}: ${errorMessage(error)}`;
       if (!isApiError(error, 'Conflict')) {
         context.event(services, service, 'Warning', 'FailedToUpdateEndpointSlices', message);
       }

@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { messageOf } from '../workload/pod-control.ts';
+import { errorMessage } from '../../lib/errors.ts';
 
 /** What is left in a namespace after a round of deleting, and what went wrong. */
 export interface RemainingContent {
@@ -50,7 +50,7 @@ export async function deleteAllContent(
       // A kind that is not served (any more) has nothing in the namespace.
       if (isApiError(error, 'NotFound') || isApiError(error, 'MethodNotAllowed')) continue;
       errors.push(
-        `unexpected items still remain in namespace: ${namespace} for gvr: ${gvr(resource)}: ${messageOf(error)}`,
+        `unexpected items still remain in namespace: ${namespace} for gvr: ${gvr(resource)}: ${errorMessage(error)}`,
       );
       if (isPods(resource)) break;
     }

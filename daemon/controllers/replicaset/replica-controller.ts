@@ -7,11 +7,12 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { claimObjects } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
-import { isNamespaceTerminating, messageOf, PodControl, podFromTemplate } from '../workload/pod-control.ts';
+import { isNamespaceTerminating, PodControl, podFromTemplate } from '../workload/pod-control.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
 import { claimCandidates, controlledBy, indexByController } from '../workload/pod-index.ts';
 import { isTerminating, podAvailableInMs } from '../workload/pod-state.ts';
@@ -160,7 +161,7 @@ class ReplicaController<T extends KubernetesObject> {
         minReadySeconds: this.#kind.minReadySeconds(fresh),
         active,
         terminating: this.#kind.countsTerminating ? terminating : undefined,
-        error: failure === undefined ? undefined : messageOf(failure),
+        error: failure === undefined ? undefined : errorMessage(failure),
         now: this.#context.now(),
       });
     const write = async (fresh: T): Promise<void> => {

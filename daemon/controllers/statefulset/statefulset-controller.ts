@@ -8,11 +8,12 @@ import type { PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v
 import { persistentvolumeclaims, pods, statefulsets } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { claimObjects } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
-import { isNamespaceTerminating, messageOf } from '../workload/pod-control.ts';
+import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
 import { claimCandidates } from '../workload/pod-index.ts';
 import { isTerminating, podAvailableInMs } from '../workload/pod-state.ts';
@@ -195,7 +196,7 @@ class StatefulSetController {
     } catch (error) {
       if (verb === 'delete' && (isApiError(error, 'NotFound') || isApiError(error, 'Conflict'))) return;
       if (!isApiError(error, 'AlreadyExists') && !isNamespaceTerminating(error)) {
-        const message = `${subject} failed error: ${messageOf(error)}`;
+        const message = `${subject} failed error: ${errorMessage(error)}`;
         this.#context.event(statefulsets, set, 'Warning', `Failed${suffix}`, message);
       }
       throw error;

@@ -3,6 +3,7 @@ import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 
 /** A pod's name may have 253 characters; generateName adds five. */
@@ -50,7 +51,7 @@ export class PodControl {
       return created;
     } catch (error) {
       if (!isNamespaceTerminating(error)) {
-        this.#event(owner, 'Warning', 'FailedCreate', `Error creating: ${messageOf(error)}`);
+        this.#event(owner, 'Warning', 'FailedCreate', `Error creating: ${errorMessage(error)}`);
       }
       throw error;
     }
@@ -68,7 +69,7 @@ export class PodControl {
       this.#event(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${name}`);
     } catch (error) {
       if (!isApiError(error, 'NotFound')) {
-        this.#event(owner, 'Warning', 'FailedDelete', `Error deleting: ${messageOf(error)}`);
+        this.#event(owner, 'Warning', 'FailedDelete', `Error deleting: ${errorMessage(error)}`);
       }
       throw error;
     }
@@ -77,8 +78,4 @@ export class PodControl {
   #event(owner: KubernetesObject, type: 'Normal' | 'Warning', reason: string, message: string): void {
     this.#context.event(this.#ownerResource, owner, type, reason, message);
   }
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

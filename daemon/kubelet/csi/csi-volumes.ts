@@ -8,6 +8,7 @@ import type { SecretReference } from '../../apimachinery/types/core-v1.ts';
 import { csidrivers, nodes, persistentvolumeclaims, volumeattachments } from '../../apimachinery/types/resources.ts';
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
@@ -127,7 +128,7 @@ export class CsiVolumes implements VolumePlugin {
       try {
         stagingTargetPath = await this.#stage(request, source, context);
       } catch (error) {
-        const message = `MountVolume.MountDevice failed for volume ${JSON.stringify(source.name)} : ${(error as Error).message}`;
+        const message = `MountVolume.MountDevice failed for volume ${JSON.stringify(source.name)} : ${errorMessage(error)}`;
         throw new VolumeError(message, { cause: error });
       }
     }
@@ -196,7 +197,7 @@ export class CsiVolumes implements VolumePlugin {
           secrets: await secretData(sources, persistent?.spec.csi?.nodeExpandSecretRef),
         });
       } catch (error) {
-        const text = `NodeExpandVolume.NodeExpandVolume failed for ${of} : ${(error as Error).message}`;
+        const text = `NodeExpandVolume.NodeExpandVolume failed for ${of} : ${errorMessage(error)}`;
         events.pod(pod, 'Warning', 'VolumeResizeFailed', text);
         return; // The pod can do without; the next look tries again.
       }
@@ -235,7 +236,7 @@ export class CsiVolumes implements VolumePlugin {
     try {
       return this.#options.drivers.get(name);
     } catch (error) {
-      throw new Error(`kubernetes.io/csi: ${failure}: ${(error as Error).message}`);
+      throw new Error(`kubernetes.io/csi: ${failure}: ${errorMessage(error)}`);
     }
   }
 

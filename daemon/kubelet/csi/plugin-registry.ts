@@ -1,6 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RegistrationService as Registration } from '../../../proto/generated/pluginregistration/v1/api.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { BackOff } from '../back-off.ts';
 import { connectUnary } from '../unary-client.ts';
@@ -109,7 +110,7 @@ export class PluginRegistry {
         if (handler === undefined) throw new Error(`no handler registered for plugin type: ${type} at socket ${path}`);
         await handler.register({ name, endpoint: info.endpoint || path, versions: supportedVersions });
       } catch (error) {
-        await tell(`RegisterPlugin error -- plugin registration failed with err: ${(error as Error).message}`);
+        await tell(`RegisterPlugin error -- plugin registration failed with err: ${errorMessage(error)}`);
         throw error;
       }
       await tell('');

@@ -1,5 +1,6 @@
 import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { BackOff } from '../back-off.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
@@ -82,7 +83,7 @@ export function createImageManager(
     try {
       return await runtime.imageStatus(image);
     } catch (error) {
-      const message = `Failed to inspect image ${quoted(image)}: ${(error as Error).message}`;
+      const message = `Failed to inspect image ${quoted(image)}: ${errorMessage(error)}`;
       events.container(pod, container, 'Warning', 'InspectFailed', message);
       throw new ImageError('ImageInspectError', message);
     }
@@ -126,7 +127,7 @@ export function createImageManager(
         last = error;
       }
     }
-    const message = (last as Error).message;
+    const message = errorMessage(last);
     events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}`);
     throw new ImageError('ErrImagePull', message);
   }
@@ -167,7 +168,7 @@ export function createImageManager(
         return { image: found, ref };
       } catch (error) {
         backOff.next(key);
-        lastErrors.set(key, (error as Error).message);
+        lastErrors.set(key, errorMessage(error));
         throw error;
       }
     });

@@ -1,4 +1,5 @@
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import type { RegistryAuth } from '../runtime.ts';
 import { registryOf } from './reference.ts';
@@ -70,7 +71,7 @@ export async function pullCredentials(
       secret = await config.secret(pod.metadata?.namespace ?? '', name);
       entries = entriesOf(secret);
     } catch (error) {
-      problems.push(`${name}: ${(error as Error).message}`);
+      problems.push(`${name}: ${errorMessage(error)}`);
       continue;
     }
     for (const [key, entry] of Object.entries(entries)) {

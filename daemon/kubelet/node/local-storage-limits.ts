@@ -2,6 +2,7 @@ import { join } from 'node:path';
 
 import { parseQuantity, unitsOf, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletContext } from '../context.ts';
 import { type KubeletPaths, podLogDirectory } from '../paths.ts';
 import { newestContainer } from '../pods/pod-runtime.ts';
@@ -69,7 +70,7 @@ export async function podsOverStorageLimits(
       if (message !== undefined) over.push({ worker, message });
     } catch (err) {
       context.logger.warn({ err, pod: pod.metadata.name }, 'cannot check the storage limits of a pod');
-      context.events.pod(pod, 'Warning', 'FailedStorageCheck', (err as Error).message);
+      context.events.pod(pod, 'Warning', 'FailedStorageCheck', errorMessage(err));
     }
   }
   return over;

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, EphemeralContainer, Pod } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { containerConfig } from '../container/container-config.ts';
 import { containerEnvironment } from '../container/environment.ts';
 import { annotations, uidOf } from '../container/labels.ts';
@@ -140,7 +141,7 @@ export async function startContainer(context: KubeletContext, request: StartRequ
     // The cause may name paths of the host: it is for the log, not for the event.
     if ((error as Error).cause !== undefined)
       context.logger.warn({ err: error, uid: uidOf(pod), container: container.name }, 'cannot configure a container');
-    throw fail('CreateContainerConfigError', (error as Error).message);
+    throw fail('CreateContainerConfigError', errorMessage(error));
   }
 
   let id: string;
@@ -170,8 +171,7 @@ function containerType({ spec }: Pod, { name }: Container): string {
 }
 
 /** The runtime's own words, without the wrapping of the call. */
-const details = (error: unknown): string =>
-  (error as { details?: string }).details ?? (error instanceof Error ? error.message : String(error));
+const details = (error: unknown): string => (error as { details?: string }).details ?? errorMessage(error);
 
 async function postStart(context: KubeletContext, request: StartRequest, containerId: string): Promise<void> {
   const { pod, container, podIps } = request;
@@ -187,6 +187,6 @@ async function postStart(context: KubeletContext, request: StartRequest, contain
     await killContainer(context, pod, { name: container.name, sandboxId: request.sandboxId, status }, request.runtime, {
       message: 'FailedPostStartHook',
     });
-    throw new StartError('PostStartHookError', (error as Error).message);
+    throw new StartError('PostStartHookError', errorMessage(error));
   }
 }

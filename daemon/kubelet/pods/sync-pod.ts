@@ -3,6 +3,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../apimachinery/types/resources.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { ensurePodCgroup } from '../container/cgroups.ts';
 import { hostDns, podDns } from '../container/dns.ts';
 import { containerHash, formatPod, uidOf } from '../container/labels.ts';
@@ -69,8 +70,8 @@ async function setUpVolumes(
     if (error instanceof VolumePending) throw stillPending(context, state, error);
     const { cause } = error as Error;
     if (cause instanceof ImageError) throw await withoutImage(context, state, cause);
-    context.events.pod(pod, 'Warning', 'FailedMount', (error as Error).message);
-    throw new SyncError((error as Error).message);
+    context.events.pod(pod, 'Warning', 'FailedMount', errorMessage(error));
+    throw new SyncError(errorMessage(error));
   }
   state.volumesPending = undefined;
   state.volumesAt = performance.now();
@@ -131,7 +132,7 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
     await context.runtime.runPodSandbox(config, handler);
     context.metrics.startedPods.inc();
   } catch (error) {
-    const message = `Failed to create pod sandbox: ${(error as Error).message}`;
+    const message = `Failed to create pod sandbox: ${errorMessage(error)}`;
     context.events.pod(pod, 'Warning', 'FailedCreatePodSandBox', message);
     throw new SyncError(message);
   }

@@ -1,4 +1,5 @@
 import { open, stat } from 'node:fs/promises';
+import { errorMessage } from '../../lib/errors.ts';
 import { annotations } from '../container/labels.ts';
 import { readLogTail } from '../server/cri-log.ts';
 import type { RuntimeContainer } from './pod-runtime.ts';
@@ -29,7 +30,7 @@ export async function readTerminationMessage({ status }: RuntimeContainer): Prom
     try {
       message = await readStart(file, MAX_MESSAGE_BYTES);
     } catch (error) {
-      message = `Error on reading termination log ${file}: ${(error as Error).message}`;
+      message = `Error on reading termination log ${file}: ${errorMessage(error)}`;
     }
   }
   const policy = status.annotations[annotations.terminationMessagePolicy];

@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import type { Container, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { type ContainerRuntime, isRuntimeError } from '../runtime.ts';
 
 export interface Finding {
@@ -132,7 +133,7 @@ export async function probeHttp(action: HTTPGetAction, container: Container, pod
     if (status >= 200 && status < 400) return success(body);
     return failure(`HTTP probe failed with statuscode: ${status}`);
   } catch (error) {
-    return failure((error as Error).message);
+    return failure(errorMessage(error));
   }
 }
 
@@ -164,7 +165,7 @@ export async function probeExec(
   } catch (error) {
     if (isRuntimeError(error, 'DeadlineExceeded'))
       return failure(`command timed out: "${command.join(' ')}" timed out after ${timeoutSeconds}s`);
-    return { outcome: 'unknown', output: (error as Error).message };
+    return { outcome: 'unknown', output: errorMessage(error) };
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { expand } from '../container/expansion.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
@@ -116,7 +117,7 @@ export class ProbeWorker {
     let finding: Finding = { outcome: 'unknown', output: '' };
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       finding = await probeOnce(this.#options).catch(
-        (error: unknown): Finding => ({ outcome: 'unknown', output: (error as Error).message }),
+        (error: unknown): Finding => ({ outcome: 'unknown', output: errorMessage(error) }),
       );
       if (finding.outcome !== 'unknown' || this.#stopped) break;
     }

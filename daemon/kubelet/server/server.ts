@@ -3,6 +3,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
@@ -68,7 +69,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   try {
     options = parseLogOptions(url.searchParams);
   } catch (error) {
-    throw new HttpError(400, (error as Error).message);
+    throw new HttpError(400, errorMessage(error));
   }
   const id = loggedContainer(context, pod, container, previous);
   const { logPath } = await context.runtime.containerStatus(id);
@@ -147,7 +148,7 @@ const upgradeRequired: Handler = async () => {
 function asHttpError(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
   if (isRuntimeError(error, 'NotFound')) return new HttpError(404, error.details);
-  return new HttpError(500, error instanceof Error ? error.message : String(error));
+  return new HttpError(500, errorMessage(error));
 }
 
 /** Serves the kubelet's HTTPS API. Rejects when it cannot listen. */

@@ -2,6 +2,7 @@ import type { TokenRequest } from '../../apimachinery/types/authentication-v1.ts
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { serviceaccounts } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { BoundToken } from './plugin.ts';
 
@@ -61,7 +62,7 @@ export class TokenManager {
       return fresh;
     } catch (error) {
       if (cached !== undefined && now < cached.expiresAt) return cached;
-      throw new Error(`failed to fetch token: ${(error as Error).message}`, { cause: error });
+      throw new Error(`failed to fetch token: ${errorMessage(error)}`, { cause: error });
     }
   }
 

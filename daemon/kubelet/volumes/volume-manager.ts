@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Pod, Volume } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
 import { namesIn, removeTree } from '../files.ts';
@@ -60,7 +61,7 @@ export function createVolumeManager(
       return await plugin.setUp({ pod, volume, claim, persistent, directory, sources, facts, paths });
     } catch (error) {
       if (error instanceof VolumePending || error instanceof VolumeError) throw error;
-      const message = `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${(error as Error).message}`;
+      const message = `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${errorMessage(error)}`;
       throw new VolumeError(message, { cause: error });
     }
   }

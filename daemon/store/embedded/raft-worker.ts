@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AlarmRequest } from '../../../proto/generated/etcd/messages.ts';
 import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { recentLines } from '../../lib/recent-log-lines.ts';
@@ -176,8 +177,7 @@ async function run(): Promise<void> {
   const answer = (request: number, result: Promise<number>) => {
     result.then(
       (value) => tell({ type: 'answer', request, error: undefined, value }),
-      (error: unknown) =>
-        tell({ type: 'answer', request, error: error instanceof Error ? error.message : String(error), value: 0 }),
+      (error: unknown) => tell({ type: 'answer', request, error: errorMessage(error), value: 0 }),
     );
   };
 

@@ -1,4 +1,5 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
+import { errorMessage } from '../../lib/errors.ts';
 
 /** A stored value that no key of the configuration opens. */
 export class DecryptionError extends Error {
@@ -79,7 +80,7 @@ export class Keyring {
       try {
         return open(stored.subarray(prefix.length), path);
       } catch (error) {
-        throw new DecryptionError(`${path.toString()}: ${error instanceof Error ? error.message : String(error)}`);
+        throw new DecryptionError(`${path.toString()}: ${errorMessage(error)}`);
       }
     }
     throw new DecryptionError(`${path.toString()}: no matching prefix found`);

@@ -10,6 +10,7 @@ import {
 } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { etcdDescriptors } from '../../../proto/generated/etcd/descriptors.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 import type { Caller, GrpcCall, GrpcMethod, PlainRequest, PlainResponse } from '../../transport/grpc/server.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
@@ -149,7 +150,7 @@ function encodeRequest({ input }: DescMethod, body: string): Buffer {
     const json = body.trim() === '' ? {} : (JSON.parse(body) as JsonValue);
     return Buffer.from(toBinary(input, fromJson(input, json, { ignoreUnknownFields: true, registry })));
   } catch (error) {
-    throw new GrpcError(grpcStatus.invalidArgument, error instanceof Error ? error.message : String(error));
+    throw new GrpcError(grpcStatus.invalidArgument, errorMessage(error));
   }
 }
 

@@ -1,3 +1,4 @@
+import { errorMessage } from '../../lib/errors.ts';
 import type { PlainRequest, PlainResponse } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 
@@ -28,6 +29,6 @@ async function whatIsWrong(store: EmbeddedStore, query: URLSearchParams): Promis
     await store.thread.confirmRead();
     return '';
   } catch (error) {
-    return `RANGE ERROR:${error instanceof Error ? error.message : String(error)}`;
+    return `RANGE ERROR:${errorMessage(error)}`;
   }
 }

@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Caller, UnaryMethod } from '../../transport/grpc/server.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import type { EmbeddedStore } from '../embedded/embedded-store.ts';
@@ -161,5 +162,5 @@ export const inWordsOnly =
   };
 
 export function wordsOf(error: unknown): GrpcError {
-  return new GrpcError(grpcStatus.unknown, error instanceof Error ? error.message : String(error));
+  return new GrpcError(grpcStatus.unknown, errorMessage(error));
 }

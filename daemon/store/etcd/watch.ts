@@ -1,5 +1,6 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { ResponseHeader, type WatchCreateRequest, WatchRequest } from '../../../proto/generated/etcd/messages.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { frame } from '../../transport/grpc/framing.ts';
 import type { GrpcCall } from '../../transport/grpc/server.ts';
 import { type EmbeddedStore, maxRequestBytes } from '../embedded/embedded-store.ts';
@@ -80,7 +81,7 @@ class WatchStream {
     try {
       this.#gate.watch(key, rangeEnd, this.#call.caller);
     } catch (error) {
-      this.#refuse(error instanceof Error ? error.message : String(error));
+      this.#refuse(errorMessage(error));
       return;
     }
     if (request.watchId !== 0n && this.#isTaken(request.watchId)) {

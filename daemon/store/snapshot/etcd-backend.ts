@@ -1,6 +1,7 @@
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { KeyValue } from '../../../proto/generated/etcd/kv.ts';
 import { AlarmMember } from '../../../proto/generated/etcd/messages.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { BoltEntry } from './bolt-format.ts';
 import { BoltFileError, type BoltReader } from './bolt-reader.ts';
 import type { BoltWriter } from './bolt-writer.ts';
@@ -197,7 +198,7 @@ function decodeOrFail<T>(decode: () => T): T {
   try {
     return decode();
   } catch (error) {
-    throw new BoltFileError(`an entry is malformed: ${error instanceof Error ? error.message : String(error)}`);
+    throw new BoltFileError(`an entry is malformed: ${errorMessage(error)}`);
   }
 }
 

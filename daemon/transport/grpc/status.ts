@@ -1,3 +1,5 @@
+import { errorMessage } from '../../lib/errors.ts';
+
 /** gRPC status numbers, as https://grpc.io/docs/guides/status-codes names them. */
 export const grpcStatus = {
   ok: 0,
@@ -36,7 +38,7 @@ export interface CallStatus {
 
 export function statusOf(error: unknown): CallStatus {
   if (error instanceof GrpcError) return { status: error.status, message: error.message };
-  return { status: grpcStatus.internal, message: error instanceof Error ? error.message : String(error) };
+  return { status: grpcStatus.internal, message: errorMessage(error) };
 }
 
 /** What is said of a path that is none of `paths`. */

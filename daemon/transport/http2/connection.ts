@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { errorMessage } from '../../lib/errors.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { defaultWindow, errorCode, frameFlag, frameType, Http2Error, largestWindow, preface } from './frames.ts';
@@ -250,7 +251,7 @@ export class Http2Connection {
           : error instanceof HpackError
             ? errorCode.compression
             : errorCode.internal;
-      this.close(code, error instanceof Error ? error.message : String(error));
+      this.close(code, errorMessage(error));
     }
   }
 

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
 import {
   NodeServiceCapability_RPC_Type as Capability,
   IdentityService,
@@ -28,7 +29,7 @@ function answer<Request, Response>(handle: (request: Request) => Response) {
     try {
       callback(null, handle(call.request));
     } catch (error) {
-      callback({ code: status.INTERNAL, details: (error as Error).message });
+      callback({ code: status.INTERNAL, details: errorMessage(error) });
     }
   };
 }

@@ -11,6 +11,7 @@ import type {
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../../apimachinery/written-numbers.ts';
+import { errorMessage } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { parseJson } from '../../http/body.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
@@ -183,7 +184,7 @@ export class Webhooks {
       throw internalError(
         error instanceof DecodeError
           ? error.message
-          : `failed to apply JSON patch of webhook ${JSON.stringify(webhook.name)}: ${error instanceof Error ? error.message : String(error)}`,
+          : `failed to apply JSON patch of webhook ${JSON.stringify(webhook.name)}: ${errorMessage(error)}`,
       );
     }
   }
@@ -295,7 +296,7 @@ export class Webhooks {
       // Mutating webhooks, and only they, have a policy for being called again.
       return readResponse(answer, review.uid, version, 'reinvocationPolicy' in webhook);
     } catch (error) {
-      throw failed(`received invalid webhook response: ${error instanceof Error ? error.message : String(error)}`);
+      throw failed(`received invalid webhook response: ${errorMessage(error)}`);
     }
   }
 }
