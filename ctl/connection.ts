@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
 import { type KubeconfigContext, readKubeconfig } from '../daemon/client/kubeconfig.ts';
+import { hostOf, hostPort } from '../daemon/lib/host-port.ts';
 import { ControlClient } from '../proto/generated/balsa/control/v1/control.ts';
 import { findKubeconfig } from './find-kubeconfig.ts';
 
@@ -19,8 +20,6 @@ export function atHost(flags: ConnectionFlags, host: string): ConnectionFlags {
 
 const at = (server: string): string => (server.includes(':') ? server : `${server}:${defaultControlPort}`);
 
-const hostOf = (api: string): string => new URL(api).hostname.replace(/^\[|\]$/g, '');
-
 /**
  * The first of a cluster's hosts that can be reached, as a gRPC target: addresses of one family are tried in order. Those of each
  * server go first: an address that the servers share moves with the lead, and what changes the lead could not answer.
@@ -30,7 +29,7 @@ export function anyOf({ server, servers = [] }: Pick<KubeconfigContext, 'server'
   const family = isIP(named);
   if (family === 0) return at(named);
   const same = [...new Set([...servers.map(hostOf), named])].filter((host) => isIP(host) === family);
-  return `ipv${family}:${same.map((host) => `${family === 6 ? `[${host}]` : host}:${defaultControlPort}`).join(',')}`;
+  return `ipv${family}:${same.map((host) => hostPort(host, defaultControlPort)).join(',')}`;
 }
 
 /** One of the services of the control API. */

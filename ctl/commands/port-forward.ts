@@ -4,6 +4,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { Service } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../daemon/apimachinery/types/discovery-v1.ts';
+import { hostPort } from '../../daemon/lib/host-port.ts';
 import type {
   ControlClient,
   PortForwardRequest,
@@ -85,7 +86,7 @@ async function listen(
   server.listen(local, address);
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const from = `${address.includes(':') ? `[${address}]` : address}:${port}`;
+  const from = hostPort(address, port);
   tell(flags, `Forwarding from ${from} -> ${target.port}`, { address, port, pod: target.pod, podPort: target.port });
   return server;
 }

@@ -6,6 +6,7 @@ import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/co
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
 import type { Config } from '../config/config.ts';
+import { bracketHost, httpsUrl } from '../lib/host-port.ts';
 import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
 import { markRemoved } from './left-cluster.ts';
@@ -21,14 +22,13 @@ async function otherServers(
   config: Config,
   tls: { readonly ca: string; readonly cert: string; readonly key: string },
 ): Promise<string[]> {
-  const host = config.nodeIp.includes(':') ? `[${config.nodeIp}]` : config.nodeIp;
   const known = readMembership(config.dataDir)?.apiServers ?? [];
-  const client = createHttpsClient({ servers: [...known, `https://${host}:${config.apiPort}`], tls });
+  const client = createHttpsClient({ servers: [...known, httpsUrl(config.nodeIp, config.apiPort)], tls });
   try {
     const { items } = await client.list(endpointslices, { namespace: 'default' });
     return apiServersOf(items)
       .map((server) => new URL(server).hostname)
-      .filter((server) => server !== host);
+      .filter((server) => server !== bracketHost(config.nodeIp));
   } finally {
     client.close();
   }

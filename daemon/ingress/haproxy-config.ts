@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { hostPort } from '../lib/host-port.ts';
 import type { Endpoint, Routing } from './routing.ts';
 
 export interface HaproxySettings {
@@ -150,7 +151,7 @@ function backendSection(name: string, count: number, assigned: readonly (Endpoin
 }
 
 function socketAddress({ address, port }: Endpoint): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+  return hostPort(address, port);
 }
 
 /**

@@ -6,5 +6,8 @@ export const hostPort = (host: string, port: number | string): string => `${brac
 
 export const httpsUrl = (host: string, port: number): string => `https://${hostPort(host, port)}`;
 
+/** The inverse of `bracketHost`. Sockets take an IPv6 address without the brackets that `URL.hostname` keeps. */
+export const unbracketHost = (host: string): string => host.replace(/^\[|\]$/g, '');
+
 /** The host of a URL; an IPv6 address without its brackets. */
-export const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, '');
+export const hostOf = (url: string): string => unbracketHost(new URL(url).hostname);

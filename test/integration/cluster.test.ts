@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { bracketHost } from '../../daemon/lib/host-port.ts';
 import { announcingNode } from '../../daemon/loadbalancer/announcing-node.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from './cluster/test-node.ts';
 
@@ -186,7 +187,7 @@ await t.test('Ingresses are served by both nodes', async () => {
     return (await server.kubectl(['get', 'ingress', 'spread', '-o', template])) === addresses.join(' ');
   });
   for (const address of addresses) {
-    const url = address.includes(':') ? `http://[${address}]/` : `http://${address}/`;
+    const url = `http://${bracketHost(address)}/`;
     const request = ['curl', '-sS', '--max-time', '5', '-H', 'Host: spread.example', url];
     await eventually(`an answer from ${address}`, async () => /spread-/.test(await agent.namespace.exec(request)));
   }

@@ -5,6 +5,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { APIService, APIServiceCondition } from '../../apimachinery/types/apiregistration-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
@@ -263,7 +264,7 @@ export class Aggregator {
     { host, port }: ExtensionTarget,
     agent: Agent,
   ): Promise<{ readonly list: ForeignVersion['resources'] } | Unavailable> {
-    const url = `https://${host.includes(':') ? `[${host}]` : host}:${port}/apis/${name}`;
+    const url = `${httpsUrl(host, port)}/apis/${name}`;
     const failed = (why: string) => ({ reason: 'FailedDiscoveryCheck', message: why });
     try {
       const headers = identityHeaders(checker);

@@ -1,8 +1,10 @@
+import { hostPort } from '../../lib/host-port.ts';
+
 /** Why a connection failed, as the original words it: people search for these words. `signal`: what ends the attempt. */
 export function goNetworkError(error: Error, host: string, port: number, signal?: AbortSignal): string {
   if (signal?.aborted === true) return 'context deadline exceeded';
   const { code = '' } = error as NodeJS.ErrnoException;
-  const at = `dial tcp ${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const at = `dial tcp ${hostPort(host, port)}`;
   if (code === 'ECONNREFUSED') return `${at}: connect: connection refused`;
   if (code === 'EHOSTUNREACH') return `${at}: connect: no route to host`;
   if (code === 'ENETUNREACH') return `${at}: connect: network is unreachable`;

@@ -2,6 +2,7 @@ import type { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
 import type { Node, ObjectReference, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import { hostPort } from '../../lib/host-port.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { getText } from '../http/get-text.ts';
@@ -255,7 +256,7 @@ export class Connector {
     const askedHost = exchange.headers.host ?? exchange.headers[':authority'] ?? '';
     const place = {
       prefix: info.path.slice(0, info.path.length - request.rest.length),
-      host: `${target.host.includes(':') ? `[${target.host}]` : target.host}:${target.port}`,
+      host: hostPort(target.host, target.port),
       askedHost: String(askedHost),
     };
     const headers = { ...target.headers, 'x-forwarded-uri': info.path };

@@ -2,6 +2,7 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, STATU
 import { type Agent, request as httpsRequest } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { hostPort } from '../../lib/host-port.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
 import { auditIdOf, commonHeaders, sendText } from '../http/response.ts';
@@ -266,6 +267,6 @@ function dialError({ protocol, host, port }: Upstream, error: Error): Error {
 function reachError({ protocol, host, port, path }: Upstream, error: Error, isOwn: boolean): Error {
   const why = goNetworkError(error, host, port);
   if (!isOwn) return serviceUnavailable(`error trying to reach service: ${why}`);
-  const address = `${protocol}://${host.includes(':') ? `[${host}]` : host}:${port}${path}`;
+  const address = `${protocol}://${hostPort(host, port)}${path}`;
   return apiError('', `Get ${JSON.stringify(address)}: ${why}`, {}, 500);
 }

@@ -8,6 +8,7 @@ import type {
   NetworkPolicy,
   ServiceCIDR,
 } from '../../apimachinery/types/networking-v1.ts';
+import { hostPort } from '../../lib/host-port.ts';
 import type { Column } from '../resources/resource-row.ts';
 import { ageColumn, labelText, listWithMore, nameColumn, orNone, text } from './column.ts';
 
@@ -59,7 +60,7 @@ function endpointsText({ subsets }: Endpoints): string {
   const list = subsets.flatMap(({ addresses = [], ports = [] }) =>
     ports.length === 0
       ? addresses.map(({ ip }) => ip)
-      : ports.flatMap(({ port }) => addresses.map(({ ip }) => `${ip.includes(':') ? `[${ip}]` : ip}:${port}`)),
+      : ports.flatMap(({ port }) => addresses.map(({ ip }) => hostPort(ip, port))),
   );
   // Where none is ready the cell is empty.
   return listWithMore(list, mostShown, '');

@@ -1,5 +1,6 @@
 import type { Member as MemberMessage, MemberResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { hostOf } from '../../lib/host-port.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import type { Member } from '../../store/store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
@@ -32,7 +33,7 @@ async function reply(running: RunningStore, member: Member): Promise<MemberRespo
 /** Ends the member's part in the store, where that does not cost the quorum, and sends no client to its API server any more. */
 export async function endMembership({ store, forgetServer }: NodeRemoval, member: Member): Promise<void> {
   await store.membership.remove(member.id);
-  for (const url of member.peerUrls) await forgetServer(new URL(url).hostname.replace(/^\[|\]$/g, ''));
+  for (const url of member.peerUrls) await forgetServer(hostOf(url));
 }
 
 /** It is trusted no more either: its daemon ends, and can only join anew, with other certificates. */

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { request } from 'node:https';
 import { connect, createServer, type Socket } from 'node:net';
+import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
@@ -74,7 +75,7 @@ class Readiness {
 function reach(server: string): Promise<Socket> {
   const { hostname, port } = new URL(server);
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443), noDelay: true });
+    const socket = connect({ host: unbracketHost(hostname), port: Number(port || 443), noDelay: true });
     socket.setTimeout(connectWithinMs, () => socket.destroy(new Error('no connection in time')));
     socket.once('error', reject);
     socket.once('connect', () => {

@@ -1,6 +1,6 @@
 import { type CallOptions, type ClientUnaryCall, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { JoinClient } from '../../../proto/generated/balsa/join/v1/join.ts';
-import { hostOf } from '../../lib/host-port.ts';
+import { hostOf, hostPort } from '../../lib/host-port.ts';
 import { setClockAdvice } from '../../lib/plausible-clock.ts';
 
 export const defaultJoinPort = 6441;
@@ -56,8 +56,7 @@ export async function callJoinServer<Result>(
   ca: string,
   use: (call: Caller) => Promise<Result>,
 ): Promise<Result> {
-  const host = address.host.includes(':') ? `[${address.host}]` : address.host;
-  const client = new JoinClient(`${host}:${address.port}`, credentials.createSsl(Buffer.from(ca)), {
+  const client = new JoinClient(hostPort(address.host, address.port), credentials.createSsl(Buffer.from(ca)), {
     'grpc.ssl_target_name_override': 'balsa-control',
   });
   try {

@@ -1,4 +1,5 @@
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import { bracketHost } from '../../lib/host-port.ts';
 
 /** `my-name` -> `MY_NAME`, as in variables that describe services. */
 const variableName = (name: string): string => name.toUpperCase().replaceAll('-', '_');
@@ -9,7 +10,7 @@ const hasClusterIp = ({ spec }: Service): boolean =>
 function describe(service: Service, into: Map<string, string>): void {
   const prefix = variableName(service.metadata?.name ?? '');
   const ip = service.spec?.clusterIP ?? '';
-  const host = ip.includes(':') ? `[${ip}]` : ip;
+  const host = bracketHost(ip);
   const ports = service.spec?.ports ?? [];
   into.set(`${prefix}_SERVICE_HOST`, ip);
   into.set(`${prefix}_SERVICE_PORT`, String(ports[0]?.port ?? ''));

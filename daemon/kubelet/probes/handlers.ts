@@ -5,6 +5,7 @@ import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import type { Container, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { hostPort, unbracketHost } from '../../lib/host-port.ts';
 import { type ContainerRuntime, isRuntimeError } from '../runtime.ts';
 
 export interface Finding {
@@ -26,8 +27,6 @@ export function resolvePort(port: IntOrString, container: Container): number {
   if (Number.isInteger(number) && number > 0 && number < 65536) return number;
   throw new Error(`couldn't find port: "${port}" in container ${JSON.stringify(container.name)}`);
 }
-
-const hostPort = (host: string, port: number): string => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
 
 /** A system error in Go's words, which users search for. */
 function dialError(error: NodeJS.ErrnoException, address: string): string {
@@ -92,10 +91,7 @@ function get(url: URL, headers: Record<string, string>, timeoutMs: number): Prom
     }, timeoutMs);
     request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
-      const address = hostPort(
-        url.hostname.replace(/^\[|\]$/g, ''),
-        Number(url.port || (url.protocol === 'https:' ? 443 : 80)),
-      );
+      const address = hostPort(unbracketHost(url.hostname), Number(url.port || (url.protocol === 'https:' ? 443 : 80)));
       reject(new Error(`Get "${url.href}": ${dialError(error, address)}`));
     });
     request.end();

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { unbracketHost } from '../../lib/host-port.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { HttpError } from './http-error.ts';
@@ -64,7 +65,7 @@ export async function streamingUrl(context: KubeletContext, workers: PodWorkers,
  */
 export function passThrough(request: IncomingMessage, client: Duplex, head: Buffer, target: URL): Promise<void> {
   return new Promise((resolve, reject) => {
-    const upstream = connect({ host: target.hostname.replace(/^\[|\]$/g, ''), port: Number(target.port) });
+    const upstream = connect({ host: unbracketHost(target.hostname), port: Number(target.port) });
     const timer = setTimeout(
       () => upstream.destroy(new Error("the runtime's streaming server does not answer")),
       CONNECT_TIMEOUT_MS,

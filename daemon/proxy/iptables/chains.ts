@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { hostPort } from '../../lib/host-port.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 
@@ -203,7 +204,7 @@ class ChainWriter {
 
   #endpointChain(rule: ServicePortRule, name: string, { ip, port }: RuleEndpoint): string {
     const protocol = rule.protocol.toLowerCase();
-    const target = ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
+    const target = hostPort(ip, port);
     const chain = `KUBE-SEP-${hashOf(`${name}${protocol}${target}`)}`;
     const remember = rule.affinitySeconds > 0 ? `-m recent --name ${chain} --set ` : '';
     this.#nat.set(chain, [

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
+import { unbracketHost } from '../../lib/host-port.ts';
 
 export interface ClientTls {
   readonly ca: string;
@@ -14,7 +15,7 @@ export function secureChannel(
   hosts: readonly string[],
 ): { readonly channel: ChannelCredentials; readonly settings: ChannelOptions } {
   const [ca, key, cert] = [tls.ca, tls.key, tls.cert].map((pem) => (pem === undefined ? null : Buffer.from(pem)));
-  const addresses = hosts.map((host) => host.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''));
+  const addresses = hosts.map((host) => unbracketHost(host.replace(/:\d+$/, '')));
   if (addresses.some((address) => isIP(address) === 0)) {
     return { channel: credentials.createSsl(ca, key, cert), settings: {} };
   }

@@ -1,5 +1,6 @@
 import { isIP, connect as netConnect, type Socket } from 'node:net';
 import { connect as tlsConnect } from 'node:tls';
+import { unbracketHost } from '../../lib/host-port.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { errorCode } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
@@ -48,7 +49,7 @@ export class GrpcSession {
     this.#options = options;
     const { hostname, port } = new URL(options.url);
     // A URL has brackets around an IPv6 address; a socket's address has none.
-    this.#address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
+    this.#address = { host: unbracketHost(hostname), port: Number(port) };
   }
 
   upload(path: string): GrpcUpload {

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { parseExact, stringifyExact } from '../../../apimachinery/exact-json.ts';
 import type { WebhookClientConfig } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Service } from '../../../apimachinery/types/core-v1.ts';
+import { unbracketHost } from '../../../lib/host-port.ts';
 import { goNetworkError } from '../../http/network-error.ts';
 import type { Registry } from '../../registry/registry.ts';
 
@@ -56,7 +57,7 @@ export class WebhookClient {
   #target({ url, service }: WebhookClientConfig, query: string): Target {
     if (url !== undefined) {
       const parsed = new URL(url + query);
-      const host = parsed.hostname.replace(/^\[|\]$/g, '');
+      const host = unbracketHost(parsed.hostname);
       return { url: parsed, host, servername: isIP(host) === 0 ? host : '' };
     }
     if (service === undefined) throw new WebhookCallError('neither url nor service is given');
