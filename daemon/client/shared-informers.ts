@@ -2,6 +2,7 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
 import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
+import { backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { ApiClient } from './api-client.ts';
@@ -15,9 +16,8 @@ export interface SharedInformersOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Delay between failed attempts: doubles from the first to the last, each with up to as much again of jitter. */
-const firstDelayMs = 800;
-const lastDelayMs = 30_000;
+/** Delay between failed attempts: up to as much again is added as jitter. */
+const retryBackoff = { initialMs: 800, maxMs: 30_000 };
 /** A watch that ends sooner than this without having told anything counts as a failure. */
 const shortWatchMs = 1_000;
 const minWatchSeconds = 300;
@@ -204,7 +204,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   }
 
   async #backOff(): Promise<void> {
-    const delay = Math.min(firstDelayMs * 2 ** this.#failures, lastDelayMs) * (1 + this.#random());
+    const delay = backoffMs(this.#failures, retryBackoff) * (1 + this.#random());
     this.#failures++;
     const signal = this.#abort.signal;
     if (signal.aborted) {

@@ -1,6 +1,7 @@
 import { Counter, Gauge, Histogram } from 'prom-client';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
+import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
@@ -69,15 +70,14 @@ const workDuration = new Histogram({
 
 /** Keys handled in a row may not hold the event loop longer than this. */
 const sliceMs = 10;
-/** How long a key rests after the storage limit has refused its reconcile: doubles from the first to the last. */
-const pauseMs = { first: 1000, last: 15_000 };
+/** How long a key rests after the storage limit has refused its reconcile. */
+const storageFullBackoff = { initialMs: 1000, maxMs: 15_000 };
 
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
   readonly #logger: Logger | undefined;
   readonly #clock: Clock;
-  readonly #baseDelayMs: number;
-  readonly #maxDelayMs: number;
+  readonly #backoff: BackoffLimits;
   /** Keys to handle, in order, with the time they were added. */
   readonly #ready = new Map<string, number>();
   readonly #running = new Set<string>();
@@ -102,8 +102,7 @@ class KeyedWorkQueue implements WorkQueue {
     this.#name = name;
     this.#logger = options.logger;
     this.#clock = options.clock ?? systemClock;
-    this.#baseDelayMs = options.baseDelayMs ?? 5;
-    this.#maxDelayMs = options.maxDelayMs ?? 1_000_000;
+    this.#backoff = { initialMs: options.baseDelayMs ?? 5, maxMs: options.maxDelayMs ?? 1_000_000 };
   }
 
   get length(): number {
@@ -159,7 +158,7 @@ class KeyedWorkQueue implements WorkQueue {
       this.#putBack.add(key);
     }
     retries.labels(this.#name).inc();
-    this.addAfter(key, Math.min(this.#baseDelayMs * 2 ** failures, this.#maxDelayMs));
+    this.addAfter(key, backoffMs(failures, this.#backoff));
   }
 
   forget(key: string): void {
@@ -259,7 +258,7 @@ class KeyedWorkQueue implements WorkQueue {
     this.#failures.set(key, failures);
     this.#again.delete(key);
     retries.labels(this.#name).inc();
-    const cancel = this.#clock.after(Math.min(pauseMs.first * 2 ** (failures - 1), pauseMs.last), () => {
+    const cancel = this.#clock.after(backoffMs(failures - 1, storageFullBackoff), () => {
       this.#paused.delete(key);
       this.add(key);
     });

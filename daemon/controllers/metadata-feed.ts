@@ -1,12 +1,12 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { backoffMs } from '../lib/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
-const firstDelayMs = 1_000;
-const lastDelayMs = 60_000;
+const retryBackoff = { initialMs: 1_000, maxMs: 60_000 };
 
 export interface FeedHandler {
   onSeen(resource: Resource, object: KubernetesObject): void;
@@ -58,7 +58,7 @@ export class MetadataFeed {
         while (!signal.aborted) {
           const end = await this.#watch(version);
           if (end === undefined) break;
-          if (end === version) await this.#pause(firstDelayMs);
+          if (end === version) await this.#pause(retryBackoff.initialMs);
           version = end;
         }
       } catch (error) {
@@ -66,7 +66,7 @@ export class MetadataFeed {
         if (signal.aborted) return;
         const level = isApiError(error, 'NotFound') || isApiError(error, 'MethodNotAllowed') ? 'debug' : 'warn';
         this.#logger[level]({ resource: this.#resource.resource, err: error }, 'cannot follow resource; will retry');
-        await this.#pause(Math.min(firstDelayMs * 2 ** failures++, lastDelayMs));
+        await this.#pause(backoffMs(failures++, retryBackoff));
       }
     }
   }

@@ -3,6 +3,7 @@ import { Registry } from 'prom-client';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
+import { backoffMs } from '../lib/backoff.ts';
 import type { Logger } from '../lib/logger.ts';
 import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { addServiceAddress, keepServiceAddress } from '../netlink/service-address.ts';
@@ -37,7 +38,7 @@ export interface Dns {
 }
 
 const metricsPort = 9153;
-const longestRetry = 30_000;
+const retryBackoff = { initialMs: 250, maxMs: 30_000 };
 const registry = new Registry();
 let sharedMetrics: DnsMetrics | undefined;
 
@@ -68,12 +69,12 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
 
   const stopping = new AbortController();
   const retry = async <T>(what: string, attempt: () => Promise<T>): Promise<T | undefined> => {
-    for (let delay = 250; !stopping.signal.aborted; delay = Math.min(longestRetry, delay * 2)) {
+    for (let failures = 0; !stopping.signal.aborted; failures++) {
       try {
         return await attempt();
       } catch (error) {
         logger.warn({ err: error }, what);
-        await sleep(delay, undefined, { signal: stopping.signal }).catch(() => undefined);
+        await sleep(backoffMs(failures, retryBackoff), undefined, { signal: stopping.signal }).catch(() => undefined);
       }
     }
     return undefined;

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { backoffMs } from '../lib/backoff.ts';
 import type { Logger } from '../lib/logger.ts';
 import { assignSlots, type HaproxySettings, renderHaproxy, type Slots, slotsFor } from './haproxy-config.ts';
 import type { Endpoint, Routing } from './routing.ts';
@@ -28,7 +29,7 @@ export interface HaproxyOptions {
 
 type Assigned = ReadonlyMap<string, readonly (Endpoint | undefined)[]>;
 
-const backOff = { first: 500, most: 30_000 };
+const restartBackoff = { initialMs: 500, maxMs: 30_000 };
 const readyTimeoutMs = 15_000;
 const stopTimeoutMs = 2000;
 /** Who lived this long did not fail at once. */
@@ -198,7 +199,7 @@ export class Haproxy {
       if (this.#child !== child || this.#stopping) return;
       this.#child = undefined;
       if (Date.now() - started > soundAfterMs) this.#failures = 0;
-      const delay = Math.min(backOff.first * 2 ** this.#failures++, backOff.most);
+      const delay = backoffMs(this.#failures++, restartBackoff);
       logger.warn({ code, signal, said, delay }, 'HAProxy ended: starting it again');
       this.#options.onLost(delay);
     });

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../lib/backoff.ts';
 import type { Logger } from '../lib/logger.ts';
 import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
 import { removePodCgroup, removeTiers } from './container/cgroups.ts';
@@ -39,7 +40,7 @@ const MAX_SOCKET_PATH = 107;
 /** A cold start on a machine that is short of everything takes half a minute and more. */
 const READY_TIMEOUT_MS = 180_000;
 const STOP_TIMEOUT_MS = 10_000;
-const RESTART_BACK_OFF_MS = { first: 500, most: 30_000 };
+const RESTART_BACKOFF = { initialMs: 500, maxMs: 30_000 };
 
 /** The directory for sockets of the node whose data is in `dataDir`; differs per data directory, and is short. */
 export function containerdStateDir(dataDir: string, runDir: string): string {
@@ -156,7 +157,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   function lost(): void {
     pid = undefined;
     if (stopping) return;
-    const delay = Math.min(RESTART_BACK_OFF_MS.first * 2 ** failures++, RESTART_BACK_OFF_MS.most);
+    const delay = backoffMs(failures++, RESTART_BACKOFF);
     watching = setTimeout(() => {
       launch();
       void ready().then(

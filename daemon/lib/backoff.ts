@@ -1,5 +1,5 @@
 export interface BackoffLimits {
-  /** The first delay; greater than 0. */
+  /** The first delay. */
   readonly initialMs: number;
   readonly maxMs: number;
 }

@@ -1,3 +1,4 @@
+import { backoffMs } from './backoff.ts';
 import type { Logger } from './logger.ts';
 
 export interface SyncLoopOptions {
@@ -64,7 +65,8 @@ export class SyncLoop {
 
   #next(): void {
     const { minInterval, maxInterval } = this.#options;
-    if (this.#failures > 0) this.#schedule(Math.min(maxInterval, minInterval * 2 ** Math.min(this.#failures, 12)));
+    if (this.#failures > 0)
+      this.#schedule(backoffMs(Math.min(this.#failures, 12), { initialMs: minInterval, maxMs: maxInterval }));
     else this.#schedule(this.#requested ? minInterval : maxInterval);
   }
 }

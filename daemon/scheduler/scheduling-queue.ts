@@ -1,4 +1,5 @@
 import type { Pod } from '../apimachinery/types/core-v1.ts';
+import { backoffMs } from '../lib/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import { type ClusterEvent, type ClusterEventKind, clusterEventKinds } from './cluster-event.ts';
 import { Heap } from './heap.ts';
@@ -39,8 +40,7 @@ interface HeapItem {
   readonly at: number;
 }
 
-const firstBackoffMs = 1_000;
-const maxBackoffMs = 10_000;
+const podBackoff = { initialMs: 1_000, maxMs: 10_000 };
 /** An unschedulable pod is tried again after this long, whatever has or has not happened. */
 const leftoverMs = 300_000;
 const flushEveryMs = 30_000;
@@ -337,7 +337,7 @@ export class SchedulingQueue {
 }
 
 function backoffOf(attempts: number): number {
-  return Math.min(firstBackoffMs * 2 ** (attempts - 1), maxBackoffMs);
+  return backoffMs(attempts - 1, podBackoff);
 }
 
 function takeLive(heap: Heap<HeapItem>): Entry | undefined {

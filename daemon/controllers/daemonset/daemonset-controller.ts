@@ -8,6 +8,7 @@ import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { daemonsets, nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { backoffMs } from '../../lib/backoff.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { claimObjects } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
@@ -24,7 +25,7 @@ import { daemonPod, hashLabel, isUpdated, nodeFitness, targetNode } from './daem
 /** The most pods created or deleted for one set in one round. */
 const burstReplicas = 250;
 /** A node whose pods keep failing gets the next one after a while that doubles each time. */
-const failedPodBackoff = { firstMs: 1_000, maxMs: 15 * 60_000 };
+const failedPodBackoff = { initialMs: 1_000, maxMs: 15 * 60_000 };
 
 export function startDaemonSetController(context: ControllerContext, workers: number): void {
   new DaemonSetController(context, workers);
@@ -158,7 +159,7 @@ class DaemonSetController {
     }
     const recent = known !== undefined && now < known.until + 2 * failedPodBackoff.maxMs;
     const count = recent ? known.count + 1 : 1;
-    const wait = Math.min(failedPodBackoff.firstMs * 2 ** (count - 1), failedPodBackoff.maxMs);
+    const wait = backoffMs(count - 1, failedPodBackoff);
     this.#failures.set(name, { count, until: now + wait });
     return false;
   }

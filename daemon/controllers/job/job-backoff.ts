@@ -1,8 +1,8 @@
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { backoffMs } from '../../lib/backoff.ts';
 
-const firstBackoffMs = 10_000;
-const maxBackoffMs = 10 * 60_000;
+const failedPodBackoff = { initialMs: 10_000, maxMs: 10 * 60_000 };
 
 /** When a finished pod finished: its last container's end, or what comes closest to it. */
 export function finishedAt(pod: Pod): number | undefined {
@@ -32,6 +32,6 @@ export function remainingBackoffMs(failed: readonly Pod[], succeeded: readonly P
 /** The same for one index with `count` failures, the last at `lastFailure`. */
 export function remainingAfter(count: number, lastFailure: number, now: Date): number {
   if (count === 0) return 0;
-  const backoff = Math.min(firstBackoffMs * 2 ** (count - 1), maxBackoffMs);
+  const backoff = backoffMs(count - 1, failedPodBackoff);
   return Math.max(0, lastFailure + backoff - now.getTime());
 }
