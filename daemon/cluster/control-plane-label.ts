@@ -4,6 +4,7 @@ import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
 import type { Logger } from '../lib/logger.ts';
+import { Mutex } from '../lib/mutex.ts';
 
 /** By this `kubectl get nodes` names a node's role, and workloads choose servers. Kubelets may not set it (NodeRestriction). */
 const label = 'node-role.kubernetes.io/control-plane';
@@ -32,13 +33,13 @@ export function labelServers(options: {
       });
     }
   };
-  let settling: Promise<void> = Promise.resolve();
+  const settling = new Mutex();
   let isAsked = false;
   const settle = (): void => {
     if (isAsked) return;
     isAsked = true;
-    settling = settling
-      .then(() => {
+    settling
+      .run(() => {
         isAsked = false;
         return settleAll();
       })
@@ -51,7 +52,7 @@ export function labelServers(options: {
     async stop() {
       unsubscribe();
       clearInterval(timer);
-      await settling;
+      await settling.idle();
     },
   };
 }

@@ -6,6 +6,7 @@ import { leases } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Logger } from '../lib/logger.ts';
+import { Mutex } from '../lib/mutex.ts';
 
 /** The Leases that people and dashboards look at to see who leads, and whom the event of a change comes from. */
 const eventSources = { 'kube-controller-manager': 'kube-controller-manager', 'kube-scheduler': 'default-scheduler' };
@@ -42,10 +43,10 @@ export function showLeader(client: ApiClient, nodeName: string, logger: Logger):
     await client.update(leases, { ...known, spec: { ...before, ...mine, ...since } });
     if (isNew) tell(name, source);
   };
-  let writing: Promise<unknown> = Promise.resolve();
+  const writing = new Mutex();
   const renew = (): void => {
-    writing = writing
-      .then(() => Promise.all(Object.entries(eventSources).map(write)))
+    writing
+      .run(() => Promise.all(Object.entries(eventSources).map(write)))
       .catch((error: unknown) => logger.warn({ err: error }, 'cannot show who leads'));
   };
   renew();
@@ -54,7 +55,7 @@ export function showLeader(client: ApiClient, nodeName: string, logger: Logger):
   return {
     async stop() {
       clearInterval(timer);
-      await writing;
+      await writing.idle();
     },
   };
 }

@@ -3,6 +3,7 @@ import { parseQuantity, type Quantity, zeroQuantity } from '../../apimachinery/q
 import { hasPodResources, inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
+import { KeyedMutex } from '../../lib/mutex.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
@@ -25,18 +26,7 @@ const toBeStated = /^((requests|limits)\.)?(cpu|memory)$/;
  */
 export function resourceQuota(registry: () => Registry, self: WriteRequest): AdmissionPlugin {
   /** Writes of one namespace's quotas, one after the other: concurrent creates would only lose to each other. */
-  const turns = new Map<string, Promise<void>>();
-
-  async function inTurn(namespace: string, act: () => Promise<void>): Promise<void> {
-    const before = turns.get(namespace);
-    const mine = (before ?? Promise.resolve()).catch(() => undefined).then(act);
-    turns.set(namespace, mine);
-    try {
-      await mine;
-    } finally {
-      if (turns.get(namespace) === mine) turns.delete(namespace);
-    }
-  }
+  const quotaWrites = new KeyedMutex();
 
   return {
     name: 'ResourceQuota',
@@ -48,7 +38,7 @@ export function resourceQuota(registry: () => Registry, self: WriteRequest): Adm
       const quotas = registry().require('', 'v1', 'resourcequotas');
       const found = registry().hub.cacheOf(quotas).list(namespace);
       if (found.length === 0) return;
-      await inTurn(namespace, async () => {
+      await quotaWrites.run(namespace, async () => {
         const concerned = found.filter(({ object }) => concerns(request, object as ResourceQuota));
         // Where one of several refuses, none is to be charged.
         if (concerned.length > 1) {

@@ -2,6 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import type { Registry } from '../registry/registry.ts';
 import { clusterIpsOf } from '../resources/service-allocation.ts';
 import { selfWrite } from './bootstrap.ts';
@@ -33,7 +34,7 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
   const addresses = registry.hub.cacheOf(row);
   const services = registry.hub.cacheOf(registry.require('', 'v1', 'services'));
   let gathering: NodeJS.Timeout | undefined;
-  let settling = Promise.resolve();
+  const settling = new Mutex();
   let isStopped = false;
 
   const repair = async ({ current, wanted }: Repair): Promise<void> => {
@@ -62,7 +63,7 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
   };
   const look = (): void => {
     gathering ??= setTimeout(() => {
-      settling = settling.then(() => {
+      void settling.run(() => {
         // What changes from here on is seen by the next look.
         gathering = undefined;
         return settle();

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { Worker } from 'node:worker_threads';
+import { Mutex } from '../../lib/mutex.ts';
 import { startWorker } from '../../lib/worker-thread.ts';
 import { type ConvertedYaml, yamlToJson } from './yaml-to-json.ts';
 
@@ -11,15 +12,12 @@ const idleMs = 10_000;
 
 let worker: Worker | undefined;
 let idle: NodeJS.Timeout | undefined;
-let queue: Promise<unknown> = Promise.resolve();
+const conversions = new Mutex();
 
 /** As `yamlToJson`, while others are served. Long texts take turns; one that needs too much time or memory is refused. */
 export function convertYaml(text: string): ConvertedYaml | Promise<ConvertedYaml> {
   if (text.length <= longestInPlace) return yamlToJson(text);
-  const convert = () => inThread(text);
-  const converted = queue.then(convert, convert);
-  queue = converted;
-  return converted;
+  return conversions.run(() => inThread(text));
 }
 
 async function inThread(text: string): Promise<ConvertedYaml> {

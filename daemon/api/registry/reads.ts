@@ -1,3 +1,4 @@
+import { Mutex } from '../../lib/mutex.ts';
 import { inTurns } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
@@ -41,7 +42,7 @@ export class Reads {
   readonly #hub: WatchCaches;
   readonly #barrier: ReadBarrier;
   /** Lists of past revisions read the store one after the other: each holds a page of values while it does. */
-  #lastPastList: Promise<unknown> = Promise.resolve();
+  readonly #pastLists = new Mutex();
 
   constructor(store: Store, hub: WatchCaches, barrier: ReadBarrier) {
     this.#store = store;
@@ -160,9 +161,7 @@ export class Reads {
       return this.#page(selection, await this.#fromCache(cache, selection), revision, limit, token?.start ?? '');
     }
     try {
-      const page = this.#lastPastList.then(() => this.#listFromStore(cache, selection, revision, limit, token));
-      this.#lastPastList = page.then(ignore, ignore);
-      return await page;
+      return await this.#pastLists.run(() => this.#listFromStore(cache, selection, revision, limit, token));
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       if (error.code === 'compacted') {
@@ -217,7 +216,6 @@ export class Reads {
 }
 
 /** The caller of a list gets its result; the next list only waits for it. */
-function ignore(): void {}
 
 /** Fails with 500 when the selection may hold an object that cannot be read. */
 export function requireReadable(cache: ResourceCache, { namespace, name }: Selection): void {

@@ -5,6 +5,7 @@ import { Metadata } from '@grpc/grpc-js';
 import type { ConfirmStepResponse, JoinAgentResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { startPeriodicCheck } from '../../lib/periodic.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
@@ -125,12 +126,8 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     await confirmAt(options, current, step);
     stepDone = step;
   };
-  let renewing: Promise<void> = Promise.resolve();
-  const renew = (now: Date, step?: string): Promise<void> => {
-    const next = renewing.then(() => renewOnce(now, step));
-    renewing = next.catch(() => {});
-    return next;
-  };
+  const renewing = new Mutex();
+  const renew = (now: Date, step?: string): Promise<void> => renewing.run(() => renewOnce(now, step));
   /** Whether they are good; throws when no server will renew them. */
   const look = async (onWaiting?: Startup['onWaiting']): Promise<boolean> => {
     try {
@@ -168,7 +165,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     },
     async stop() {
       await looking.stop();
-      await renewing;
+      await renewing.idle();
     },
   };
 }

@@ -5,6 +5,7 @@ import { configmaps, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { LivePki } from './live-pki.ts';
@@ -116,10 +117,10 @@ export class RotationFollower {
       logger.info({ step }, 'the authorities are being replaced');
       await confirmStep(client, nodeName, step);
     };
-    let applying: Promise<void> = Promise.resolve();
+    const applying = new Mutex();
     const take = (secret: Secret): void => {
-      applying = applying
-        .then(() => apply(readRotation(secret)))
+      applying
+        .run(() => apply(readRotation(secret)))
         .catch((error: unknown) => logger.error({ err: error }, 'the authorities could not be replaced'));
     };
     const only = { namespace: rotationKey.namespace, fieldSelector: `metadata.name=${rotationKey.name}` };

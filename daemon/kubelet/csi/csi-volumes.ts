@@ -10,6 +10,7 @@ import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { KeyedMutex } from '../../lib/mutex.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
@@ -29,7 +30,6 @@ import {
 import { Capability, type CsiDriver } from './csi-driver.ts';
 import type { CsiDrivers } from './csi-drivers.ts';
 import { type CsiSource, capabilityOf, sourceOf } from './csi-source.ts';
-import { KeyLocks } from './key-locks.ts';
 import { podAttributes, tokenAttributes } from './pod-attributes.ts';
 import {
   type KeptVolume,
@@ -69,7 +69,7 @@ const keyOf = ({ driverName, volumeHandle }: VolumeData): string => attachedVolu
 export class CsiVolumes implements VolumePlugin {
   readonly name = pluginName;
   readonly #options: CsiVolumesOptions;
-  readonly #locks = new KeyLocks();
+  readonly #locks = new KeyedMutex();
   /** Volumes that this process has seen published, by their directory. */
   readonly #published = new Map<string, PublishedVolume>();
   /** Directories in which a volume may be mounted, but is not ready. */

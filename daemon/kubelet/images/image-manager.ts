@@ -1,6 +1,7 @@
 import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { BackOff } from '../back-off.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
@@ -71,13 +72,7 @@ export function createImageManager(
   const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
   const lastErrors = new Map<string, string>();
   /** Pulls run one after the other, as by default in the original: they share one disk and one line. */
-  let queue: Promise<unknown> = Promise.resolve();
-
-  function inTurn<T>(action: () => Promise<T>): Promise<T> {
-    const result = queue.then(action, action);
-    queue = result.catch(() => undefined);
-    return result;
-  }
+  const pulls = new Mutex();
 
   async function inspect(pod: Pod, container: Container, image: string): Promise<Image | undefined> {
     try {
@@ -146,7 +141,7 @@ export function createImageManager(
       );
     }
     const asked = Date.now();
-    return inTurn(async () => {
+    return pulls.run(async () => {
       const began = Date.now();
       events.container(pod, container, 'Normal', 'Pulling', `Pulling image ${quoted(image)}`);
       try {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Mutex } from '../../lib/mutex.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 
 /** The grant of an image that was pulled without credentials. */
@@ -26,7 +27,7 @@ export class PullRecords {
   readonly #directory: string;
   readonly #runtime: ContainerRuntime;
   #recovered = false;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(directory: string, runtime: ContainerRuntime) {
     this.#directory = directory;
@@ -63,13 +64,10 @@ export class PullRecords {
   }
 
   #locked<T>(work: () => Promise<T>): Promise<T> {
-    const run = async (): Promise<T> => {
+    return this.#mutex.run(async () => {
       if (!this.#recovered) await this.#recover();
       return work();
-    };
-    const result = this.#last.then(run, run);
-    this.#last = result;
-    return result;
+    });
   }
 
   /** Settles the pulls of an earlier process, and removes the records of images that are gone. */

@@ -4,6 +4,7 @@ import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.t
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import type { KubeletEvents } from '../events.ts';
 import { architecture } from './host-facts.ts';
 import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
@@ -35,7 +36,7 @@ export class NodeRegistration {
   #reportedAt = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
-  #current: Promise<void> = Promise.resolve();
+  readonly #reports = new Mutex();
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
@@ -66,7 +67,7 @@ export class NodeRegistration {
   async stop(): Promise<void> {
     this.#stopped = true;
     clearTimeout(this.#timer);
-    await this.#current;
+    await this.#reports.idle();
   }
 
   /** Something about the node changed: report it now. Resolves when that has been tried. */
@@ -87,13 +88,13 @@ export class NodeRegistration {
   }
 
   #run(): Promise<void> {
-    this.#current = this.#current
-      .then(() => this.#report())
-      .catch((err: unknown) => {
-        if (!this.#stopped) this.#options.logger.warn({ err }, "cannot write the node's status");
-      })
-      .then(() => this.#schedule());
-    return this.#current;
+    return this.#reports.run(() =>
+      this.#report()
+        .catch((err: unknown) => {
+          if (!this.#stopped) this.#options.logger.warn({ err }, "cannot write the node's status");
+        })
+        .then(() => this.#schedule()),
+    );
   }
 
   #standardLabels(): Record<string, string> {

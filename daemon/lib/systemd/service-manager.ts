@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Logger } from '../logger.ts';
+import { Mutex } from '../mutex.ts';
 
 /** What systemd is told of this process, in the protocol of sd_notify(3). Without systemd every call does nothing. */
 export interface ServiceManager {
@@ -42,10 +43,10 @@ export function connectServiceManager(
   if (socket === undefined || socket === '') return { status() {}, ready() {}, stopping() {} };
 
   // One after the other: STOPPING must not overtake READY.
-  let last: Promise<void> = Promise.resolve();
+  const sending = new Mutex();
   const notify = (...lines: string[]): void => {
-    last = last
-      .then(() => send(socket, lines))
+    sending
+      .run(() => send(socket, lines))
       .catch((error: unknown) => logger.warn({ err: error, lines }, 'the service manager could not be told'));
   };
   if (watchdogMicroseconds > 0 && (watchdogPid === undefined || Number(watchdogPid) === process.pid))

@@ -30,6 +30,7 @@ import {
   AuthUserRevokeRoleRequest,
   AuthUserRevokeRoleResponse,
 } from '../../../proto/generated/etcd/messages.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import type { UnaryMethod } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import type { AuthGate } from './auth-gate.ts';
@@ -67,7 +68,7 @@ export function authMethods(store: EmbeddedStore, gate: AuthGate): ServiceMethod
       gate.admin(caller);
       return method(request, caller);
     };
-  let last: Promise<unknown> = Promise.resolve();
+  const changing = new Mutex();
   /** The same for changes, one after the other: each follows from the records before it. */
   const change = (method: (request: Buffer, write: Write) => Promise<Uint8Array>): UnaryMethod => {
     const tried: UnaryMethod = async (request, caller) => {
@@ -82,13 +83,7 @@ export function authMethods(store: EmbeddedStore, gate: AuthGate): ServiceMethod
         throw error;
       }
     };
-    return (request, caller) => {
-      const done = last.then(() => tried(request, caller));
-      last = done.catch(() => {
-        // Its caller is told.
-      });
-      return done;
-    };
+    return (request, caller) => changing.run(() => tried(request, caller));
   };
   return {
     unary: {
