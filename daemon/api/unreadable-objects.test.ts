@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { controllerRows } from '../controllers/controller-table.ts';
 import { startControllers } from '../controllers/controllers.ts';
 import { createLogger } from '../lib/logger.ts';
+import { until } from '../lib/testing/eventually.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';
 import { MemoryStore } from '../store/testing/memory-store.ts';
@@ -17,10 +17,6 @@ import { startTestingServer } from './testing/server.ts';
 const logger = createLogger('test', 'silent');
 const admin = { name: 'test', groups: ['system:masters'] };
 const inDefault = '/api/v1/namespaces/default';
-
-async function until(condition: () => unknown): Promise<void> {
-  while (!(await condition())) await delay(20);
-}
 
 function encrypting(t: Test, resource: string): string {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-unreadable-'));
@@ -116,8 +112,8 @@ t.test('a key that comes back is used without a restart', async (t) => {
   await informers.start();
   t.equal(lister.size, 0);
   opened = Buffer.from('{"kind":"Secret","apiVersion":"v1","metadata":{"name":"a","namespace":"default"}}');
-  await until(() => lister.size === 1);
-  await until(async () => (await http.get('/readyz')).code === 200);
+  await until(() => lister.size === 1, 20);
+  await until(async () => (await http.get('/readyz')).code === 200, 20);
   t.equal((await http.get(`${inDefault}/secrets/a`)).code, 200);
 });
 
@@ -154,24 +150,24 @@ t.test('damage under a running server deletes nothing', async (t) => {
   await http.send('DELETE', `${inApp}/configmaps/parent`, { propagationPolicy: 'Orphan' });
   // The collector has had its turn when it has removed an object whose owner is really absent.
   await http.post(`${inApp}/configmaps`, owned('garbage', 'Secret', { name: 'absent', uid: 'absent' }));
-  await until(async () => (await http.get(`${inApp}/configmaps/garbage`)).code === 404);
+  await until(async () => (await http.get(`${inApp}/configmaps/garbage`)).code === 404, 20);
   const names = async () =>
     (await client.list(configmaps, { namespace: 'app' })).items.map(({ metadata }) => metadata.name);
   t.same(await names(), ['after', 'before', 'parent'], 'the unreadable Secret may be a dependent to be orphaned');
   t.ok(known.get('app/owner'), 'an informer keeps the last state');
 
   await http.delete(inApp);
-  await until(async () => JSON.stringify((await http.get(inApp)).body.status).includes('cannot be decoded'));
+  await until(async () => JSON.stringify((await http.get(inApp)).body.status).includes('cannot be decoded'), 20);
   t.equal((await http.get(`${inApp}/secrets/owner`)).code, 500, 'the namespace waits for it');
   await http.delete(`${inApp}/secrets/owner`);
-  await until(async () => (await http.get(inApp)).code === 404);
+  await until(async () => (await http.get(inApp)).code === 404, 20);
   t.notOk(known.get('app/owner'));
 
   await damage('validatingwebhookconfigurations/guard');
   await damage('apiextensions.k8s.io/customresourcedefinitions/boxes.example.com');
-  await until(async () => (await http.get('/apis/example.com/v1/boxes')).code === 500);
+  await until(async () => (await http.get('/apis/example.com/v1/boxes')).code === 500, 20);
   const create = async () => (await http.post(`${inDefault}/configmaps`, { metadata: { name: 'a' } })).code;
   t.equal(await create(), 500, 'an unreadable webhook configuration lets nothing through');
   await http.delete('/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/guard');
-  await until(async () => (await create()) === 201);
+  await until(async () => (await create()) === 201, 20);
 });

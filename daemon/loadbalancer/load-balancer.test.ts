@@ -7,6 +7,7 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { AddressPool } from '../lib/address-pool.ts';
 import { createLogger } from '../lib/logger.ts';
+import { until } from '../lib/testing/eventually.ts';
 import { announcingNode, candidatesFor, eligibleNodes } from './announcing-node.ts';
 import { addressesOf } from './load-balancer-class.ts';
 import { startLoadBalancerController } from './load-balancer-controller.ts';
@@ -92,7 +93,7 @@ async function started(...seed: Service[]) {
   const get = (name: string): Promise<Service> => client.get(services, { namespace: 'x', name });
   /** Waits until the Service has these addresses; tap's own timeout ends a wait in vain. */
   const has = async (name: string, ...addresses: string[]): Promise<void> => {
-    while (addressesOf(await get(name)).join() !== addresses.join()) await delay(5);
+    await until(async () => addressesOf(await get(name)).join() === addresses.join(), 5);
   };
   const said = async (reason: string): Promise<string> => {
     for (;;) {

@@ -4,6 +4,7 @@ import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { NetworkPolicySpec } from '../../daemon/apimachinery/types/networking-v1.ts';
 import { namespaces, networkpolicies, pods } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
+import { lastAnswer } from '../../daemon/lib/testing/eventually.ts';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { removeNetworkPolicy, startNetworkPolicy } from '../../daemon/network/policy/network-policy.ts';
 import { NftablesBackend } from '../../daemon/proxy/nftables/nftables-backend.ts';
@@ -73,15 +74,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
   };
   const clear = () => client.deleteCollection(networkpolicies, {});
   /** Asks until the answer is as wanted: changes take their way through informers. */
-  const eventually = async <T>(ask: () => Promise<T>, wanted: T): Promise<T> => {
-    const deadline = Date.now() + 5000;
-    for (;;) {
-      const answer = await ask();
-      if (JSON.stringify(answer) === JSON.stringify(wanted) || Date.now() > deadline) return answer;
-    }
-  };
+  const settled = <T>(ask: () => Promise<T>, wanted: T): Promise<T> =>
+    lastAnswer(ask, (answer) => JSON.stringify(answer) === JSON.stringify(wanted));
   const expectReaching = async (t: Pick<typeof import('tap').t, 'same'>, wanted: string[], port = 8080, ip?: string) =>
-    t.same(await eventually(() => reaching(port, ip), wanted), wanted);
+    t.same(await settled(() => reaching(port, ip), wanted), wanted);
   // The client outside knows no way to the pods but by the node.
   run('ip', '-n', 'bn-outside', 'route', 'add', '10.244.0.0/16', 'via', nodeIp);
   run('ip', '-n', 'bn-outside', '-6', 'route', 'add', 'fd00:10:244::/56', 'via', '2001:db8::1');
@@ -176,12 +172,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const toClients = { podSelector: { matchLabels: { app: 'client' } } };
     await isolate({ podSelector: webPods, policyTypes: ['Egress'], egress: [{ to: [toClients] }] });
     const wanted = ['pod0', 'pod1', '', 'pod0'];
-    t.same(await eventually(reached, wanted), wanted);
+    t.same(await settled(reached, wanted), wanted);
     await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside']);
     await clear();
     await isolate({ podSelector: webPods, policyTypes: ['Egress'] });
     const alone = ['pod0', '', '', 'pod0'];
-    t.same(await eventually(reached, alone), alone);
+    t.same(await settled(reached, alone), alone);
     await clear();
     await backend.cleanup();
   });

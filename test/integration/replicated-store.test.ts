@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
+import { until } from '../../daemon/lib/testing/eventually.ts';
 import {
   type EmbeddedStoreOptions,
   type RunningStore,
@@ -121,7 +122,7 @@ class TestCluster {
   }
 
   async leader(): Promise<EmbeddedStore> {
-    return eventually(() => this.running().find((store) => store.isLeader()));
+    return until(() => this.running().find((store) => store.isLeader()));
   }
 
   async stop(): Promise<void> {
@@ -130,18 +131,9 @@ class TestCluster {
   }
 }
 
-/** Waits until it is so; the test's own time limit is the limit. */
-async function eventually<T>(condition: () => T | undefined | false | Promise<T | undefined | false>): Promise<T> {
-  for (;;) {
-    const result = await condition();
-    if (result !== undefined && result !== false) return result;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
-
 /** Tries again while the cluster has no leader to do it. */
 async function retried<T>(attempt: () => Promise<T>): Promise<T> {
-  return eventually(async () => {
+  return until(async () => {
     try {
       return { value: await attempt() };
     } catch {
@@ -152,7 +144,7 @@ async function retried<T>(attempt: () => Promise<T>): Promise<T> {
 
 async function sameEverywhere(stores: readonly EmbeddedStore[]): Promise<number> {
   const newest = Math.max(...stores.map((store) => store.native.state().revision));
-  await eventually(() => stores.every((store) => store.native.state().revision >= newest));
+  await until(() => stores.every((store) => store.native.state().revision >= newest));
   const hashes = await Promise.all(stores.map(async (store) => (await store.native.hashKv(newest)).hash));
   return new Set(hashes).size;
 }
@@ -185,7 +177,7 @@ t.test('any member takes writes and reads, and all end up the same', async (t) =
   const { ttl } = await follower.leaseTimeToLive(id, false);
   t.ok(ttl > 50 && ttl <= 60, 'the leader’s time');
   t.equal((await retried(async () => follower.members())).length, 3);
-  await eventually(async () => (await follower.members()).every((member) => member.name !== ''));
+  await until(async () => (await follower.members()).every((member) => member.name !== ''));
 });
 
 t.test('what is granted at several members at once is all granted', async (t) => {
@@ -232,7 +224,7 @@ t.test('nothing acknowledged is lost when leaders fail, one after the other', as
   });
   for (let round = 0; round < 4; round++) {
     const before = acknowledged.size;
-    await eventually(() => acknowledged.size > before + 200);
+    await until(() => acknowledged.size > before + 200);
     const leader = await cluster.leader();
     const failing = cluster.members.find(({ running }) => running?.store === leader)!;
     await cluster.stopMember(failing);
@@ -275,12 +267,12 @@ t.test('a member that holds other data than the rest is found, and then nothing 
   await retried(async () => (await cluster.leader()).put({ key, value }));
   const follower = cluster.members.find(({ running }) => running?.store.isLeader() === false)!;
   const { memberId } = follower.running!;
-  await eventually(async () => (await follower.running!.store.range({ key, serializable: true })).count === 1);
+  await until(async () => (await follower.running!.store.range({ key, serializable: true })).count === 1);
   await cluster.stopMember(follower);
   await falsify(follower.options.dataDir);
   await cluster.startMember(follower);
   const alarms = () => cluster.running().flatMap((store) => store.native.alarms());
-  await eventually(() => alarms().length >= 3);
+  await until(() => alarms().length >= 3);
   for (const alarm of alarms()) t.same(alarm, { memberId, alarm: 'corrupt' });
   const sound = cluster.running().find((store) => store.memberId !== memberId)!;
   await t.rejects(sound.put({ key, value }), { code: 'corrupt', message: 'etcdserver: corrupt cluster' });
@@ -301,10 +293,10 @@ t.test('members come and go', async (t) => {
 
   const learner = await cluster.join('learner', true);
   const learnerStore = learner.running!.store as EmbeddedStore;
-  await eventually(() => learnerStore.native.state().revision === first.native.state().revision);
+  await until(() => learnerStore.native.state().revision === first.native.state().revision);
   t.ok(learnerStore.native.logState().compactedIndex > 0, 'it came by snapshot');
-  await eventually(async () => (await learnerStore.status()).isLearner);
-  await eventually(() => learnerStore.thread.state?.config.learners.length === 1);
+  await until(async () => (await learnerStore.status()).isLearner);
+  await until(() => learnerStore.thread.state?.config.learners.length === 1);
   const calls = etcdMethods(learnerStore);
   const ask = async (path: string, request: Uint8Array) => {
     const method = calls.get(path);
@@ -315,10 +307,10 @@ t.test('members come and go', async (t) => {
   await t.rejects(ask('/etcdserverpb.KV/Range', encodeRange(everything)), refused, 'clients are to ask a voter');
   await t.resolves(ask('/etcdserverpb.KV/Range', encodeRange({ ...everything, serializable: true })));
   await t.resolves(ask('/etcdserverpb.Maintenance/Status', Buffer.alloc(0)));
-  await eventually(async () => (await first.members()).some((member) => member.name === 'learner'));
+  await until(async () => (await first.members()).some((member) => member.name === 'learner'));
   await put(first, 30_000, 100);
   await retried(() => learnerStore.membership.promote(learnerStore.memberId));
-  await eventually(async () => (await first.members()).every((member) => !member.isLearner));
+  await until(async () => (await first.members()).every((member) => !member.isLearner));
   t.equal((await first.status()).errors.length, 0);
 
   const third = await cluster.join('third', false);
@@ -327,15 +319,15 @@ t.test('members come and go', async (t) => {
   t.equal(await sameEverywhere(cluster.running()), 1);
 
   // The leader itself goes.
-  await eventually(async () => (await first.members()).every((member) => member.name !== ''));
+  await until(async () => (await first.members()).every((member) => member.name !== ''));
   const leader = await cluster.leader();
   await leader.membership.remove(leader.memberId);
   const rest = cluster.running().filter((store) => store !== leader);
-  const next = await eventually(() => rest.find((store) => store.isLeader()));
+  const next = await until(() => rest.find((store) => store.isLeader()));
   await retried(() => next.put({ key: Buffer.from('after'), value }));
   t.equal((await next.members()).length, 2);
   t.equal(await sameEverywhere(rest), 1);
   await next.moveLeader(Number(rest.find((store) => store !== next)!.memberId));
-  await eventually(() => rest.find((store) => store !== next && store.isLeader()));
+  await until(() => rest.find((store) => store !== next && store.isLeader()));
   t.pass('leadership was handed over');
 });

@@ -6,6 +6,7 @@ import t from 'tap';
 import { endpointslices, namespaces, nodes, services } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { startDns } from '../../daemon/dns/dns.ts';
+import { lastAnswer } from '../../daemon/lib/testing/eventually.ts';
 import { removeNetwork } from '../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../daemon/proxy/proxy.ts';
 import { type ServiceFixture, serviceOf, sliceOf } from './network-lab/fixtures.ts';
@@ -27,15 +28,6 @@ async function lookUp(namespace: string, name: string, type = 'a'): Promise<stri
 async function get(url: string): Promise<{ status: number; body: string }> {
   const response = await fetch(url);
   return { status: response.status, body: await response.text() };
-}
-
-/** Asks until the answer is as wanted: changes take their way through informers. */
-async function eventually<T>(ask: () => Promise<T>, wanted: (answer: T) => boolean): Promise<T> {
-  const deadline = Date.now() + 5000;
-  for (;;) {
-    const answer = await ask();
-    if (wanted(answer) || Date.now() > deadline) return answer;
-  }
 }
 
 if (inPrivateNetwork(t, import.meta.url)) {
@@ -82,7 +74,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await t.test('a Service in the API is served, and follows its endpoints', async (t) => {
     t.same(await lab.pods[2]!.whoAnswers('10.96.1.1', 80), ['pod0', 'pod1']);
     await client.update(endpointslices, { ...slice, endpoints: sliceOf({ ...web, pods: [2] }).endpoints! });
-    const names = await eventually(
+    const names = await lastAnswer(
       () => lab.node.whoAnswers('10.96.1.1', 80, 8),
       (answer) => answer.join() === 'pod2',
     );
@@ -103,7 +95,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const node = await client.get(nodes, { name: 'node0' });
     const taint = { key: 'ToBeDeletedByClusterAutoscaler', effect: 'NoSchedule' };
     await client.update(nodes, { ...node, spec: { taints: [taint] } });
-    const leaving = await eventually(
+    const leaving = await lastAnswer(
       () => get('http://127.0.0.1:10256/healthz'),
       (answer) => answer.status === 503,
     );
@@ -124,7 +116,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.ok((await lab.pods[0]!.request(dnsIp, 53, { timeout: 200 })).error !== 'ECONNREFUSED', 'TCP is open');
     await client.delete(services, { namespace: 'default', name: 'web' });
     t.match(
-      await eventually(
+      await lastAnswer(
         () => lookUp('', 'web.default.svc.cluster.local'),
         (answer) => answer.includes('NXDOMAIN'),
       ),
@@ -160,13 +152,13 @@ if (inPrivateNetwork(t, import.meta.url)) {
       endpointslices,
       sliceOf({ ...web, name: 'again', spec: { clusterIP: '10.96.1.2' }, pods: [1] }),
     );
-    await eventually(
+    await lastAnswer(
       () => lab.node.whoAnswers('10.96.1.2', 80, 1, { timeout: 200 }),
       (answer) => answer.join() === 'pod1',
     );
     run('nft', 'flush', 'ruleset');
     await client.create(services, serviceOf({ ...web, name: 'third', spec: { clusterIP: '10.96.1.3' } }));
-    const names = await eventually(
+    const names = await lastAnswer(
       () => lab.node.whoAnswers('10.96.1.2', 80, 1, { timeout: 200 }),
       (answer) => answer.join() === 'pod1',
     );

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { isDiskFull } from '../../daemon/lib/replace-file.ts';
+import { until } from '../../daemon/lib/testing/eventually.ts';
 import { type RunningStore, startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 import { openStore } from '../../daemon/store/embedded/native.ts';
 
@@ -18,10 +18,6 @@ const logger = createLogger('test', 'silent');
 const full = { code: 'no_space', message: /disk is full/ };
 const large = randomBytes(256 * 1024);
 const small = Buffer.from('small');
-
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await sleep(20);
-}
 
 function untilFull(write: (count: number) => void): void {
   try {
@@ -116,7 +112,7 @@ for (const fill of ['fillBytes', 'fillInodes'] as const) {
     const acknowledged = await putUntilRefused(member);
     // What was set aside for the refused writes is still there.
     for (let count = 0; await succeeds(put(member, `last${count}`, large)); count++) acknowledged.push(`last${count}`);
-    await until(async () => (await isFull(member)) || !(await put(member, 'updated', large.subarray(0, 60_000))));
+    await until(async () => (await isFull(member)) || !(await put(member, 'updated', large.subarray(0, 60_000))), 20);
     await t.rejects(put(member, 'new'), full);
     await t.rejects(put(member, 'updated', large), full);
     const putInTxn = (key: string) =>
@@ -134,7 +130,7 @@ for (const fill of ['fillBytes', 'fillInodes'] as const) {
     t.match(await member.store.deleteRange({ key: Buffer.from('deleted') }), { deleted: 1 }, 'deletes outlast updates');
 
     await disk.free();
-    await until(async () => !(await isFull(member)));
+    await until(async () => !(await isFull(member)), 20);
     await put(member, 'new', large);
     t.same(await keysOf(member), [...acknowledged, '/registry/events/a', 'new', 'updated'].sort());
   });
@@ -153,7 +149,7 @@ t.test('the store starts again and again while a writer keeps the disk full', as
     t.same(await keysOf(member), acknowledged);
   }
   await disk.free();
-  await until(async () => !(await isFull(member)));
+  await until(async () => !(await isFull(member)), 20);
   await put(member, 'new');
   await member.stop();
   member = await startOn(disk);
@@ -170,7 +166,7 @@ t.test('the store itself fills the disk', async (t) => {
   member = await startOn(disk);
   t.same(await keysOf(member), acknowledged);
   execFileSync('mount', ['-o', 'remount,size=512m', disk.path]);
-  await until(() => succeeds(put(member, 'new', large)));
+  await until(() => succeeds(put(member, 'new', large)), 20);
   await member.stop();
 });
 
@@ -181,17 +177,17 @@ t.test('a flush waits for room, and does not keep the store from closing', async
   await store.appendLog(entry(1));
   disk.fillBytes();
   const flushed = store.flush();
-  await until(() => store.makeRoom(0) !== Number.POSITIVE_INFINITY);
+  await until(() => store.makeRoom(0) !== Number.POSITIVE_INFINITY, 20);
   await store.appendLog(entry(2));
   await t.rejects(store.defragment(), full);
   await disk.free();
   await flushed;
 
-  await until(() => store.makeRoom(0) === Number.POSITIVE_INFINITY);
+  await until(() => store.makeRoom(0) === Number.POSITIVE_INFINITY, 20);
   for (let index = 3; index <= 60; index++) await store.appendLog(entry(index));
   disk.fillBytes();
   const interrupted = store.flush();
-  await until(() => store.makeRoom(0) !== Number.POSITIVE_INFINITY);
+  await until(() => store.makeRoom(0) !== Number.POSITIVE_INFINITY, 20);
   store.close();
   await t.rejects(interrupted, /No space left/);
   store = openStore(disk.store);

@@ -1,9 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { startControllers } from '../../controllers/controllers.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { until } from '../../lib/testing/eventually.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 import { serviceAccountIdentity } from './service-account-token.ts';
@@ -34,12 +34,11 @@ t.teardown(async () => {
 const secrets = '/api/v1/namespaces/default/secrets';
 const accounts = '/api/v1/namespaces/default/serviceaccounts';
 
-async function until(path: string, holds: (answer: Answer) => unknown): Promise<Answer['body']> {
-  for (; ; await sleep(10)) {
+const bodyWhen = (path: string, holds: (answer: Answer) => unknown): Promise<Answer['body']> =>
+  until(async () => {
     const answer = await admin.get(path);
-    if (holds(answer)) return answer.body;
-  }
-}
+    return Boolean(holds(answer)) && answer.body;
+  });
 
 const isGone = ({ code }: Answer) => code === 404;
 const change = (path: string, patch: object) =>
@@ -54,7 +53,7 @@ const askFor = (name: string, account: string, annotations = {}) =>
 async function tokenOf(name: string): Promise<string> {
   await admin.post(accounts, { metadata: { name }, secrets: [{ name }] });
   await askFor(name, name);
-  return atob((await until(`${secrets}/${name}`, ({ body }) => body.data)).data.token);
+  return atob((await bodyWhen(`${secrets}/${name}`, ({ body }) => body.data)).data.token);
 }
 
 async function whoIs(token: string, audiences: string[] = []): Promise<string | undefined> {
@@ -68,7 +67,7 @@ t.test('a Secret gets a token, which counts until the Secret is deleted', async 
   const token = await tokenOf('a');
   t.equal(await whoIs(token), 'system:serviceaccount:default:a');
   t.equal(await whoIs(token, ['vault']), undefined, 'for this API alone');
-  t.match(await until(`${secrets}/a`, ({ body }) => body.metadata.labels), {
+  t.match(await bodyWhen(`${secrets}/a`, ({ body }) => body.metadata.labels), {
     metadata: {
       labels: { 'kubernetes.io/legacy-token-last-used': /^\d{4}-\d\d-\d\d$/ },
       annotations: { 'kubernetes.io/service-account.uid': (await admin.get(`${accounts}/a`)).body.metadata.uid },
@@ -77,7 +76,7 @@ t.test('a Secret gets a token, which counts until the Secret is deleted', async 
   });
   await admin.delete(`${secrets}/a`);
   t.equal(await whoIs(token), undefined);
-  await until(`${accounts}/a`, ({ body }) => body.secrets === undefined);
+  await bodyWhen(`${accounts}/a`, ({ body }) => body.secrets === undefined);
 });
 
 t.test('a token must be signed, be the one that is kept, and not be marked', async (t) => {
@@ -95,10 +94,10 @@ t.test('Secrets go with their account, and so do those that never had one', asyn
   const token = await tokenOf('c');
   await askFor('orphan', 'none');
   await askFor('former', 'c', { 'kubernetes.io/service-account.uid': 'other' });
-  for (const name of ['orphan', 'former']) await until(`${secrets}/${name}`, isGone);
+  for (const name of ['orphan', 'former']) await bodyWhen(`${secrets}/${name}`, isGone);
   await admin.delete(`${accounts}/c`);
   t.equal(await whoIs(token), undefined);
-  await until(`${secrets}/c`, isGone);
+  await bodyWhen(`${secrets}/c`, isGone);
 });
 
 t.test('a finalizer keeps no token alive: a bound one has a minute more', async (t) => {

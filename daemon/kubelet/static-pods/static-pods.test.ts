@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { pino } from 'pino';
 import t from 'tap';
 import { completePod, decodePod } from '../../api/resources/complete-pod.ts';
@@ -10,6 +9,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { until } from '../../lib/testing/eventually.ts';
 import { startKubelet } from '../kubelet.ts';
 import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { readManifest } from './manifest.ts';
@@ -102,14 +102,14 @@ t.test('a restart with manifests that cannot be read leaves their pods running',
   };
   const running = async () => (await runtime.listContainers({ state: { state: 1 } })).map(({ id }) => id);
   const first = await start('real');
-  while ((await running()).length === 0) await delay(10);
+  await until(async () => (await running()).length > 0);
   await first.stop();
   const before = await running();
   // A link to itself: ELOOP. Stopping waits for the steps that the start has begun.
   await (await start('manifests')).stop();
   t.same(await running(), before);
   const third = await start('nowhere');
-  while ((await running()).length > 0) await delay(10);
+  await until(async () => (await running()).length === 0);
   await third.stop();
 });
 
@@ -120,14 +120,6 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
   writeFileSync(join(directory, 'web.yaml'), manifest('app:v1'));
   const client = new FakeClient();
   const runtime = new HollowRuntime({ images: ['app:v1', 'app:v2'] });
-  /** tap's own timeout ends a wait in vain. */
-  const until = async <T>(look: () => T | undefined | Promise<T | undefined>): Promise<T> => {
-    for (;;) {
-      const found = await look();
-      if (found !== undefined && found !== false) return found;
-      await delay(5);
-    }
-  };
   const mirror = (accept: (pod: Pod) => boolean): Promise<Pod> =>
     until(async () => {
       const { items } = await client.list(pods, {});

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 
@@ -334,25 +335,7 @@ export function createTestNode(t: Teardown, ...flags: string[]): TestNode {
   return node;
 }
 
-/** Asks again until `check` yields something; throws with its last word after the timeout. */
-export async function eventually<T>(
-  what: string,
-  check: () => Promise<T | undefined | false>,
-  timeoutMs = 60_000,
-): Promise<T> {
-  const end = Date.now() + timeoutMs;
-  let last: unknown;
-  while (Date.now() < end) {
-    try {
-      const value = await check();
-      if (value !== undefined && value !== false) return value;
-    } catch (error) {
-      last = error;
-    }
-    await delay(200);
-  }
-  throw new Error(`not within ${timeoutMs} ms: ${what}${last instanceof Error ? `\n${last.message}` : ''}`);
-}
+export { eventually };
 
 /** Makes sure that what kubectl needs is there before a test spends minutes. */
 export function requireRoot(): void {
