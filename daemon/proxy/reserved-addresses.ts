@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 import type { Config } from '../config/config.ts';
-import { formatIp, IpRange, parseIp } from '../lib/ip-range.ts';
+import { formatIp, IpRange, parseIp } from '../lib/ip.ts';
 import { vxlanPort } from '../netlink/vxlan.ts';
 import type { ServicePortRule } from './service-rules.ts';
 

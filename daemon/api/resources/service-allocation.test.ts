@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import type { Service, ServiceSpec } from '../../apimachinery/types/core-v1.ts';
-import { formatIp, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, parseIp } from '../../lib/ip.ts';
 import { defaultService } from './defaults/service.ts';
 import { ServiceAllocator } from './service-allocation.ts';
 import { prepareServiceForCreate } from './service-strategy.ts';

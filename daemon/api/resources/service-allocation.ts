@@ -1,5 +1,5 @@
 import type { Service } from '../../apimachinery/types/core-v1.ts';
-import { formatIp, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, parseIp } from '../../lib/ip.ts';
 import { validateServiceFamilies } from '../validation/core/service.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
 import type { FieldError } from './resource-row.ts';

@@ -1,4 +1,4 @@
-import { formatIp, IpRange, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, IpRange, parseIp } from '../../lib/ip.ts';
 
 /** The largest number of addresses handed out from one range: what Kubernetes does with huge IPv6 ranges. */
 const mostAddresses = 1n << 16n;

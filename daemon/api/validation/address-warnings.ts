@@ -1,6 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { PodStatus, ServiceStatus } from '../../apimachinery/types/core-v1.ts';
-import { formatIp, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, parseIp } from '../../lib/ip.ts';
 import { canonicalCidr, cidrErrors } from './addresses.ts';
 
 /** Of an IPv6 range that has a shorter text. */

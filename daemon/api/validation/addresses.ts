@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { formatIp, IpRange, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, IpRange, parseIp } from '../../lib/ip.ts';
 import { cidrMessage, ipMessage } from './names.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
-import { formatIp, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, parseIp } from '../../lib/ip.ts';
 import { ipErrors } from './addresses.ts';
 import * as policies from './admissionregistration/admission-policies.ts';
 import * as webhooks from './admissionregistration/webhooks.ts';

@@ -1,4 +1,4 @@
-import { formatIp, parseIp } from '../../lib/ip-range.ts';
+import { formatIp, parseIp } from '../../lib/ip.ts';
 
 /** A pod network cut into equal blocks, one per node. Addresses are integers, so both IP families are alike. */
 export class CidrSet {

@@ -3,7 +3,7 @@ import { findCondition, withCondition } from '../../apimachinery/conditions.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { IPAddress, ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
 import { ipaddresses, servicecidrs } from '../../apimachinery/types/resources.ts';
-import { IpRange, parseIp } from '../../lib/ip-range.ts';
+import { IpRange, parseIp } from '../../lib/ip.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 

@@ -1,4 +1,4 @@
-import { formatIp, type IpNumber, IpRange, parseIp } from '../../../lib/ip-range.ts';
+import { formatIp, type IpNumber, IpRange, parseIp } from '../../../lib/ip.ts';
 import { goQuoted } from '../../codec/go-value.ts';
 import { reading } from '../cost.ts';
 import { CelRuntimeError, fail } from '../errors.ts';

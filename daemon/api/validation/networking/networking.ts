@@ -5,7 +5,7 @@ import type {
   NetworkPolicyPort,
   ServiceCIDR,
 } from '../../../apimachinery/types/networking-v1.ts';
-import { IpRange } from '../../../lib/ip-range.ts';
+import { IpRange } from '../../../lib/ip.ts';
 import { canonicalCidr, cidrErrors } from '../addresses.ts';
 import { validateImmutable } from '../apps/workloads.ts';
 import {
