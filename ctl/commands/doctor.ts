@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { parsePrefix } from '../../daemon/lib/ip-prefix.ts';
+import { parsePrefix } from '../../daemon/lib/ip.ts';
 import { type Colour, paint } from '../colours.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';

@@ -1,4 +1,4 @@
-import { fullPrefix } from '../lib/address-pool.ts';
+import { fullPrefix } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../netlink/netlink.ts';

@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ConfigError, configFromArguments } from './config.ts';
-import { nthAddress } from './host-facts.ts';
 
 t.test('a flag beats the environment, which beats the file, which beats the default', async (t) => {
   const file = join(t.testdir(), 'balsad.yaml');
@@ -77,11 +76,4 @@ t.test('a config file means the same however it was saved', async (t) => {
   }
   t.throws(() => read('role:\n  - agent\n apiPort: 1\n'), { name: 'ConfigError', message: /balsad\.yaml:3: / });
   t.throws(() => read('tlsSan:\n  a: b\n'), /tlsSan: .* is not a list of strings/);
-});
-
-t.test('nthAddress counts from the network address', async (t) => {
-  t.equal(nthAddress('10.96.0.0/12', 1), '10.96.0.1');
-  t.equal(nthAddress('10.96.3.7/12', 10), '10.96.0.10');
-  t.equal(nthAddress('255.255.255.0/24', 255), '255.255.255.255');
-  t.throws(() => nthAddress('10.0.0.0/30', 4), RangeError);
 });

@@ -52,16 +52,6 @@ export function defaultNodeIp(): string {
 export const defaultPodLogsDir = (dataDir: string): string =>
   dataDir === '/var/lib/balsa' ? '/var/log/pods' : join(dataDir, 'logs/pods');
 
-/** The n-th address of an IPv4 CIDR: `nthAddress('10.96.0.0/12', 10)` is `10.96.0.10`. */
-export function nthAddress(cidr: string, n: number): string {
-  const [address = '', prefix = '32'] = cidr.split('/');
-  const base = address.split('.').reduce((value, octet) => value * 256 + Number(octet), 0);
-  const size = 2 ** (32 - Number(prefix));
-  const first = Math.floor(base / size) * size;
-  if (n >= size) throw new RangeError(`${cidr} has no address number ${n}`);
-  return [24, 16, 8, 0].map((shift) => Math.floor((first + n) / 2 ** shift) % 256).join('.');
-}
-
 /** An IPv6 address that others can reach, of the link that has `nodeIp`; undefined when it has none. */
 export function ipv6Beside(nodeIp: string): string | undefined {
   const link = Object.values(networkInterfaces()).find((addresses) =>

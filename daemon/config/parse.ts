@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { parseDuration } from '../apimachinery/duration.ts';
+import { parseCidr } from '../lib/ip.ts';
 import type { OptionKind, OptionRow, PortRange } from './options.ts';
 
 /** A configuration value that breaks a rule: names where it came from, and the rule. */
@@ -26,11 +27,7 @@ function number(source: string, value: unknown): number {
   return Number.isFinite(parsed) && parsed >= 0 ? parsed : fail(source, value, 'is not a number from 0 up');
 }
 
-function isCidr(text: string, family: 4 | 6): boolean {
-  const [address = '', prefix = '', ...rest] = text.split('/');
-  const bits = family === 4 ? 32 : 128;
-  return rest.length === 0 && isIP(address) === family && /^\d+$/.test(prefix) && Number(prefix) <= bits;
-}
+const isCidr = (text: string, family: 4 | 6): boolean => parseCidr(text)?.ip.family === family;
 
 function cidrs(source: string, value: unknown): string {
   const [first = '', second, ...rest] = String(value).split(',');

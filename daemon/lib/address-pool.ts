@@ -1,8 +1,4 @@
-import { isIPv4, isIPv6 } from 'node:net';
-import { addressBytes, parsePrefix } from './ip-prefix.ts';
-
-/** The prefix length that names one host alone. */
-export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32);
+import { bytesToNumber, formatIp, parseIp, parsePrefix } from './ip.ts';
 
 interface Range {
   readonly family: 4 | 6;
@@ -24,10 +20,11 @@ export class AddressPool {
   }
 
   includes(address: string): boolean {
-    if (!isIPv4(address) && !isIPv6(address)) return false;
-    const number = toNumber(address);
-    const family = isIPv4(address) ? 4 : 6;
-    return this.#ranges.some((range) => range.family === family && range.first <= number && number <= range.last);
+    const ip = parseIp(address);
+    if (ip === undefined) return false;
+    return this.#ranges.some(
+      ({ family, first, last }) => family === ip.family && first <= ip.value && ip.value <= last,
+    );
   }
 
   /** The lowest address of the family that is not taken; undefined: there is none left. */
@@ -35,7 +32,7 @@ export class AddressPool {
     for (const range of this.#ranges) {
       if (range.family !== family) continue;
       for (let number = range.first; number <= range.last; number++) {
-        const address = toText(number, family);
+        const address = formatIp({ family, value: number });
         if (!isTaken(address)) return address;
       }
     }
@@ -48,11 +45,9 @@ function parseRange(entry: string): Range {
     throw new Error(`--load-balancer-pool: ${JSON.stringify(entry)} is not a CIDR, a range a-b or an address`);
   };
   if (entry.includes('-')) {
-    const [from = '', to = '', ...rest] = entry.split('-');
-    const family = isIPv4(from) && isIPv4(to) ? 4 : isIPv6(from) && isIPv6(to) ? 6 : undefined;
-    if (family === undefined || rest.length > 0) return bad();
-    const range: Range = { family, first: toNumber(from), last: toNumber(to) };
-    return range.first <= range.last ? range : bad();
+    const [from, to, ...rest] = entry.split('-').map(parseIp);
+    if (from === undefined || to?.family !== from.family || rest.length > 0 || from.value > to.value) return bad();
+    return { family: from.family, first: from.value, last: to.value };
   }
   const prefix = parsePrefix(entry);
   if (prefix === undefined) return bad();
@@ -60,14 +55,4 @@ function parseRange(entry: string): Range {
   const [first, last] = [bytesToNumber(prefix.first), bytesToNumber(prefix.last)];
   // The network's own address and its broadcast address are no host's.
   return family === 4 && prefix.length < 31 ? { family, first: first + 1n, last: last - 1n } : { family, first, last };
-}
-
-const bytesToNumber = (bytes: Uint8Array): bigint => BigInt(`0x${Buffer.from(bytes).toString('hex')}`);
-const toNumber = (address: string): bigint => bytesToNumber(addressBytes(address));
-
-function toText(number: bigint, family: 4 | 6): string {
-  const hex = number.toString(16).padStart(family === 4 ? 8 : 32, '0');
-  if (family === 4) return [...Buffer.from(hex, 'hex')].join('.');
-  // The URL parser writes addresses in their canonical form.
-  return new URL(`http://[${hex.match(/.{4}/g)?.join(':')}]`).hostname.slice(1, -1);
 }

@@ -1,4 +1,9 @@
-import { isIP } from 'node:net';
+import { isIP, isIPv4, isIPv6 } from 'node:net';
+
+/**
+ * IP addresses and CIDRs: as numbers for arithmetic (`IpNumber`, `IpRange`) and as bytes for the kernel (`Prefix`).
+ * An IPv6 zone (`%eth0`) is ignored and host bits may be set; api/validation/addresses.ts has the API's stricter rules.
+ */
 
 /** An address as a number, with its family. */
 export interface IpNumber {
@@ -6,29 +11,42 @@ export interface IpNumber {
   readonly value: bigint;
 }
 
-function parseIpv6(text: string): bigint {
-  let source = text;
-  const lastColon = source.lastIndexOf(':');
-  if (source.includes('.')) {
-    const [a = 0, b = 0, c = 0, d = 0] = source
-      .slice(lastColon + 1)
-      .split('.')
-      .map(Number);
-    source = `${source.slice(0, lastColon + 1)}${((a << 8) | b).toString(16)}:${((c << 8) | d).toString(16)}`;
+/** The prefix length that names one host alone. */
+export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32);
+
+/** An address in network order: 4 or 16 bytes. Throws on text that is no address. */
+export function addressBytes(address: string): Buffer {
+  if (isIPv4(address)) return Buffer.from(address.split('.').map(Number));
+  if (!isIPv6(address)) throw new Error(`'${address}' is not an IP address`);
+  let text = address.split('%')[0]!;
+  const dotted = /(?<=:)\d+\.\d+\.\d+\.\d+$/.exec(text);
+  if (dotted !== null) {
+    const four = addressBytes(dotted[0]);
+    text = `${text.slice(0, dotted.index)}${four.readUInt16BE(0).toString(16)}:${four.readUInt16BE(2).toString(16)}`;
   }
-  const [head = '', tail] = source.split('::');
-  const left = head === '' ? [] : head.split(':');
-  const right = tail === undefined || tail === '' ? [] : tail.split(':');
-  const groups = tail === undefined ? left : [...left, ...Array(8 - left.length - right.length).fill('0'), ...right];
-  return groups.reduce((sum, group) => (sum << 16n) | BigInt(`0x${group}`), 0n);
+  const [head = '', tail] = text.split('::');
+  const words = (part: string) => (part === '' ? [] : part.split(':').map((word) => Number.parseInt(word, 16)));
+  const before = words(head);
+  const after = tail === undefined ? [] : words(tail);
+  const all = [...before, ...new Array<number>(8 - before.length - after.length).fill(0), ...after];
+  const bytes = Buffer.alloc(16);
+  all.forEach((word, index) => {
+    bytes.writeUInt16BE(word, index * 2);
+  });
+  return bytes;
 }
+
+export const bytesToNumber = (bytes: Buffer): bigint => BigInt(`0x${bytes.toString('hex')}`);
 
 /** undefined: not an address. */
 export function parseIp(text: string): IpNumber | undefined {
   const family = isIP(text);
   if (family === 4) return { family, value: text.split('.').reduce((sum, part) => (sum << 8n) | BigInt(part), 0n) };
-  return family === 6 ? { family: 6, value: parseIpv6(text) } : undefined;
+  return family === 6 ? { family, value: bytesToNumber(addressBytes(text)) } : undefined;
 }
+
+/** Whether it is an IPv4-mapped IPv6 address, such as `::ffff:10.0.0.1`. */
+export const isIpv4Mapped = ({ family, value }: IpNumber): boolean => family === 6 && value >> 32n === 0xffffn;
 
 /** The canonical text of an address (RFC 5952). */
 export function formatIp({ family, value }: IpNumber): string {
@@ -44,6 +62,29 @@ export function formatIp({ family, value }: IpNumber): string {
   return `${groups.slice(0, best.at).join(':')}::${groups.slice(best.at + best.length).join(':')}`;
 }
 
+/** The canonical text of an address; text that is no address is returned unchanged. */
+export function canonicalIp(text: string): string {
+  const ip = parseIp(text);
+  return ip === undefined ? text : formatIp(ip);
+}
+
+export interface Cidr {
+  /** As written, with any host bits. */
+  readonly ip: IpNumber;
+  readonly prefixLength: number;
+  /** The length of an address of this family: 32 or 128. */
+  readonly bits: number;
+}
+
+/** Parses `10.0.0.0/8`; undefined when the text is no CIDR. */
+export function parseCidr(text: string): Cidr | undefined {
+  const [address = '', length = '', more] = text.split('/');
+  const ip = parseIp(address);
+  const bits = fullPrefix(address);
+  if (ip === undefined || more !== undefined || !/^\d+$/.test(length) || Number(length) > bits) return undefined;
+  return { ip, prefixLength: Number(length), bits };
+}
+
 /** A block of addresses in CIDR notation. Throws RangeError on text that is none: configuration is checked before. */
 export class IpRange {
   readonly cidr: string;
@@ -53,18 +94,56 @@ export class IpRange {
   readonly size: bigint;
 
   constructor(cidr: string) {
-    const [address = '', prefix = ''] = cidr.split('/');
-    const ip = parseIp(address);
-    const bits = ip?.family === 4 ? 32 : 128;
-    const length = Number(prefix);
-    if (ip === undefined || !/^\d+$/.test(prefix) || length > bits) throw new RangeError(`not a CIDR: ${cidr}`);
+    const parsed = parseCidr(cidr);
+    if (parsed === undefined) throw new RangeError(`not a CIDR: ${cidr}`);
+    const { ip, prefixLength, bits } = parsed;
     this.cidr = cidr;
     this.family = ip.family;
-    this.size = 1n << BigInt(bits - length);
+    this.size = 1n << BigInt(bits - prefixLength);
     this.first = ip.value & ~(this.size - 1n);
   }
 
   contains(ip: IpNumber): boolean {
     return ip.family === this.family && ip.value >= this.first && ip.value < this.first + this.size;
   }
+}
+
+/** The n-th address of a CIDR: `nthAddress('10.96.0.0/12', 10)` is `10.96.0.10`. */
+export function nthAddress(cidr: string, n: number): string {
+  const { family, first, size } = new IpRange(cidr);
+  if (n >= size) throw new RangeError(`${cidr} has no address number ${n}`);
+  return formatIp({ family, value: first + BigInt(n) });
+}
+
+export interface Prefix {
+  /** Network order. */
+  readonly first: Buffer;
+  readonly last: Buffer;
+  readonly mask: Buffer;
+  readonly length: number;
+}
+
+/** Parses `10.0.0.0/8`, or a plain address as a prefix of its full length. Undefined: it is neither. */
+export function parsePrefix(text: string): Prefix | undefined {
+  const [address = '', suffix] = text.split('/');
+  if (!isIPv4(address) && !isIPv6(address)) return undefined;
+  const bytes = addressBytes(address);
+  const bits = bytes.length * 8;
+  const length = suffix === undefined ? bits : /^\d{1,3}$/.test(suffix) ? Number(suffix) : Number.NaN;
+  if (!(length >= 0 && length <= bits)) return undefined;
+  const mask = Buffer.from(bytes.map((_, index) => (0xff00 >> Math.max(0, Math.min(8, length - index * 8))) & 0xff));
+  return {
+    mask,
+    length,
+    first: Buffer.from(bytes.map((byte, index) => byte & mask[index]!)),
+    last: Buffer.from(bytes.map((byte, index) => byte | (~mask[index]! & 0xff))),
+  };
+}
+
+export function prefixContains(prefix: Prefix, address: string): boolean {
+  const bytes = addressBytes(address);
+  return (
+    bytes.length === prefix.first.length &&
+    bytes.every((byte, index) => (byte & prefix.mask[index]!) === prefix.first[index])
+  );
 }

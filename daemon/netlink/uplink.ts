@@ -1,4 +1,4 @@
-import { type Prefix, parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
+import { type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Netlink } from './netlink.ts';
 import { mainTable } from './route-changes.ts';
 

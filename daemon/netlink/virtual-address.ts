@@ -1,4 +1,4 @@
-import { fullPrefix } from '../lib/address-pool.ts';
+import { fullPrefix } from '../lib/ip.ts';
 import type { AddressChange } from './netlink.ts';
 
 /**

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { addressBytes, parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
+import { addressBytes, parsePrefix, prefixContains } from '../lib/ip.ts';
 import { intervalElements, subtractRanges } from './intervals.ts';
 
 /** Few different addresses, so that prefixes meet. */

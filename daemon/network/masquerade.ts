@@ -1,4 +1,4 @@
-import { type Prefix, parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
+import { type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import { ipFamilies } from '../netlink/ip-families.ts';
 import { touchesTable } from '../netlink/kernel-watch.ts';
 import type {

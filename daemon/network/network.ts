@@ -4,7 +4,7 @@ import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
+import { parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { watchKernel } from '../netlink/kernel-watch.ts';

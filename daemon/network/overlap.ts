@@ -1,4 +1,4 @@
-import { parsePrefix, prefixContains } from '../lib/ip-prefix.ts';
+import { parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Link, Route } from '../netlink/netlink.ts';
 import { routeProtocol } from '../netlink/route-changes.ts';
 

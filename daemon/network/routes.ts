@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { internalIpsOf, podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import { parsePrefix } from '../lib/ip-prefix.ts';
+import { parsePrefix } from '../lib/ip.ts';
 import { isNetlinkError, type Link, type Netlink, type RouteChange } from '../netlink/netlink.ts';
 import { applyRouteChanges, routeProtocol } from '../netlink/route-changes.ts';
 import { serviceLinkName } from '../netlink/service-address.ts';

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 import type { Config } from '../config/config.ts';
-import { formatIp, IpRange, parseIp } from '../lib/ip.ts';
+import { canonicalIp, IpRange, parseIp } from '../lib/ip.ts';
 import { vxlanPort } from '../netlink/vxlan.ts';
 import type { ServicePortRule } from './service-rules.ts';
 
@@ -14,11 +14,6 @@ export interface Reserved {
   readonly serverPorts: readonly string[];
   /** This node's, and the one that the servers share. */
   readonly addresses: readonly string[];
-}
-
-function canonical(text: string): string {
-  const ip = parseIp(text);
-  return ip === undefined ? text : formatIp(ip);
 }
 
 const hostAddresses = (): string[] =>
@@ -40,7 +35,7 @@ export function withoutReserved(
       reserved.nodePorts.includes(port) ||
       (external && ip !== undefined && reserved.serviceRanges.some((range) => range.contains(ip))) ||
       (reserved.serverPorts.includes(port) &&
-        [...reserved.addresses, ...servers, ...others()].map(canonical).includes(canonical(address)));
+        [...reserved.addresses, ...servers, ...others()].map(canonicalIp).includes(canonicalIp(address)));
     if (taken) refuse(`${address} port ${port}`);
     return !taken;
   };

@@ -3,24 +3,12 @@ import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import { nthAddress } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Registry } from '../registry/registry.ts';
 import { setOrDelete } from '../resources/status-separation.ts';
 import { ensure, reconcile } from './bootstrap.ts';
 import { ServerLeases } from './server-leases.ts';
-
-/** The first address of a range: what the `kubernetes` service has. */
-export function firstAddress(cidr: string): string {
-  const [base = '', bits = ''] = cidr.split('/');
-  if (base.includes(':'))
-    return base.endsWith('::')
-      ? `${base}1`
-      : base.replace(/[0-9a-f]+$/i, (last) => (Number.parseInt(last, 16) + 1).toString(16));
-  const address = base.split('.').reduce((value, part) => value * 256 + Number(part), 0);
-  const size = 2 ** (32 - Number(bits));
-  const first = Math.floor(address / size) * size + 1;
-  return [24, 16, 8, 0].map((shift) => Math.floor(first / 2 ** shift) % 256).join('.');
-}
 
 export interface ServiceAddress {
   readonly serviceCidr: string;
@@ -40,7 +28,7 @@ async function publishKubernetesService(
     metadata: { name: 'kubernetes', namespace: 'default', labels },
     spec: {
       type: 'ClusterIP',
-      clusterIP: firstAddress(serviceCidr),
+      clusterIP: nthAddress(serviceCidr, 1),
       sessionAffinity: 'None',
       ports: [{ name: 'https', protocol: 'TCP', port: 443, targetPort: port }],
     },

@@ -1,5 +1,5 @@
 import type { Service } from '../../apimachinery/types/core-v1.ts';
-import { formatIp, parseIp } from '../../lib/ip.ts';
+import { canonicalIp, parseIp } from '../../lib/ip.ts';
 import { validateServiceFamilies } from '../validation/core/service.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
 import type { FieldError } from './resource-row.ts';
@@ -38,11 +38,6 @@ function holdings(service: Service): { ips: string[]; ports: number[] } {
   const ports = (spec.ports ?? []).flatMap(({ nodePort }) => (nodePort ? [nodePort] : []));
   if (spec.healthCheckNodePort) ports.push(spec.healthCheckNodePort);
   return { ips: clusterIpsOf(service), ports: [...new Set(ports)] };
-}
-
-function canonicalIp(text: string): string {
-  const ip = parseIp(text);
-  return ip === undefined ? text : formatIp(ip);
 }
 
 /** Counts holders: a number is free when its last holder lets go. */

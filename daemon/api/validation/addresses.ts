@@ -1,5 +1,4 @@
-import { isIP } from 'node:net';
-import { formatIp, IpRange, parseIp } from '../../lib/ip.ts';
+import { formatIp, IpRange, isIpv4Mapped, parseCidr, parseIp } from '../../lib/ip.ts';
 import { cidrMessage, ipMessage } from './names.ts';
 
 /**
@@ -10,29 +9,24 @@ import { cidrMessage, ipMessage } from './names.ts';
 /** Decimal numbers that begin with zeros, as the original reads them before it refuses them. */
 const withoutZeros = (address: string) => (address.includes(':') ? address : address.replace(/\b0+(?=\d)/g, ''));
 
-const isMapped = (address: string) => {
-  const ip = parseIp(address);
-  return ip?.family === 6 && ip.value >> 32n === 0xffffn;
-};
-
 /** What is wrong with an address. */
 export function ipErrors(value = ''): readonly string[] {
   const address = withoutZeros(value);
-  if (isIP(address) === 0 || address.includes('%')) return [ipMessage];
+  const ip = parseIp(address);
+  if (ip === undefined || address.includes('%')) return [ipMessage];
   if (address !== value) return ['must not have leading 0s'];
-  return isMapped(address) ? ['must not be an IPv4-mapped IPv6 address'] : [];
+  return isIpv4Mapped(ip) ? ['must not be an IPv4-mapped IPv6 address'] : [];
 }
 
 /** What is wrong with a range. */
 export function cidrErrors(value = ''): readonly string[] {
   const [address = '', length = '', more] = value.split('/');
   const plain = withoutZeros(address);
-  const bits = isIP(plain) === 4 ? 32 : 128;
-  if (more !== undefined || isIP(plain) === 0 || plain.includes('%')) return [cidrMessage];
-  if (!/^\d+$/.test(length) || Number(length) > bits) return [cidrMessage];
+  const cidr = parseCidr(`${plain}/${length}`);
+  if (cidr === undefined || more !== undefined || plain.includes('%')) return [cidrMessage];
   if (plain !== address || /^0\d/.test(length)) return ['must not have leading 0s in IP or prefix length'];
-  if (isMapped(plain)) return ['must not have an IPv4-mapped IPv6 address'];
-  return new IpRange(value).first === parseIp(plain)!.value ? [] : ['must not have bits set beyond the prefix length'];
+  if (isIpv4Mapped(cidr.ip)) return ['must not have an IPv4-mapped IPv6 address'];
+  return new IpRange(value).first === cidr.ip.value ? [] : ['must not have bits set beyond the prefix length'];
 }
 
 /** A range as it should be written. */

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { labelKeyErrors } from '../../apimachinery/label-syntax.ts';
+import { parseCidr } from '../../lib/ip.ts';
 
 /**
  * The syntax of names, with the messages of `util/validation`. Each check yields what is wrong: a shared empty list when
@@ -179,9 +180,7 @@ export function isIp(value: string): boolean {
 }
 
 export function isCidr(value: string): boolean {
-  const [address = '', prefix = '', more] = value.split('/');
-  const family = isIP(address);
-  return more === undefined && family !== 0 && /^\d{1,3}$/.test(prefix) && Number(prefix) <= (family === 4 ? 32 : 128);
+  return /\/\d{1,3}$/.test(value) && parseCidr(value) !== undefined;
 }
 
 export const validPort = (port: number) => Number.isInteger(port) && port >= 1 && port <= 65_535;

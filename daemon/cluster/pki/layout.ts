@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
-import { nthAddress } from '../../config/host-facts.ts';
 import type { Config } from '../../config/options.ts';
+import { nthAddress } from '../../lib/ip.ts';
 
 /** One authority per purpose: a certificate for one is worth nothing to another. File names are kubeadm's. */
 export const authorityRows = [

@@ -1,4 +1,4 @@
-import { formatIp, parseIp } from '../../lib/ip.ts';
+import { type Cidr, formatIp, parseCidr } from '../../lib/ip.ts';
 
 /** A pod network cut into equal blocks, one per node. Addresses are integers, so both IP families are alike. */
 export class CidrSet {
@@ -12,14 +12,14 @@ export class CidrSet {
 
   /** `cidr` such as `10.244.0.0/16`; `blockPrefix` the prefix length of a block, such as 24. Throws on what is neither. */
   constructor(cidr: string, blockPrefix: number) {
-    const { address, prefix, bits } = parseCidr(cidr);
-    if (blockPrefix < prefix || blockPrefix > bits) {
+    const { ip, prefixLength, bits } = readCidr(cidr);
+    if (blockPrefix < prefixLength || blockPrefix > bits) {
       throw new RangeError(`node CIDR mask size /${blockPrefix} does not fit into the pod network ${cidr}`);
     }
     this.#bits = bits;
     this.#blockPrefix = blockPrefix;
-    this.#base = (address >> BigInt(bits - prefix)) << BigInt(bits - prefix);
-    this.#count = 1n << BigInt(blockPrefix - prefix);
+    this.#base = (ip.value >> BigInt(bits - prefixLength)) << BigInt(bits - prefixLength);
+    this.#count = 1n << BigInt(blockPrefix - prefixLength);
   }
 
   get isIPv6(): boolean {
@@ -28,10 +28,10 @@ export class CidrSet {
 
   /** Takes every block that `cidr` overlaps; false when it lies outside of this network. */
   occupy(cidr: string): boolean {
-    const { address, prefix, bits } = parseCidr(cidr);
+    const { ip, prefixLength, bits } = readCidr(cidr);
     if (bits !== this.#bits) return false;
-    const first = this.#indexOf(address);
-    const last = this.#indexOf(address + (1n << BigInt(bits - prefix)) - 1n);
+    const first = this.#indexOf(ip.value);
+    const last = this.#indexOf(ip.value + (1n << BigInt(bits - prefixLength)) - 1n);
     if (last < 0n || first >= this.#count) return false;
     for (let i = first < 0n ? 0n : first; i <= last && i < this.#count; i++) this.#used.add(i);
     return true;
@@ -51,8 +51,8 @@ export class CidrSet {
   }
 
   release(cidr: string): void {
-    const { address, bits } = parseCidr(cidr);
-    if (bits === this.#bits) this.#used.delete(this.#indexOf(address));
+    const { ip, bits } = readCidr(cidr);
+    if (bits === this.#bits) this.#used.delete(this.#indexOf(ip.value));
   }
 
   #indexOf(address: bigint): bigint {
@@ -60,19 +60,8 @@ export class CidrSet {
   }
 }
 
-interface Cidr {
-  readonly address: bigint;
-  readonly prefix: number;
-  readonly bits: number;
-}
-
-function parseCidr(cidr: string): Cidr {
-  const [text = '', prefixText = ''] = cidr.split('/');
-  const ip = parseIp(text);
-  const bits = ip?.family === 6 ? 128 : 32;
-  const prefix = Number(prefixText);
-  if (ip === undefined || !/^\d+$/.test(prefixText) || prefix > bits) {
-    throw new RangeError(`invalid CIDR address: ${cidr}`);
-  }
-  return { address: ip.value, prefix, bits };
+function readCidr(cidr: string): Cidr {
+  const parsed = parseCidr(cidr);
+  if (parsed === undefined) throw new RangeError(`invalid CIDR address: ${cidr}`);
+  return parsed;
 }

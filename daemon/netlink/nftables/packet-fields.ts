@@ -1,4 +1,4 @@
-import type { Prefix } from '../../lib/ip-prefix.ts';
+import type { Prefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../ip-families.ts';
 import type { NftablesExpression } from '../netlink.ts';
 import {

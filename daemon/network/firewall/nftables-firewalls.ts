@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { parsePrefix, prefixContains } from '../../lib/ip-prefix.ts';
+import { parsePrefix, prefixContains } from '../../lib/ip.ts';
 import { isMissingProgram } from '../../netlink/iptables/commands.ts';
 import { vxlanPort } from '../../netlink/vxlan.ts';
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { addressBytes, parsePrefix } from '../../lib/ip-prefix.ts';
+import { addressBytes, parsePrefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } from '../../netlink/netlink.ts';
 import {

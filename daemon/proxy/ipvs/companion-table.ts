@@ -1,4 +1,4 @@
-import { addressBytes, type Prefix, parsePrefix } from '../../lib/ip-prefix.ts';
+import { addressBytes, type Prefix, parsePrefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import type { Netlink, NftablesExpression, NftablesOperation } from '../../netlink/netlink.ts';
 import {

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { parsePrefix } from '../../lib/ip-prefix.ts';
+import { parsePrefix } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';

@@ -1,4 +1,4 @@
-import { addressBytes, parsePrefix, prefixContains } from '../../lib/ip-prefix.ts';
+import { addressBytes, parsePrefix, prefixContains } from '../../lib/ip.ts';
 import { hostOrder } from '../../netlink/nftables/expressions.ts';
 import { type Protocol, protocolNumbers } from '../../netlink/protocols.ts';
 import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';

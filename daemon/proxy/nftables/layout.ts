@@ -1,4 +1,4 @@
-import { type Prefix, parsePrefix } from '../../lib/ip-prefix.ts';
+import { type Prefix, parsePrefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import type { NftablesExpression, NftablesOperation, NftablesVerdict } from '../../netlink/netlink.ts';
 import {

@@ -1,4 +1,4 @@
-import { parsePrefix } from '../../lib/ip-prefix.ts';
+import { parsePrefix } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';

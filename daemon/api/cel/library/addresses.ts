@@ -1,4 +1,4 @@
-import { formatIp, type IpNumber, IpRange, parseIp } from '../../../lib/ip.ts';
+import { formatIp, type IpNumber, IpRange, isIpv4Mapped, parseIp } from '../../../lib/ip.ts';
 import { goQuoted } from '../../codec/go-value.ts';
 import { reading } from '../cost.ts';
 import { CelRuntimeError, fail } from '../errors.ts';
@@ -45,8 +45,8 @@ class Cidr extends Instance {
   }
 }
 
-const notMapped = ({ family, value }: IpNumber, text: string): void => {
-  if (family === 6 && value >> 32n === 0xffffn) fail(`IPv4-mapped IPv6 address ${goQuoted(text)} is not allowed`);
+const notMapped = (ip: IpNumber, text: string): void => {
+  if (isIpv4Mapped(ip)) fail(`IPv4-mapped IPv6 address ${goQuoted(text)} is not allowed`);
 };
 
 const unreadable = (text: string): string => `ParseAddr(${goQuoted(text)}): unable to parse IP`;
