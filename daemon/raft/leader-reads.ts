@@ -1,6 +1,6 @@
+import { broadcastHeartbeat } from './heartbeat.ts';
 import type { Message } from './message.ts';
 import type { Raft } from './raft.ts';
-import { broadcastHeartbeat } from './replication.ts';
 
 /** Whether this leader knows how far the log was committed when it was elected. */
 export function hasCommittedInTerm(raft: Raft): boolean {

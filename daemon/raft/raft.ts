@@ -8,6 +8,7 @@ import {
 } from './config-change.ts';
 import { campaign, handleVoteRequest, stepCandidate } from './election.ts';
 import { followerForward, stepFollower } from './follower.ts';
+import { broadcastHeartbeat } from './heartbeat.ts';
 import { invariant } from './invariant.ts';
 import { handOver, stepLeader } from './leader.ts';
 import { LeaderLease } from './lease.ts';
@@ -15,7 +16,7 @@ import { RaftLog } from './log.ts';
 import { type ConfigState, type HardState, type Message, message, transferContext } from './message.ts';
 import { isVoter } from './quorum.ts';
 import { ReadIndexQueue, type ReadState } from './read-index.ts';
-import { abortTransfer, appendEntries, broadcastHeartbeat, maybeCommit, sendAppend } from './replication.ts';
+import { abortTransfer, appendEntries, maybeCommit, sendAppend } from './replication.ts';
 import type { LogStorage } from './storage.ts';
 import { Tracker } from './tracker.ts';
 

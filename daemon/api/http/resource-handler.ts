@@ -25,10 +25,11 @@ import { formOf, protobufOf } from './encode.ts';
 import type { Exchange } from './exchange.ts';
 import { checkListOptions, listParameters, selectionFrom, selectorsOf } from './list-options.ts';
 import { sendList } from './list-response.ts';
-import { checkRoute, negotiate, negotiateAnswer, type Representation, routeTypes } from './negotiate.ts';
+import { negotiate, negotiateAnswer, type Representation } from './negotiate.ts';
 import { checkForm } from './object-forms.ts';
 import { includeObjectParameter, writeParameters } from './options.ts';
 import { patchTypeOf, readPatch } from './patch-body.ts';
+import { representationFor } from './representation.ts';
 import { checkMethod, isBeyondItsNamespace, isInScope, namespaceOf } from './resource-paths.ts';
 import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
 import { serveWatch } from './watch-response.ts';
@@ -386,12 +387,4 @@ function warnOfDeprecation({ exchange, request, warnings }: HandlerContext, text
 function warnOfOrphans({ warnings }: HandlerContext, { orphansByDefault }: ResourceRow, options: DeleteRequest): void {
   if (options.propagationPolicy !== undefined || options.orphanDependents !== undefined) return;
   if (orphansByDefault?.warning !== undefined) warnings.push(orphansByDefault.warning);
-}
-
-/** How the answer is to be written. Custom resources have no protobuf form. Fails with 406. */
-export function representationFor(exchange: Exchange, row: ResourceRow, isCollection = false): Representation {
-  const { accept } = exchange.headers;
-  const isBuiltIn = !isCustomDefinition(row.handle.definition);
-  if (isBuiltIn) checkRoute(accept, isCollection ? routeTypes.collection : routeTypes.object);
-  return negotiate(accept, isBuiltIn);
 }
