@@ -7,16 +7,7 @@ import type { Deployment } from '../../apimachinery/types/apps-v1.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments } from '../../apimachinery/types/resources.ts';
 import { applyServerSide } from './apply.ts';
-import {
-  difference,
-  emptySet,
-  equalSets,
-  type FieldSet,
-  intersection,
-  isEmptySet,
-  pathsOf,
-  union,
-} from './field-set.ts';
+import { difference, emptySet, type FieldSet, intersection, isEmptySet, pathsOf, union } from './field-set.ts';
 import { trackUpdate } from './managed-fields.ts';
 import { addedFields, compareObjects } from './owned-fields.ts';
 import { resetFieldsOf } from './reset-fields.ts';
@@ -70,6 +61,10 @@ const failure = (run: () => unknown): ApiError => {
   }
   throw new Error('did not fail');
 };
+
+function equalSets(left: FieldSet, right: FieldSet): boolean {
+  return isEmptySet(difference(left, right)) && isEmptySet(difference(right, left));
+}
 
 t.test('an apply owns what it names', (t) => {
   const object = apply(undefined, 'a', { one: '1' });

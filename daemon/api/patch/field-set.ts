@@ -106,10 +106,6 @@ export function unionOfAll(sets: readonly FieldSet[]): FieldSet {
   return union(unionOfAll(sets.slice(0, half)), unionOfAll(sets.slice(half)));
 }
 
-export function equalSets(left: FieldSet, right: FieldSet): boolean {
-  return isEmptySet(difference(left, right)) && isEmptySet(difference(right, left));
-}
-
 /** `.spec.containers[name="a"].image`, as messages show a path element after element. */
 export function elementText(element: string): string {
   const content = element.slice(2);

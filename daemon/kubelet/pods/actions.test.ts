@@ -7,7 +7,7 @@ import {
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { annotations, containerHash, fixedResources } from '../container/labels.ts';
-import { noProbeResults } from '../probes/results.ts';
+import type { ProbeResults } from '../probes/results.ts';
 import { computeActions, type PodActions } from './actions.ts';
 import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
 
@@ -47,7 +47,13 @@ const names = (actions: PodActions) => ({
 const init = { initContainers: [container('i'), container('side', { restartPolicy: 'Always' }), container('j')] };
 const s = [sandbox()];
 
-const cases: { title: string; pod: Pod; has: PodRuntime; want: object; results?: Partial<typeof noProbeResults> }[] = [
+const noProbeResults: ProbeResults = {
+  liveness: () => 'unknown',
+  readiness: () => 'unknown',
+  startup: () => 'unknown',
+};
+
+const cases: { title: string; pod: Pod; has: PodRuntime; want: object; results?: Partial<ProbeResults> }[] = [
   {
     title: 'a new pod',
     pod: pod({}),

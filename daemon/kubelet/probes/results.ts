@@ -7,9 +7,3 @@ export interface ProbeResults {
   readiness(containerId: string): ProbeOutcome;
   startup(containerId: string): ProbeOutcome;
 }
-
-export const noProbeResults: ProbeResults = {
-  liveness: () => 'unknown',
-  readiness: () => 'unknown',
-  startup: () => 'unknown',
-};
