@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { percentOf, scaledValue } from './int-or-string.ts';
+import { scaledValue } from './int-or-string.ts';
 
 t.test('scaled value', async (t) => {
   t.equal(scaledValue(3, 100, true), 3);
@@ -10,9 +10,6 @@ t.test('scaled value', async (t) => {
   t.equal(scaledValue('0%', 7, true), 0);
   t.throws(() => scaledValue('25', 10, true), /string is not a percentage/);
   t.throws(() => scaledValue('x%', 10, true), /invalid value "x%"/);
-  t.equal(percentOf('30%'), 30);
-  t.equal(percentOf(30), undefined);
-  t.equal(percentOf('30'), undefined);
 });
 
 t.test('rounding up and down differ by at most one and enclose the share', async () => {

@@ -5,12 +5,6 @@ export class IntOrStringError extends Error {
   override readonly name = 'IntOrStringError';
 }
 
-/** The percentage a text such as `25%` holds; undefined when it holds none. */
-export function percentOf(value: IntOrString): number | undefined {
-  const match = typeof value === 'string' ? /^([0-9]+)%$/.exec(value) : null;
-  return match === null ? undefined : Number(match[1]);
-}
-
 /**
  * The count that `value` stands for out of `total`: itself when an integer, that share of `total` when a percentage
  * (`intstr.GetScaledValueFromIntOrPercent`).

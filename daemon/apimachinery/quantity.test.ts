@@ -92,7 +92,6 @@ t.test('sums keep the notation of the first that is not zero', async (t) => {
   t.equal(parseQuantity('1G').add(parseQuantity('1Gi')).toString(), '2073741824');
   t.equal(parseQuantity('2').sub(parseQuantity('500m')).toString(), '1500m');
   t.equal(Quantity.ofMilli(250).toString(), '250m');
-  t.equal(Quantity.of(3).neg().toString(), '-3');
 });
 
 const anyQuantity = fc

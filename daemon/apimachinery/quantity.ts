@@ -88,10 +88,6 @@ export class Quantity {
     return new Quantity(this.nanos - other.nanos, this.isZero ? other.format : this.format);
   }
 
-  neg(): Quantity {
-    return new Quantity(-this.nanos, this.format);
-  }
-
   /** Whole units, rounded away from zero. */
   value(): bigint {
     return divideAway(this.nanos, nanosPerUnit);

@@ -112,12 +112,6 @@ export class MemoryStorage implements LogStorage {
     this.#entries = [];
   }
 
-  /** Remembers a snapshot of the state at an index of this log, to give to followers. */
-  createSnapshot(snapshot: Snapshot): void {
-    invariant(snapshot.metadata.index <= this.lastIndex(), 'a snapshot is of entries there are', {});
-    if (snapshot.metadata.index > this.#snapshot.metadata.index) this.#snapshot = snapshot;
-  }
-
   /** Drops entries up to and including `index`. */
   compact(index: number): void {
     if (index <= this.#offset) return;

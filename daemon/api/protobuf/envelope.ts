@@ -103,9 +103,6 @@ export function encodeWatchFrame(type: string, object: Uint8Array): Buffer {
   return frame;
 }
 
-/** The definition of the message in a frame, for readers. */
-export const watchEventDefinition = 'io.k8s.apimachinery.pkg.apis.meta.v1.WatchEvent';
-
 /**
  * The head of a list: its envelope and metadata, to be followed by the `payload` of each object. `itemBytes` is what those
  * take together, so that the items need never be joined.

@@ -146,10 +146,6 @@ export class ResourceCache {
     return () => this.#resetListeners.delete(listener);
   }
 
-  get watcherCount(): number {
-    return this.#listeners.size;
-  }
-
   /** Replaces everything by what the store held at `revision`; `objects` in key order. */
   load(objects: readonly (StoredObject | UnreadableObject)[], revision: number): void {
     this.#byKey.clear();

@@ -55,7 +55,6 @@ export class WatchCaches {
   #loaded = false;
   #reloadTimer: NodeJS.Timeout | undefined;
   readonly #waiters: { readonly revision: number; readonly resolve: () => void }[] = [];
-  readonly #revisionListeners = new Set<(revision: number) => void>();
   readonly ownWrites: OwnWrites = new OwnWrites();
   readonly usage: CacheUsage;
   #decryptTimer: NodeJS.Timeout | undefined;
@@ -182,11 +181,6 @@ export class WatchCaches {
     this.#watcher?.cancel();
   }
 
-  onRevision(listener: (revision: number) => void): () => void {
-    this.#revisionListeners.add(listener);
-    return () => this.#revisionListeners.delete(listener);
-  }
-
   /** Resolves true once the caches have seen `revision`, false after `timeoutMs`. */
   waitFor(revision: number, timeoutMs: number): Promise<boolean> | true {
     if (this.#revision >= revision && this.#loaded) return true;
@@ -300,7 +294,6 @@ export class WatchCaches {
         waiter.resolve();
       }
     }
-    for (const listener of this.#revisionListeners) listener(this.#revision);
   }
 
   #onCancel(reason: StoreError | undefined): void {

@@ -110,4 +110,3 @@ export function unpackBatch(buffer: ArrayBuffer): Uint8Array[] {
 
 /** Where the members' records are kept beside the state machine's own. */
 export const memberKeyPrefix = 'member/';
-export const selfKey = 'self';
