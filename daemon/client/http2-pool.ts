@@ -146,7 +146,7 @@ export class Http2Pool {
       // It closes only when its socket does, and a link that is cut never tells.
       if (session.destroyed) return end();
       const timer = setTimeout(() => {
-        this.#options.logger?.warn({ server }, 'server answers no ping; connecting anew');
+        this.#options.logger?.warn({ server }, 'HTTP/2 ping timed out; reconnecting');
         if (this.#open === session) this.#current++;
         end();
         session.destroy();

@@ -152,13 +152,13 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
           }
           this.#logger.info(
             { resource: this.#resource.resource, err: error },
-            'watch failed; will go on from the last version',
+            'watch failed; will resume from the last resource version',
           );
           end = 'empty';
         }
       }
       if (end === 'expired') {
-        this.#logger.debug({ resource: this.#resource.resource }, 'version too old to watch from; will list again');
+        this.#logger.debug({ resource: this.#resource.resource }, 'resource version too old; will relist');
         // A fresh list, since one "not older than" this version could come from where it is still unknown.
         this.#resourceVersion = '';
         return;

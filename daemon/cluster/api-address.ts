@@ -37,7 +37,7 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
   const release = async (): Promise<void> => {
     const held = (await netlink.addresses()).filter((each) => each.address === address);
     if (held.length === 0) return;
-    logger.info({ address }, 'giving up the address of the API');
+    logger.info({ address }, "releasing the API's virtual IP");
     disconnect(address);
     for (const { index } of held)
       await netlink.addressDelete({ index, address, prefixLength }).catch((error: unknown) => {
@@ -52,7 +52,7 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
       if (!leads || performance.now() > until) return clearInterval(insisting);
       netlink
         .addressAnnounce({ index, address })
-        .catch((error: unknown) => logger.debug({ err: error, address }, 'cannot announce the address of the API'));
+        .catch((error: unknown) => logger.debug({ err: error, address }, "cannot announce the API's virtual IP"));
     }, insistMs).unref();
   };
   let leads = false;
@@ -62,11 +62,12 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
       leads = store.isLeader();
       if (!leads) return release();
       const { index } = await uplinkOf(netlink, nodeIps);
-      if (index === 0) throw new Error('no link leads to other hosts: the address of the API cannot be announced');
+      if (index === 0)
+        throw new Error("no network interface leads to other hosts: the API's virtual IP cannot be announced");
       await netlink.addressReplace({ ...virtualAddress(index, address), validSeconds: holdSeconds });
       await netlink.addressAnnounce({ index, address });
       if (led) return;
-      logger.info({ address }, 'holding the address of the API');
+      logger.info({ address }, "acquired the API's virtual IP");
       insist(index);
     },
     minInterval: 20,

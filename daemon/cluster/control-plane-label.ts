@@ -43,7 +43,7 @@ export function labelServers(options: {
         isAsked = false;
         return settleAll();
       })
-      .catch((error: unknown) => logger.warn({ err: error }, 'cannot label the servers among the nodes yet'));
+      .catch((error: unknown) => logger.warn({ err: error }, 'cannot label the control-plane nodes yet'));
   };
   const unsubscribe = informer.addHandler({ onAdd: settle });
   const timer = setInterval(settle, everyMs);

@@ -47,7 +47,7 @@ export function showLeader(client: ApiClient, nodeName: string, logger: Logger):
   const renew = (): void => {
     writing
       .run(() => Promise.all(Object.entries(eventSources).map(write)))
-      .catch((error: unknown) => logger.warn({ err: error }, 'cannot show who leads'));
+      .catch((error: unknown) => logger.warn({ err: error }, 'cannot update the leader Leases'));
   };
   renew();
   const timer = setInterval(renew, renewMs);

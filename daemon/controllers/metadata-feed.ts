@@ -65,7 +65,10 @@ export class MetadataFeed {
         this.#markListed();
         if (signal.aborted) return;
         const level = isApiError(error, 'NotFound') || isApiError(error, 'MethodNotAllowed') ? 'debug' : 'warn';
-        this.#logger[level]({ resource: this.#resource.resource, err: error }, 'cannot follow resource; will retry');
+        this.#logger[level](
+          { resource: this.#resource.resource, err: error },
+          'cannot list or watch a resource; will retry',
+        );
         await this.#pause(backoffMs(failures++, retryBackoff));
       }
     }

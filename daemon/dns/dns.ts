@@ -83,12 +83,12 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     () => {
       ready = true;
     },
-    (error: unknown) => logger.error({ err: error }, 'the DNS cannot read Services'),
+    (error: unknown) => logger.error({ err: error }, 'cluster DNS cannot read Services'),
   );
-  const server = retry('the DNS cannot listen', async () => {
+  const server = retry('cluster DNS cannot listen', async () => {
     if (provideService) await addServiceAddress(listen.host);
     const listening = await listenDns({ ...listen, resolver, logger });
-    logger.info({ host: listen.host, port: listening.port }, 'cluster DNS answers');
+    logger.info({ host: listen.host, port: listening.port }, 'cluster DNS listening');
     // The Service names this port.
     const metricsServer = provideService
       ? await serveMetrics({ host: listen.host, port: metricsPort, registry, logger })

@@ -200,7 +200,7 @@ export class Haproxy {
       this.#child = undefined;
       if (Date.now() - started > soundAfterMs) this.#failures = 0;
       const delay = backoffMs(this.#failures++, restartBackoff);
-      logger.warn({ code, signal, said, delay }, 'HAProxy ended: starting it again');
+      logger.warn({ code, signal, said, delay }, 'HAProxy exited: restarting it');
       this.#options.onLost(delay);
     });
     for (let waited = 0; waited < readyTimeoutMs && !ended; waited += 20) {

@@ -63,7 +63,7 @@ export function removeStrayShims(socket: string, logger: Logger): () => void {
   const timer = setInterval(() => {
     const found = findStrayShims(socket);
     for (const pid of found.filter((one) => suspects.includes(one))) {
-      logger.info({ pid }, 'ending a shim that containerd has lost');
+      logger.info({ pid }, 'killing an orphaned containerd shim');
       endShim(pid);
     }
     suspects = found;

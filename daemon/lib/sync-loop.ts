@@ -58,7 +58,7 @@ export class SyncLoop {
       this.#failures = 0;
     } catch (error) {
       this.#failures++;
-      this.#options.logger.error({ err: error, failures: this.#failures }, 'bringing the kernel up to date failed');
+      this.#options.logger.error({ err: error, failures: this.#failures }, 'cannot sync kernel state');
     }
     this.#lastEnd = performance.now();
   }

@@ -95,10 +95,7 @@ export class PeerHealth {
       peer.unheard++;
       if (!peer.heard || peer.silent || peer.unheard < unheardLimit) return;
       peer.silent = true;
-      logger.warn(
-        { node: name, address: peer.address },
-        'a node has fallen silent: load-balancer addresses pass it by',
-      );
+      logger.warn({ node: name, address: peer.address }, 'a node is unreachable: it gets no load-balancer addresses');
       onChange();
       return;
     }
@@ -108,7 +105,7 @@ export class PeerHealth {
     peer.healthySince ??= this.#now();
     if (this.#now() - peer.healthySince < steadyMs) return;
     peer.silent = false;
-    logger.info({ node: name }, 'a silent node is back');
+    logger.info({ node: name }, 'an unreachable node is reachable again');
     onChange();
   }
 }

@@ -140,7 +140,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
       synced = true;
       loop.request();
     },
-    (error: unknown) => logger.error({ err: error }, 'the network cannot read Nodes'),
+    (error: unknown) => logger.error({ err: error }, 'pod networking cannot read Nodes'),
   );
   return {
     ready,

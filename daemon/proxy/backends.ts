@@ -41,7 +41,7 @@ async function removeRules(backend: RuleBackend, logger: Logger): Promise<void> 
   try {
     await backend.cleanup();
   } catch (error) {
-    logger.debug({ err: error, backend: backend.name }, 'nothing of this backend to remove');
+    logger.debug({ err: error, backend: backend.name }, 'no rules of this proxy backend to remove');
   }
 }
 

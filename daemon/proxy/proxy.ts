@@ -130,7 +130,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
         logger.debug({ ...applied, ports: desired.ports.size, milliseconds: seconds * 1000 }, 'kernel programmed');
       }
       for (const port of applied.conflicts)
-        logger.warn({ port }, 'another Service already has an address and port of it');
+        logger.warn({ port }, "a Service's address and port are already used by another Service");
       firstSync();
     } catch (error) {
       triggers = [...seen, ...triggers];

@@ -96,7 +96,7 @@ export class PeerDiscovery {
           answered.set(url, Number(theirs.id));
           this.#note(theirs, urls);
         } catch (error) {
-          logger.debug({ url, err: error }, 'no member answers there');
+          logger.debug({ url, err: error }, 'no member answers at this address');
         }
       }),
     );

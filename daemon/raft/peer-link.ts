@@ -135,7 +135,7 @@ export class PeerLink {
     if (this.#closed) return;
     const { logger, id, url } = this.#options;
     // Once per breakdown at `warn`: a dead peer is tried several times a second.
-    logger[this.#told ? 'debug' : 'warn']({ peer: id, url, err: error }, 'the way to a peer is lost');
+    logger[this.#told ? 'debug' : 'warn']({ peer: id, url, err: error }, 'lost the connection to a peer');
     this.#told = true;
     this.#options.unreachable();
     if (error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED') this.#options.gone();

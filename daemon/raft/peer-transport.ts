@@ -296,7 +296,7 @@ class GrpcPeerTransport implements PeerServer {
         for (const from of new Set(messages.map((message) => message.from))) this.#links.get(from)?.alive();
         this.#options.handler()?.receive(messages);
       } catch (error) {
-        this.#options.logger.error({ err: error }, 'a peer sent what cannot be taken');
+        this.#options.logger.error({ err: error }, 'invalid message from a peer');
         call.end(error);
       }
     };

@@ -196,7 +196,7 @@ for (const [what, days] of [
   });
 
 await t.test('the authorities can be replaced then', async (t) => {
-  t.match(await balsactl('ca', 'rotate'), /the old authorities are forgotten/);
+  t.match(await balsactl('ca', 'rotate'), /the old CAs are removed/);
   await checkAll();
 });
 

@@ -186,7 +186,7 @@ await t.test('the authorities are replaced while everything runs', async (t) => 
   const before = authority();
   const rotated = await first.balsactl('ca', 'rotate');
   t.equal(rotated.code, 0, rotated.stderr);
-  t.match(rotated.stdout, /the old authorities are forgotten/);
+  t.match(rotated.stdout, /the old CAs are removed/);
   t.notMatch(authority(), before.trim());
   t.equal(authority().match(/BEGIN/g)?.length, 1);
   const pod = await podOnAgent();

@@ -104,7 +104,7 @@ await t.test('a wrong token, a wrong authority and a server role for an agent to
   const wrongSecret = token.replace(/\.[^@]+/, '.0000000000000000');
   await t.rejects(agent.start(60_000, joinFlags(wrongSecret)), /cannot join .*: the token is not known or has expired/);
   const wrongHash = token.replace(/[0-9a-f]{64}$/, '0'.repeat(64));
-  await t.rejects(agent.start(60_000, joinFlags(wrongHash)), /cannot join .* the hash of its authority differs/);
+  await t.rejects(agent.start(60_000, joinFlags(wrongHash)), /cannot join .* the hash of its CA differs/);
   await t.rejects(agent.start(60_000, joinFlags('garbage')), /--token: not of the form/);
   await t.rejects(
     agent.start(60_000, [...joinFlags(token), '--role=server,agent']),

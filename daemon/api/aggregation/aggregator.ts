@@ -239,7 +239,7 @@ export class Aggregator {
       else this.#described.set(name, documents);
       this.#openApi.setForeign(name, documents);
     } catch (err) {
-      this.#logger.debug({ err, groupVersion: name }, 'no OpenAPI documents of an extension server');
+      this.#logger.debug({ err, groupVersion: name }, 'cannot fetch the OpenAPI documents of an aggregated API server');
     }
   }
 

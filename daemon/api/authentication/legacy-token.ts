@@ -50,7 +50,7 @@ export function legacyTokens(tokens: ServiceAccountTokens, registry: Registry, l
         registry.writes
           .update(target, (current) => usedOn(today, current), selfWrite)
           .catch((error: unknown) => {
-            logger.warn({ err: error, secret: stored.key }, 'cannot note that a token was used');
+            logger.warn({ err: error, secret: stored.key }, 'cannot record the last use of a legacy token');
           });
       }
       if (secret.metadata.labels?.[invalidSinceLabel])

@@ -42,7 +42,9 @@ export async function maintainFlowControl(registry: Registry, logger: Logger): P
     isRepairing = true;
     while (isStale) {
       isStale = false;
-      await repair().catch((error: unknown) => logger.warn({ err: error }, 'cannot keep the flow-control objects'));
+      await repair().catch((error: unknown) =>
+        logger.warn({ err: error }, 'cannot reconcile the default FlowSchemas and PriorityLevelConfigurations'),
+      );
     }
     isRepairing = false;
   };

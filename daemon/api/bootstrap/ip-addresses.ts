@@ -59,7 +59,7 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
       await Promise.all(repairs.slice(done, done + writesAtOnce).map((one) => repair(one).catch(note)));
     }
     if (errors.length === 0 || isStopped) return;
-    logger.warn({ err: errors[0], count: errors.length }, 'cannot keep the IPAddress objects of services');
+    logger.warn({ err: errors[0], count: errors.length }, 'cannot reconcile the IPAddress objects of Services');
   };
   const look = (): void => {
     gathering ??= setTimeout(() => {

@@ -79,7 +79,7 @@ export async function maintainKubernetesService(
       } catch (err) {
         logger.warn(
           { err, server: advertiseAddress },
-          'a server that has left stays in the endpoints until its lease ends',
+          'a removed server stays in the endpoints until its lease expires',
         );
       }
     },

@@ -15,9 +15,9 @@ export async function startStep(step: () => Promise<void>, logger: Logger, betwe
       return await step();
     } catch (error) {
       if (isUnreadableError(error))
-        return logger.error({ err: error }, 'the API server starts without one of its objects');
+        return logger.error({ err: error }, 'the API server starts without one of its bootstrap objects');
       if (!isApiError(error, 'Timeout') && !isApiError(error, 'ServiceUnavailable')) throw error;
-      logger.warn({ err: error }, 'the store has no answer yet: the API server goes on trying to start');
+      logger.warn({ err: error }, 'the store does not answer yet; the API server will retry its start');
       await delay(betweenMs);
     }
 }

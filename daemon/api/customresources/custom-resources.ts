@@ -149,7 +149,7 @@ export class CustomResources {
         } catch (error) {
           if (this.#stopped) return;
           if (!isApiError(error, 'Conflict')) {
-            this.#logger.warn({ err: error, crd: name }, 'cannot bring a custom resource up to date; trying again');
+            this.#logger.warn({ err: error, crd: name }, 'cannot reconcile a CRD; will retry');
           }
           this.#again(name);
         }

@@ -59,7 +59,7 @@ export class NodeUsage {
     const known = this.#known.get(node);
     if (known !== undefined && now - known.begun < freshMs) return known.measured;
     const measured = this.#measure(node, known === undefined ? undefined : now - known.begun).catch((err: unknown) => {
-      this.#logger.debug({ err, node }, 'cannot read what a node uses');
+      this.#logger.debug({ err, node }, 'cannot read the resource metrics of a node');
       return undefined;
     });
     this.#known.set(node, { measured, begun: now });

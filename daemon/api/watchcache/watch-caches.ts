@@ -161,7 +161,7 @@ export class WatchCaches {
         const [kv] = (await this.#store.range({ key: storeKey(row, key), serializable: true })).kvs;
         if (this.#stopped || !this.#loaded) return;
         if (kv === undefined || decodeKeyValue(row, key, kv) instanceof UnreadableObject) continue;
-        this.#logger.info('an encryption key is back; loading the caches again');
+        this.#logger.info('an encryption key is available again; reloading the watch caches');
         this.#loaded = false;
         this.#watches++;
         this.#watcher?.cancel();
@@ -300,7 +300,7 @@ export class WatchCaches {
     this.#watcher = undefined;
     if (this.#stopped) return;
     this.#loaded = false;
-    this.#logger.warn({ err: reason }, 'the watch of the store ended; loading the caches again');
+    this.#logger.warn({ err: reason }, 'the watch of the store ended; reloading the watch caches');
     this.#scheduleReload(0);
   }
 
@@ -308,7 +308,7 @@ export class WatchCaches {
     this.#reloadTimer = setTimeout(() => {
       if (this.#stopped) return;
       this.#load().catch((error: unknown) => {
-        this.#logger.error({ err: error }, 'cannot load the caches from the store; trying again');
+        this.#logger.error({ err: error }, 'cannot load the watch caches from the store; will retry');
         this.#scheduleReload(Math.min(5000, Math.max(reloadDelayMs, delayMs * 2)));
       });
     }, delayMs);

@@ -29,9 +29,9 @@ const lookMs = 500;
 const forcedMs = 30_000;
 
 const done: Readonly<Record<Rotation['phase'], string>> = {
-  trust: 'everybody believes the new authorities',
-  sign: 'all certificates are issued anew',
-  forget: 'the old authorities are forgotten',
+  trust: 'all nodes trust the new CAs',
+  sign: 'all certificates are reissued',
+  forget: 'the old CAs are removed',
 };
 
 async function found<T>(get: Promise<T>): Promise<T | undefined> {
@@ -100,5 +100,7 @@ export async function* rotateAuthorities(
     yield { text: done[phase] };
   }
   if (givenUp.size > 0)
-    yield { text: `went on without ${[...givenUp].join(', ')}: remove them (balsactl node remove) and join them anew` };
+    yield {
+      text: `went on without ${[...givenUp].join(', ')}: remove them (balsactl node remove) and join them again`,
+    };
 }

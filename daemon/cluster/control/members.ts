@@ -56,7 +56,7 @@ export async function demoteMember(running: RunningStore, wanted: string): Promi
   const member = await find(running, wanted);
   const { leader } = await running.store.status();
   if (leader === member.id)
-    throw apiError('BadRequest', `${wanted} leads: hand the lead on first, with leader transfer`);
+    throw apiError('BadRequest', `${wanted} is the leader: transfer leadership first, with leader transfer`);
   await running.membership.demote(member.id);
   return reply(running, member);
 }

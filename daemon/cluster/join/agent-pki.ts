@@ -160,7 +160,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     takeStep(step) {
       if (step === stepDone) return;
       renew(new Date(), step).catch((error: unknown) =>
-        logger.info({ err: error, step }, 'the new authorities could not be taken up yet'),
+        logger.info({ err: error, step }, 'cannot switch to the new CAs yet'),
       );
     },
     async stop() {

@@ -28,7 +28,7 @@ export async function authorityOf(address: { host: string; port: number }, hash:
   const authority = chain.find((certificate) => certificate.ca && authorityHash(certificate) === hash);
   if (authority === undefined)
     throw new Error(
-      `${shown} does not belong to the cluster of this token: the hash of its authority differs. Nothing was sent to it`,
+      `${shown} does not belong to the cluster of this token: the hash of its CA differs. Nothing was sent to it`,
     );
   return authority.toString();
 }

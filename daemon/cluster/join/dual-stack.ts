@@ -22,6 +22,6 @@ export function learnSecondFamily(dataDir: string, ranges: Ranges, logger: Logge
   const { podCidr, serviceCidr } = settings;
   logger.warn(
     { podCidr, serviceCidr },
-    'the cluster has a second IP family: restart balsad for this node to take part',
+    'the cluster is now dual-stack: restart balsad to enable the second IP family on this node',
   );
 }

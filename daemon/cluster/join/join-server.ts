@@ -167,7 +167,7 @@ class Joins {
 
   #requireStep(step: string): void {
     if (step !== '' && step !== this.#options.rotation.step)
-      throw new Refusal(status.UNAVAILABLE, 'this server has not come so far with the new authorities: ask again');
+      throw new Refusal(status.UNAVAILABLE, 'this server has not reached that step of the CA rotation: try again');
   }
 
   /**
@@ -296,7 +296,7 @@ class Joins {
     const { client, logger } = this.#options;
     const token = await admittedRole(client, node.token);
     if (token === undefined) {
-      logger.warn({ node: node.nodeName, address: node.nodeIp }, 'a join without a good token was refused');
+      logger.warn({ node: node.nodeName, address: node.nodeIp }, 'refused a join with an invalid or expired token');
       throw new Refusal(
         status.UNAUTHENTICATED,
         'the token is not known or has expired: make another with `balsactl token create`',
@@ -401,7 +401,7 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
       error === null ? resolve(bound) : reject(error),
     ),
   );
-  logger.info({ port }, 'nodes may join');
+  logger.info({ port }, 'join server listening');
   return {
     port,
     async stop() {

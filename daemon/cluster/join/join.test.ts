@@ -235,7 +235,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     [attempt('n3', '10.9.8.3', token), /a node n3 is in the cluster and Ready/],
     [attempt('n4', '10.9.8.4', token, '--role', 'server'), /this token is for an agent/],
     [attempt('n4', '10.9.8.4', token.replace('abc123', 'abc124')), /not known or has expired/],
-    [attempt('n4', '10.9.8.4', wrongHash), /the hash of its authority differs\. Nothing was sent to it/],
+    [attempt('n4', '10.9.8.4', wrongHash), /the hash of its CA differs\. Nothing was sent to it/],
     [attempt('n4', '10.9.8.4', ''), /--join needs a --token/],
   ];
   for (const [{ dataDir: refused, join: failing }, message] of cases) {

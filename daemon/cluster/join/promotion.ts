@@ -22,7 +22,8 @@ export async function becomeVoter(running: RunningStore, logger: Logger, signal?
     const own = (await store.members()).find((member) => member.id === memberId);
     if (own !== undefined && !own.isLearner) return;
     try {
-      if (own === undefined) say('no word from the other members: are they up, and was this one not removed?');
+      if (own === undefined)
+        say('no response from the other members: check that they are up and that this member was not removed');
       else await membership.promote(memberId);
     } catch (error) {
       say(errorMessage(error));

@@ -41,7 +41,7 @@ export function followServers(options: {
           logger.info({ servers: found }, 'the API servers have changed');
         }
       } catch (error) {
-        logger.debug({ err: error }, 'cannot ask which API servers there are');
+        logger.debug({ err: error }, 'cannot list the API servers');
       }
       await delay(everyMs, undefined, { signal: stopping.signal, ref: false }).catch(() => undefined);
     }

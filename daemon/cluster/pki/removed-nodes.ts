@@ -92,7 +92,10 @@ export class RemovedNodes {
     try {
       return JSON.parse(readFileSync(this.#file, 'utf8')) as Times;
     } catch (error) {
-      this.#logger.warn({ err: error, file: this.#file }, 'unreadable: removed nodes are known once the API answers');
+      this.#logger.warn(
+        { err: error, file: this.#file },
+        'cannot read the list of removed nodes; will load it from the API',
+      );
       return {};
     }
   }

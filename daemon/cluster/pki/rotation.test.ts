@@ -98,7 +98,7 @@ t.test('a server and an agent get new authorities, and believe each other all th
     told.push(text);
   t.match(
     told.filter((text) => !text.startsWith('waiting')),
-    [/believes the new/, /issued anew/, /are forgotten/],
+    [/trust the new CAs/, /are reissued/, /old CAs are removed/],
   );
   t.ok(told.some((text) => /^waiting for .*n2/.test(text)));
   t.equal(certificatesOf(agent.ca).length, 1);

@@ -106,7 +106,7 @@ export class RotationFollower {
       if (step === this.#done) return;
       for (const name of rotated) {
         const current = readPair(directory, name);
-        if (current === undefined) throw new Error(`the authority ${name} is missing`);
+        if (current === undefined) throw new Error(`the CA ${name} is missing`);
         // Rotations by versions that left this authority alone.
         if (rotation.next[name].cert === '') continue;
         const wanted = authorityIn(rotation.phase, current, rotation.next[name]);
@@ -114,14 +114,14 @@ export class RotationFollower {
       }
       await pki.renew(new Date());
       this.#done = step;
-      logger.info({ step }, 'the authorities are being replaced');
+      logger.info({ step }, 'CA rotation in progress');
       await confirmStep(client, nodeName, step);
     };
     const applying = new Mutex();
     const take = (secret: Secret): void => {
       applying
         .run(() => apply(readRotation(secret)))
-        .catch((error: unknown) => logger.error({ err: error }, 'the authorities could not be replaced'));
+        .catch((error: unknown) => logger.error({ err: error }, 'CA rotation failed'));
     };
     const only = { namespace: rotationKey.namespace, fieldSelector: `metadata.name=${rotationKey.name}` };
     informers.informer(secrets, only).addHandler({ onAdd: take, onUpdate: take });

@@ -45,7 +45,7 @@ export function startCertificateApproving(context: ControllerContext, workers: n
       return;
     }
     const tried = candidates.map(({ subresource }) => subresource);
-    context.logger.info({ request: name, tried }, 'recognized, but the subject access review was not approved');
+    context.logger.info({ request: name, tried }, 'CSR recognized, but the subject access review was not approved');
   });
   const changed = (request: CertificateSigningRequest): void => {
     if (isUndecided(request)) queue.add(request.metadata.name ?? '');

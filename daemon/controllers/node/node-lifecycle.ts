@@ -98,7 +98,7 @@ class NodeLifecycle {
     );
     this.#health.set(name, health);
     if (conditions !== undefined) {
-      logger.info({ node: name }, 'node gives no sign of life');
+      logger.info({ node: name }, 'node stopped sending heartbeats');
       try {
         await this.#context.client.update(
           nodes,

@@ -175,7 +175,7 @@ class AttachDetach {
     if (this.#isForced(attachment, node)) {
       this.#context.logger.warn(
         { node: nodeName, attachment: name },
-        'detaching a volume that a lost node has not unmounted',
+        'force-detaching a volume that a lost node has not unmounted',
       );
       return true;
     }

@@ -291,7 +291,7 @@ export class CsiVolumes implements VolumePlugin {
     // The pod need not wait for what only the node still has.
     this.releaseUnused()
       .then(() => this.#options.reportNode())
-      .catch((err: unknown) => this.#options.logger.warn({ err }, 'cannot release volumes; trying again'));
+      .catch((err: unknown) => this.#options.logger.warn({ err }, 'cannot release CSI volumes; will retry'));
   }
 
   /** Takes volumes off the node that none of its pods has any more, so that they can be detached. */
@@ -303,7 +303,7 @@ export class CsiVolumes implements VolumePlugin {
         if (!(await podVolumes(paths)).some(({ data }) => keyOf(data) === key)) await this.#unstage(volume);
       };
       await this.#locks.run(key, release).catch((err: unknown) => {
-        logger.warn({ err, volume: key }, 'cannot release a volume; trying again');
+        logger.warn({ err, volume: key }, 'cannot release a CSI volume; will retry');
       });
     }
   }

@@ -27,14 +27,14 @@ export function createCsi(options: Omit<CsiVolumesOptions, 'drivers'>): Csi {
       await mkdir(pluginsDirectory(paths), { recursive: true, mode: 0o750 });
       await mkdir(registryDirectory(paths), { recursive: true, mode: 0o750 });
       await shareMounts(paths.root).catch((err: unknown) => {
-        logger.warn({ err }, 'what storage drivers mount will not reach other pods');
+        logger.warn({ err }, 'no mount propagation: mounts made by CSI drivers will not reach other pods');
       });
       // Others see by it that the node has no drivers yet; it is made with the first one at the latest.
       await node.write((known) => [...known]).catch((err: unknown) => logger.warn({ err }, 'cannot write the CSINode'));
       registry.start();
     },
     renew() {
-      drivers.renew().catch((err: unknown) => logger.warn({ err }, 'cannot describe the storage drivers of this node'));
+      drivers.renew().catch((err: unknown) => logger.warn({ err }, 'cannot publish the CSI drivers of this node'));
     },
     async stop() {
       await registry.stop();

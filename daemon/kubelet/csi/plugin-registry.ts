@@ -52,7 +52,9 @@ export class PluginRegistry {
 
   start(): void {
     this.#looking = this.#look()
-      .catch((err: unknown) => this.#logger.warn({ err, directory: this.#directory }, 'cannot look for plug-ins'))
+      .catch((err: unknown) =>
+        this.#logger.warn({ err, directory: this.#directory }, 'cannot scan the plugin registration directory'),
+      )
       .then(() => {
         if (this.#stopped) return;
         this.#timer = setTimeout(() => this.start(), LOOK_MS);
@@ -79,7 +81,7 @@ export class PluginRegistry {
       if (socket.registered !== undefined && !present.has(path)) {
         const { type, name } = socket.registered;
         await this.#handlers[type]?.deregister(name);
-        this.#logger.info({ plugin: name, type }, 'a plug-in has gone');
+        this.#logger.info({ plugin: name, type }, 'deregistered a plugin');
       }
       this.#sockets.delete(path);
       this.#failures.forget(path);
@@ -93,7 +95,7 @@ export class PluginRegistry {
         this.#failures.forget(path);
       } catch (err) {
         this.#failures.next(path);
-        this.#logger.warn({ err, socket: path }, 'cannot register a plug-in');
+        this.#logger.warn({ err, socket: path }, 'cannot register a plugin');
       }
     }
   }
@@ -114,7 +116,7 @@ export class PluginRegistry {
         throw error;
       }
       await tell('');
-      this.#logger.info({ plugin: name, type }, 'registered a plug-in');
+      this.#logger.info({ plugin: name, type }, 'registered a plugin');
       return { type, name };
     } finally {
       client.close();

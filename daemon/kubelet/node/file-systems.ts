@@ -14,7 +14,7 @@ export function findFileSystems({ runtime, paths, logger }: KubeletContext): () 
       found = isApart ? { node, images } : { node };
       return found;
     } catch (err) {
-      logger.debug({ err }, "the image file system is not known: taking it for the node's");
+      logger.debug({ err }, "the image file system is unknown: using the node's file system instead");
       return { node };
     }
   };

@@ -83,7 +83,10 @@ export class PodStorage {
     try {
       return /[ ,]upperdir=([^,\n]+)/.exec((await run('ctr', args, { timeout: ctrTimeoutMs })).stdout)?.[1];
     } catch (err) {
-      this.#context.logger.debug({ err, containerId }, 'containerd does not say where a layer is');
+      this.#context.logger.debug(
+        { err, containerId },
+        "cannot get the path of a container's writable layer from containerd",
+      );
       return undefined;
     }
   }

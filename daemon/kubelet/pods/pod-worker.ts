@@ -136,7 +136,7 @@ export class PodWorker {
     this.#hurry.abort();
     for (const container of this.state.runtime.containers.filter(isRunning))
       this.#context.runtime.stopContainer(container.status.id, grace).catch((err: unknown) => {
-        this.#context.logger.warn({ err, uid: this.uid }, 'cannot shorten the end of a container');
+        this.#context.logger.warn({ err, uid: this.uid }, 'cannot shorten the grace period of a container');
       });
   }
 
@@ -178,10 +178,10 @@ export class PodWorker {
   #retryAfter(error: unknown): number {
     const { namespace, name } = this.state.pod.metadata ?? {};
     if (error instanceof SyncError) {
-      this.#context.logger.debug({ err: error, namespace, name }, 'a pod has to wait');
+      this.#context.logger.debug({ err: error, namespace, name }, 'pod sync is incomplete; will retry');
       if (error.retryMs !== undefined) return error.retryMs;
     } else {
-      this.#context.logger.warn({ err: error, namespace, name, phase: this.#phase }, 'step of a pod failed');
+      this.#context.logger.warn({ err: error, namespace, name, phase: this.#phase }, 'pod sync failed');
       if (this.#phase === 'syncing' && error instanceof Error)
         this.#context.events.pod(this.state.pod, 'Warning', 'FailedSync', `error determining status: ${error.message}`);
     }

@@ -49,7 +49,7 @@ export class PodWorkers {
   /** The runtime has a pod that the API does not know: a deletion that happened while no kubelet ran. */
   adoptOrphan({ uid, name, namespace }: RuntimePod): void {
     if (this.#stopped || this.#workers.has(uid)) return;
-    this.#context.logger.info({ namespace, name, uid }, 'taking down a pod that is no longer in the API');
+    this.#context.logger.info({ namespace, name, uid }, 'stopping an orphaned pod that is no longer in the API');
     this.#start({ apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace, uid }, spec: { containers: [] } }, true);
   }
 

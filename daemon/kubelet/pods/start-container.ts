@@ -160,7 +160,10 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   context.metrics.startedContainers.inc({ container_type: containerType(pod, container) });
   const log = join(sandbox.logDirectory, config.logPath);
   await linkContainerLog(context.paths, pod, container.name, id, log).catch((err: unknown) =>
-    context.logger.warn({ err, uid: uidOf(pod), container: container.name }, 'log collectors will not find a log'),
+    context.logger.warn(
+      { err, uid: uidOf(pod), container: container.name },
+      'cannot link a container log: log collectors will not find it',
+    ),
   );
   await postStart(context, request, id);
 }

@@ -121,7 +121,7 @@ export class ManifestDirectory {
     }
     this.#watcher = watcher;
     watcher.on('error', (error) => {
-      this.#options.logger.debug({ err: error }, 'the directory of manifests cannot be watched any more');
+      this.#options.logger.debug({ err: error }, 'the watch of the static pod directory failed');
       watcher.close();
       this.#watcher = undefined;
     });
@@ -151,7 +151,7 @@ export class ManifestDirectory {
         pod: readManifest(bytes, file, this.#options, (warning) => logger.warn(warning)),
       });
     } catch (error) {
-      if (before?.content !== content) logger.warn({ err: error, file }, 'this manifest is no static pod');
+      if (before?.content !== content) logger.warn({ err: error, file }, 'invalid static pod manifest');
       this.#read.set(name, { content, pod: before?.pod });
       return !isReadError(error);
     }

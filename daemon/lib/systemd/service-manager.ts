@@ -47,7 +47,7 @@ export function connectServiceManager(
   const notify = (...lines: string[]): void => {
     sending
       .run(() => send(socket, lines))
-      .catch((error: unknown) => logger.warn({ err: error, lines }, 'the service manager could not be told'));
+      .catch((error: unknown) => logger.warn({ err: error, lines }, 'cannot notify systemd'));
   };
   if (watchdogMicroseconds > 0 && (watchdogPid === undefined || Number(watchdogPid) === process.pid))
     setInterval(() => notify('WATCHDOG=1'), watchdogMicroseconds / 1000 / pingsPerPeriod).unref();

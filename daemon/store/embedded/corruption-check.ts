@@ -40,7 +40,7 @@ export class CorruptionCheck {
     try {
       await this.check();
     } catch (error) {
-      logger.warn({ err: error }, 'the members could not be compared');
+      logger.warn({ err: error }, 'corruption check failed to run');
     } finally {
       this.#checking = false;
     }
@@ -59,14 +59,14 @@ export class CorruptionCheck {
           // One of the two has compacted its history meanwhile: they are compared the next time.
           if (compactRevision === own.compactRevision) hashes.set(member, hash);
         } catch (error) {
-          logger.debug({ err: error, member }, 'a member could not be compared');
+          logger.debug({ err: error, member }, 'corruption check skipped a member');
         }
       }),
     );
     for (const member of whoDiffers(hashes)) {
       logger.error(
         { member, revision: at, hashes: Object.fromEntries(hashes) },
-        'a member holds other data than the rest',
+        "data corruption: a member's hash differs from the others",
       );
       raiseAlarm(member);
     }

@@ -54,7 +54,7 @@ export class DiskGuard {
       const problem = this.problem();
       if (problem === last) return;
       last = problem;
-      if (problem === undefined) logger.info({}, 'the disk has room again: the store accepts all writes');
+      if (problem === undefined) logger.info({}, 'the disk has free space again: the store accepts all writes');
       else logger.error({}, problem);
     }, checkIntervalMs).unref();
     return () => clearInterval(timer);

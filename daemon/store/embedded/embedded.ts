@@ -134,10 +134,13 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
     },
     {
       onState: (state) => {
-        logger.debug({ role: state.role, leader: state.leader, term: state.term }, 'the member’s state has changed');
+        logger.debug({ role: state.role, leader: state.leader, term: state.term }, 'Raft state changed');
         if (state.leading === led) return;
         led = state.leading;
-        logger.info({ term: state.term, leading: led }, led ? 'this member leads' : 'this member no longer leads');
+        logger.info(
+          { term: state.term, leading: led },
+          led ? 'this member became leader' : 'this member lost leadership',
+        );
         store?.leadershipChanged(led);
       },
       onFatal: (message) => {
@@ -270,7 +273,7 @@ async function publish(store: EmbeddedStore, options: EmbeddedStoreOptions, sign
         await store.membership.publish({ id: Number(own.id), name, peerUrls, clientUrls });
       }
     } catch (error) {
-      if (!signal.aborted) options.logger.debug({ err: error }, 'could not make this member known yet');
+      if (!signal.aborted) options.logger.debug({ err: error }, 'cannot publish this member to the cluster yet');
     }
     await new Promise((resolve) => setTimeout(resolve, publishInterval).unref());
   }

@@ -92,7 +92,7 @@ export class LeaderDuties {
     // Whoever disarms it without making room gets it again, as with etcd.
     const self = BigInt(setup.memberId);
     if (store.alarms().some(({ memberId, alarm }) => memberId === self && alarm === 'nospace')) return;
-    logger.error({ dbSize, quotaBytes }, 'the store is over its space quota: it takes no more writes');
+    logger.error({ dbSize, quotaBytes }, 'the store is over its space quota: writes are refused');
     const alarm = AlarmRequest.encode({ action: 1, memberID: self, alarm: 1 });
     propose([encodeCommand('alarm', alarm.finish())]);
   }

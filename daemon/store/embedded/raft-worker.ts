@@ -146,7 +146,7 @@ async function run(): Promise<void> {
     describeChange,
     onFatal: (error) => {
       const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      logger.fatal({ err: error }, 'the store cannot go on');
+      logger.fatal({ err: error }, 'fatal store error');
       tell({ type: 'fatal', message });
     },
   });

@@ -78,11 +78,11 @@ export async function migrateAuth(store: EmbeddedStore, signal: AbortSignal, log
       if (update === undefined) return;
       const { refused } = MetaResult.decode(await store.write('meta', MetaUpdate.encode(update).finish()));
       if (!refused)
-        logger.info({ records: update.puts.length }, 'carried over the users and roles of an earlier version');
+        logger.info({ records: update.puts.length }, 'migrated the etcd users and roles of an earlier version');
       return;
     } catch (error) {
       if (signal.aborted) return;
-      logger.debug({ err: error }, 'could not carry over users and roles yet');
+      logger.debug({ err: error }, 'cannot migrate the etcd users and roles yet');
       await delay(retryInterval, undefined, { ref: false });
     }
   }

@@ -88,7 +88,7 @@ export class ExternalWatches {
       if (this.#stream !== stream) return;
       this.#stream = undefined;
       if (this.#closed || this.#watches.size === 0) return;
-      this.#logger.warn({ reason, watches: this.#watches.size }, 'the watch stream broke; opening it again');
+      this.#logger.warn({ reason, watches: this.#watches.size }, 'the watch stream failed; reconnecting');
       this.#reconnect = setTimeout(() => this.#connect(), reconnectDelay);
     };
     stream.on('error', (error: ServiceError) => lost(error.message));

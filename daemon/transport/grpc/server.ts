@@ -113,7 +113,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       onStream: (stream, headers) => serve(stream, headers, socket, options),
       onClose: (error) => {
         connections.delete(connection);
-        if (error !== undefined) logger.debug({ err: error }, 'a client connection broke');
+        if (error !== undefined) logger.debug({ err: error }, 'a client connection failed');
       },
     });
     connections.add(connection);
@@ -134,7 +134,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
   });
-  server.on('tlsClientError', (error) => logger.debug({ err: error }, 'a client connection broke'));
+  server.on('tlsClientError', (error) => logger.debug({ err: error }, 'a client connection failed'));
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(port, host, () => {
