@@ -7,6 +7,6 @@ export function parseDuration(flag: string, text: string): number {
   const parts = [...text.matchAll(/(\d+)([smhd])/g)];
   const seconds = parts.reduce((sum, [, count, unit]) => sum + Number(count) * (unitSeconds[unit ?? ''] ?? 0), 0);
   if (parts.map(([part]) => part).join('') !== text || seconds === 0)
-    throw new UsageError(`${flag} ${text}: a time such as 30m, 24h or 7d`);
+    throw new UsageError(`${flag} ${text}: expected a duration such as 30m, 24h or 7d`);
   return seconds;
 }

@@ -23,7 +23,7 @@ interface GrpcFailure {
 }
 
 const rows: Partial<Record<status, { exit: number; hint?: string }>> = {
-  [status.NOT_FOUND]: { exit: exitCodes.notFound, hint: 'see what there is with: balsactl get <resource> -A' },
+  [status.NOT_FOUND]: { exit: exitCodes.notFound, hint: 'list the objects with: balsactl get <resource> -A' },
   [status.PERMISSION_DENIED]: {
     exit: exitCodes.forbidden,
     hint: 'this certificate may not do that: use another --kubeconfig, or bind a role to its user',
@@ -41,7 +41,10 @@ const rows: Partial<Record<status, { exit: number; hint?: string }>> = {
     hint: 'the server is busy or has lost its quorum: balsactl status',
   },
   [status.INVALID_ARGUMENT]: { exit: exitCodes.refused },
-  [status.ABORTED]: { exit: exitCodes.refused, hint: 'somebody else owns this: repeat with --force to take it over' },
+  [status.ABORTED]: {
+    exit: exitCodes.refused,
+    hint: 'another field manager owns this: repeat with --force to take it over',
+  },
 };
 
 /** What the gRPC library says of a server that cannot be reached, without its own affairs. */

@@ -30,9 +30,12 @@ import { addVolume } from './commands/volume.ts';
 
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')
-  .description('Looks at and changes a Balsa cluster through its control API.')
+  .description('Inspects and manages a Balsa cluster through its control API.')
   .version(version)
-  .option('--kubeconfig <file>', "whose certificate to use (default: $KUBECONFIG, ~/.kube/config, the server's own)")
+  .option(
+    '--kubeconfig <file>',
+    "kubeconfig with the client certificate to use (default: $KUBECONFIG, ~/.kube/config, the server's own)",
+  )
   .option('--server <host:port>', 'control API to call (default: the host of the kubeconfig, port 6440)')
   .showHelpAfterError('hint: balsactl help <command>')
   .exitOverride();

@@ -23,7 +23,7 @@ export function parseTargets([types = '', ...names]: readonly string[]): Target[
       return { resource, name };
     });
   const resources = types.split(',').flatMap((type) => (type === 'all' ? workloads : type));
-  if (resources.includes('')) throw new UsageError(`${types}: resources as in pods,services`);
+  if (resources.includes('')) throw new UsageError(`${types}: expected resources as in pods,services`);
   return resources.flatMap((resource) =>
     names.length === 0 ? { resource, name: '' } : names.map((name) => ({ resource, name })),
   );

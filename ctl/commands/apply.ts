@@ -47,11 +47,11 @@ function readDocuments(paths: readonly string[]): string {
 export function addApply(program: Command): void {
   program
     .command('apply')
-    .description('create or change what the documents describe')
+    .description('create or update objects from manifests (server-side apply)')
     .requiredOption('-f, --filename <path...>', 'YAML or JSON files, directories, or - for standard input')
-    .option('-n, --namespace <name>', 'for documents that name none (default: default)')
-    .option('--dry-run', 'change nothing, only check')
-    .option('--force', 'take over fields that others own')
+    .option('-n, --namespace <name>', 'namespace for manifests that name none (default: default)')
+    .option('--dry-run', 'validate only; change nothing')
+    .option('--force', 'force conflicts: take over fields that other managers own')
     .addOption(jsonOption())
     .action(async (flags: ApplyFlags) => {
       const documents = readDocuments(flags.filename);

@@ -7,10 +7,10 @@ import { jsonOption, type OutputFlags, tell } from '../output.ts';
 export function addCa(program: Command): void {
   program
     .command('ca')
-    .description('the authorities that certificates follow from')
+    .description("manage the cluster's certificate authorities (CAs)")
     .command('rotate')
-    .description('replace the authorities and every certificate while the cluster runs; goes on where it was cut off')
-    .option('--force', 'do not wait for nodes that do not answer: they will have to join anew', false)
+    .description('rotate the CAs and reissue every certificate while the cluster runs; resumes if it was interrupted')
+    .option('--force', 'do not wait for unreachable nodes: they will have to join again', false)
     .addOption(jsonOption())
     .action(async (flags: OutputFlags & { force: boolean }) => {
       const client = connect(program.opts<ConnectionFlags>(), AuthoritiesClient);

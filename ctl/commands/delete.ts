@@ -18,14 +18,14 @@ export function addDelete(program: Command): void {
     .description('delete objects by name, or those that a selector matches')
     .option('-n, --namespace <name>', 'namespace (default: default)')
     .option('-l, --selector <labels>', 'delete all objects with these labels')
-    .option('--grace-period <seconds>', 'time a pod has to end by itself')
+    .option('--grace-period <seconds>', 'seconds that a pod gets to terminate gracefully')
     .addOption(jsonOption())
     .action((resource: string, names: readonly string[], flags: DeleteFlags) => {
       const targets = parseTargets([resource, ...names]);
       if (targets.some(({ name }) => (name === '') === (flags.selector === undefined)))
         throw new UsageError('name objects, or select with -l, but not both');
       if (flags.gracePeriod !== undefined && !/^\d+$/.test(flags.gracePeriod))
-        throw new UsageError(`--grace-period ${flags.gracePeriod}: a number of seconds`);
+        throw new UsageError(`--grace-period ${flags.gracePeriod}: expected a number of seconds`);
       return withServer(program, async (client) => {
         let deleted = 0;
         for (const target of targets) {

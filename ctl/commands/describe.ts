@@ -30,9 +30,9 @@ function eventsOf(client: ControlClient, object: KubernetesObject): Promise<read
 export function addDescribe(program: Command): void {
   program
     .command('describe <resource> [names...]')
-    .description('objects for people to read, with what happened to them')
+    .description('show the details of objects, with their events')
     .option('-n, --namespace <name>', 'namespace (default: default)')
-    .option('-A, --all-namespaces', 'objects of every namespace')
+    .option('-A, --all-namespaces', 'objects in all namespaces')
     .option('-l, --selector <labels>', 'only objects with these labels')
     .addOption(jsonOption())
     .action((resource: string, names: readonly string[], flags: DescribeFlags) =>

@@ -43,7 +43,7 @@ function cidrs(text: string): string {
 export function addDoctor(program: Command): void {
   program
     .command('doctor')
-    .description('look whether this host has what balsad needs, before or after it is installed')
+    .description('check that this host has what balsad needs, before or after it is installed')
     .option('--role <role>', 'server or agent: an agent listens on fewer ports', 'server')
     .option('--data-dir <directory>', "balsad's --data-dir", '/var/lib/balsa')
     .option('--run-dir <directory>', "balsad's --run-dir", '/run/balsa')
@@ -53,7 +53,7 @@ export function addDoctor(program: Command): void {
     .addOption(jsonOption())
     .action(async (flags: DoctorFlags) => {
       if (flags.role !== 'server' && flags.role !== 'agent')
-        throw new UsageError(`--role ${flags.role}: server or agent`);
+        throw new UsageError(`--role ${flags.role}: expected server or agent`);
       const target = { ...flags, server: flags.role === 'server' };
       const findings = [...examine(await gatherHostFacts(target)), ...(await examineNetwork(target))];
       process.stdout.write(

@@ -32,12 +32,12 @@ async function kindOf(client: ControlClient, resource: string): Promise<string |
 export function addEvents(program: Command): void {
   program
     .command('events')
-    .description('what happened of late, oldest first')
+    .description('list recent events, oldest first')
     .option('-n, --namespace <name>', 'namespace (default: default)')
-    .option('-A, --all-namespaces', 'events of every namespace')
-    .option('--for <kind/name>', 'only what happened to this object, such as pod/web-0')
-    .option('--types <types>', 'only these: Normal, Warning, parted by commas')
-    .option('-w, --watch', 'go on showing what happens')
+    .option('-A, --all-namespaces', 'events in all namespaces')
+    .option('--for <kind/name>', 'only events of this object, such as pod/web-0')
+    .option('--types <types>', 'only these types, comma-separated: Normal, Warning')
+    .option('-w, --watch', 'keep watching for new events')
     .addOption(jsonOption())
     .action(async (flags: EventsFlags) => {
       const about = flags.for === undefined ? undefined : parseReference(flags.for, undefined, undefined);

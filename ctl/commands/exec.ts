@@ -54,7 +54,7 @@ export async function runSession(client: ControlClient, session: Session): Promi
       if (response.value.message !== '') process.stderr.write(`balsactl: ${response.value.message}\n`);
       return response.value.code;
     }
-    throw new Error('the server hung up before the command ended');
+    throw new Error('the server closed the connection before the command ended');
   } finally {
     call.end();
     if (tty) input.setRawMode(false);
@@ -71,8 +71,8 @@ export function addExec(program: Command): void {
     command
       .option('-n, --namespace <name>', 'namespace (default: default)')
       .option('-c, --container <name>', 'container (default: the only one)')
-      .option('-i, --stdin', 'pass standard input on')
-      .option('-t, --tty', 'in a terminal');
+      .option('-i, --stdin', 'pass standard input to the container')
+      .option('-t, --tty', 'allocate a TTY');
   const run = (pod: string, command: readonly string[], flags: ExecFlags): Promise<void> =>
     withServer(program, async (client) => {
       process.exitCode = await runSession(client, {
@@ -85,9 +85,9 @@ export function addExec(program: Command): void {
       });
     });
   withTerminal(program.command('exec <pod> <command...>'))
-    .description('run a command in a container, as in exec -it web-0 -- sh; the exit code is its own')
+    .description("run a command in a container, as in exec -it web-0 -- sh; exits with the command's exit code")
     .action((pod: string, command: readonly string[], flags: ExecFlags) => run(pod, command, flags));
   withTerminal(program.command('attach <pod>'))
-    .description('join what already runs in a container')
+    .description('attach to the running process of a container')
     .action((pod: string, flags: ExecFlags) => run(pod, [], flags));
 }

@@ -9,8 +9,8 @@ import { rawJson } from '../raw.ts';
 export function addExplain(program: Command): void {
   program
     .command('explain <resource>')
-    .description('what a kind or a field of it is, as in explain pod.spec.containers')
-    .option('--recursive', 'the names of all fields below it')
+    .description('show the documentation of a kind or field, as in explain pod.spec.containers')
+    .option('--recursive', 'list all nested fields')
     .addOption(jsonOption())
     .action((text: string, flags: OutputFlags & { recursive?: boolean }) =>
       withServer(program, async (client) => {

@@ -71,15 +71,15 @@ export function addGet(program: Command): void {
     .command('get <resource> [names...]')
     .description('show objects: as a table, or whole with -o json|yaml; as in get pods, get deploy,svc, get pod/web-0')
     .option('-n, --namespace <name>', 'namespace (default: default)')
-    .option('-A, --all-namespaces', 'objects of every namespace')
+    .option('-A, --all-namespaces', 'objects in all namespaces')
     .option('-l, --selector <labels>', 'only objects with these labels')
     .option('--field-selector <fields>', 'only objects with these fields')
     .option('-o, --output <format>', 'json, yaml, wide, name or jsonpath=<template>')
-    .option('--no-headers', 'rows alone')
-    .option('--show-labels', 'labels as the last column')
-    .option('-L, --label-columns <labels>', 'labels with columns of their own', (text) => text.split(','))
-    .option('--show-managed-fields', 'who set which field, in json and yaml')
-    .option('-w, --watch', 'go on showing changes')
+    .option('--no-headers', 'do not print the header row')
+    .option('--show-labels', 'show labels as the last column')
+    .option('-L, --label-columns <labels>', 'labels to show as columns, comma-separated', (text) => text.split(','))
+    .option('--show-managed-fields', 'keep managedFields in json and yaml output')
+    .option('-w, --watch', 'keep watching for changes')
     .action((resource: string, names: readonly string[], flags: GetFlags) => {
       const [format = '', template = ''] = (flags.output ?? '').split(/=(.*)/s);
       const whole = wholeFormats[format];

@@ -32,7 +32,7 @@ const stdio: StdioOptions = ['inherit', 2, 2];
 /** Runs systemctl with its output to the user. Throws an Error that says where to look. */
 function systemctl(...args: string[]): void {
   if (!existsSync(systemdDirectory))
-    throw new Error('systemd does not run here: start balsad by hand, or use --no-start');
+    throw new Error('systemd is not running here: start balsad manually, or use --no-start');
   const { status } = spawnSync('systemctl', args, { stdio });
   if (status !== 0) throw new Error(`systemctl ${args.join(' ')} failed: see journalctl -u balsad`);
 }
@@ -72,9 +72,9 @@ function placeProgram(root: string): void {
 /** `balsactl install [balsad's options]` and `balsactl uninstall`. */
 export function addInstall(program: Command): void {
   addConfigOptions(program.command('install'))
-    .description("make balsad a service of this host with the options given, and start it; they are balsad's own")
+    .description('install balsad as a systemd service with the given balsad options, and start it')
     .option('--root <directory>', 'put the files below this directory, as for an image; starts nothing', '/')
-    .option('--no-start', 'only put everything in place')
+    .option('--no-start', 'install without starting the service')
     .addOption(jsonOption())
     .action((flags: OutputFlags & Record<string, unknown> & { root: string; start: boolean }) => {
       requireRoot();
@@ -96,7 +96,7 @@ export function addInstall(program: Command): void {
     });
   program
     .command('uninstall')
-    .description('stop balsad and take the service away; what the cluster has stored here stays')
+    .description("stop balsad and remove the service; the cluster's data on this host is kept")
     .option('--clean', 'also stop every pod and remove all that balsad has stored on this host, volumes included')
     .option('--keep-volumes', 'with --clean: keep the data of local-path volumes')
     .option('--yes', 'with --clean: do not ask before deleting volumes')

@@ -11,7 +11,7 @@ export function parseChanges(texts: readonly string[]): Readonly<Record<string, 
   return Object.fromEntries(
     texts.map((text) => {
       const [, key, value] = /^([^=]+?)(?:=(.*)|-)$/s.exec(text) ?? [];
-      if (key === undefined) throw new UsageError(`${text}: key=value, or key- to take it away`);
+      if (key === undefined) throw new UsageError(`${text}: expected key=value, or key- to remove it`);
       return [key, value ?? null];
     }),
   );
@@ -32,9 +32,9 @@ export function addLabel(program: Command): void {
   for (const { verb, field, done } of verbs)
     program
       .command(`${verb} <object> <changes...>`)
-      .description(`set ${field} (key=value) or take them away (key-), as in ${verb} node/n1 disk=ssd`)
+      .description(`set ${field} (key=value) or remove them (key-), as in ${verb} node/n1 disk=ssd`)
       .option('-n, --namespace <name>', 'namespace (default: default)')
-      .option('--overwrite', 'change those that are set')
+      .option('--overwrite', 'overwrite existing values')
       .addOption(jsonOption())
       .action((object: string, texts: readonly string[], flags: LabelFlags) =>
         withServer(program, async (client) => {

@@ -23,7 +23,7 @@ interface LogsFlags extends OutputFlags {
 
 function wholeNumber(flag: string, value: string | undefined): bigint | undefined {
   if (value === undefined) return undefined;
-  if (!/^\d+$/.test(value)) throw new Error(`${flag} ${value}: a whole number`);
+  if (!/^\d+$/.test(value)) throw new Error(`${flag} ${value}: expected a whole number`);
   return BigInt(value);
 }
 
@@ -44,15 +44,15 @@ async function selectorOf(client: ControlClient, reference: string, namespace: s
 export function addLogs(program: Command): void {
   program
     .command('logs [object]')
-    .description('the output of a pod, or of all pods of a deployment/name, service/name or -l labels')
+    .description('print the logs of a pod, or of all pods of a deployment/name, service/name or -l labels')
     .option('-n, --namespace <name>', 'namespace (default: default)')
     .option('-l, --selector <labels>', 'all pods with these labels')
-    .option('-c, --container <name>', 'container (default: the only one; of many pods: all)')
-    .option('-f, --follow', 'go on with what comes, of pods that start later too')
-    .option('-p, --previous', 'the container before its last restart')
-    .option('--timestamps', 'begin each line with its time')
+    .option('-c, --container <name>', 'container (default: the only one; with several pods: all)')
+    .option('-f, --follow', 'stream new lines, also from pods that start later')
+    .option('-p, --previous', 'logs of the container before its last restart')
+    .option('--timestamps', 'begin each line with its timestamp')
     .option('--tail <lines>', 'only the last lines')
-    .option('--since <time>', 'only what is younger, as in 10m; a bare number is in seconds')
+    .option('--since <time>', 'only lines newer than this, as in 10m; a bare number is in seconds')
     .addOption(jsonOption())
     .action(async (object: string | undefined, flags: LogsFlags) => {
       if ((object === undefined) === (flags.selector === undefined))

@@ -27,10 +27,10 @@ export function addMember(program: Command): void {
     tell(flags, `member ${changed?.name || '-'} (${changed?.id.toString(16)}) ${done}`, { ...changed });
   };
 
-  const member = program.command('member').description('servers that hold the store');
+  const member = program.command('member').description('manage the servers that are members of the store');
   member
     .command('list')
-    .description('the members of the store')
+    .description('list the members of the store')
     .addOption(jsonOption())
     .action(async (flags: OutputFlags) => {
       const client = connected();
@@ -50,24 +50,24 @@ export function addMember(program: Command): void {
     });
   member
     .command('remove <member>')
-    .description('take a server out of the store, by name or id; its Node object stays')
+    .description('remove a member from the store, by name or id; its Node object stays')
     .addOption(jsonOption())
     .action((name: string, flags: OutputFlags) => changeAndTell('removeMember', name, 'removed', flags));
   member
     .command('promote <member>')
-    .description('make a learner that has caught up a voter')
+    .description('promote a learner that has caught up to a voter')
     .addOption(jsonOption())
     .action((name: string, flags: OutputFlags) => changeAndTell('promoteMember', name, 'votes', flags));
   member
     .command('demote <member>')
-    .description('make a voter a learner: it goes on answering, and counts for no majority')
+    .description('demote a voter to a learner: it keeps serving, but does not count toward the quorum')
     .addOption(jsonOption())
     .action((name: string, flags: OutputFlags) => changeAndTell('demoteMember', name, 'does not vote any more', flags));
   program
     .command('leader')
-    .description('who leads the store and runs the scheduler and the controllers')
+    .description('the leader of the store, which also runs the scheduler and the controllers')
     .command('transfer <member>')
-    .description('hand the lead to another voter')
+    .description('transfer leadership to another voter')
     .addOption(jsonOption())
     .action((name: string, flags: OutputFlags) => changeAndTell('transferLeader', name, 'leads', flags));
 }

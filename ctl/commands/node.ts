@@ -15,7 +15,7 @@ import { UsageError } from '../usage-error.ts';
 const seconds =
   (flag: string) =>
   (text: string): number => {
-    if (!/^\d{1,9}$/.test(text)) throw new UsageError(`${flag} ${text}: a whole number, such as 60`);
+    if (!/^\d{1,9}$/.test(text)) throw new UsageError(`${flag} ${text}: expected a whole number, such as 60`);
     return Number(text);
   };
 
@@ -37,30 +37,28 @@ function cordon(program: Command, node: string, unschedulable: boolean, flags: O
 
 /** `balsactl node cordon|uncordon|drain|remove`. */
 export function addNode(program: Command): void {
-  const nodes = program.command('node').description('nodes of the cluster');
+  const nodes = program.command('node').description('cordon, drain and remove nodes');
   nodes
     .command('cordon <node>')
-    .description('let no new pods come to a node')
+    .description('mark a node as unschedulable')
     .addOption(jsonOption())
     .action((node: string, flags: OutputFlags) => cordon(program, node, true, flags));
   nodes
     .command('uncordon <node>')
-    .description('let pods come to a node again')
+    .description('mark a node as schedulable')
     .addOption(jsonOption())
     .action((node: string, flags: OutputFlags) => cordon(program, node, false, flags));
   nodes
     .command('drain <node>')
-    .description(
-      'empty a node for maintenance: no new pods, and those that it has go elsewhere; uncordon it afterwards',
-    )
-    .option('--seconds <seconds>', 'how long that may take', seconds('--seconds'), 120)
+    .description('cordon a node and evict its pods, for maintenance; uncordon it afterwards')
+    .option('--seconds <seconds>', 'timeout for the drain', seconds('--seconds'), 120)
     .addOption(jsonOption())
     .action(async (node: string, flags: OutputFlags & { seconds: number }) => {
       const client = connect(program.opts<ConnectionFlags>(), NodesClient);
       try {
         const { left } = await call<DrainNodeResponse>((done) => client.drain({ node, seconds: flags.seconds }, done));
         if (left.length > 0)
-          throw new Error(`pods are left on ${node}, perhaps held by a disruption budget: ${left.join(', ')}`);
+          throw new Error(`pods are left on ${node}, perhaps blocked by a PodDisruptionBudget: ${left.join(', ')}`);
         tell(flags, `node/${node} drained`, { node, left });
       } finally {
         client.close();
@@ -68,8 +66,8 @@ export function addNode(program: Command): void {
     });
   nodes
     .command('remove <node>')
-    .description('take a node out of the cluster for good, dead or alive: pods, store, certificates, Node object')
-    .option('--drain-seconds <seconds>', 'how long its pods may take to go elsewhere', seconds('--drain-seconds'), 120)
+    .description('permanently remove a node, running or not: its pods, store membership, certificates and Node object')
+    .option('--drain-seconds <seconds>', 'timeout for evicting its pods', seconds('--drain-seconds'), 120)
     .addOption(jsonOption())
     .action(async (node: string, flags: OutputFlags & { drainSeconds: number }) => {
       const client = connect(program.opts<ConnectionFlags>(), NodesClient);

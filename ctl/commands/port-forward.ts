@@ -26,7 +26,7 @@ export function parsePorts(text: string): { readonly local: number; readonly rem
   const [, local, remote] = /^(?:(\d*):)?(\d+)$/.exec(text) ?? [];
   const numbers = { local: Number(local ?? remote), remote: Number(remote) };
   if (remote === undefined || numbers.remote < 1 || numbers.remote > 65535 || numbers.local > 65535)
-    throw new UsageError(`${text}: ports as in 8080, 8080:80 or :80`);
+    throw new UsageError(`${text}: expected ports as in 8080, 8080:80 or :80`);
   return numbers;
 }
 
@@ -100,9 +100,9 @@ interface PortForwardFlags extends OutputFlags {
 export function addPortForward(program: Command): void {
   program
     .command('port-forward <object> <ports...>')
-    .description('reach ports of a pod or a service/name from here, as in 8080:80')
+    .description('forward local ports to a pod or a service/name, as in 8080:80')
     .option('-n, --namespace <name>', 'namespace (default: default)')
-    .option('--address <address>', 'where to listen', '127.0.0.1')
+    .option('--address <address>', 'local address to listen on', '127.0.0.1')
     .addOption(jsonOption())
     .action((object: string, ports: readonly string[], flags: PortForwardFlags) =>
       withServer(program, async (client) => {

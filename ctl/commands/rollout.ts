@@ -20,7 +20,7 @@ interface RolloutFlags extends OutputFlags {
 async function deploymentOf(client: Client, reference: ObjectReference): Promise<Deployment> {
   const object = await get<Deployment>(client, reference);
   if (object.kind !== 'Deployment')
-    throw new Error(`only Deployments keep a history that balsactl knows, and this is a ${object.kind}`);
+    throw new Error(`balsactl supports rollout history only for Deployments, and this is a ${object.kind}`);
   return object;
 }
 
@@ -47,7 +47,7 @@ async function showStatus(client: Client, reference: ObjectReference, flags: Rol
     last = message;
     if (show(object)) return;
   }
-  throw new Error('the server hung up before the rollout was done: ask again');
+  throw new Error('the server closed the connection before the rollout was done: try again');
 }
 
 async function showHistory(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
@@ -59,7 +59,7 @@ async function showHistory(client: Client, reference: ObjectReference, flags: Ro
 
 async function undo(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   if (flags.toRevision !== undefined && !/^\d+$/.test(flags.toRevision))
-    throw new UsageError(`--to-revision ${flags.toRevision}: a whole number`);
+    throw new UsageError(`--to-revision ${flags.toRevision}: expected a whole number`);
   const deployment = await deploymentOf(client, reference);
   if (deployment.spec.paused === true)
     throw new Error('you cannot rollback a paused deployment; resume it first with: balsactl rollout resume');
@@ -105,7 +105,7 @@ const setPaused =
 
 /** `balsactl rollout status|history|undo|restart|pause|resume <resource>/<name>`. */
 export function addRollout(program: Command): void {
-  const rollout = program.command('rollout').description('follow, take back or repeat the rollout of a workload');
+  const rollout = program.command('rollout').description('watch, undo, pause or restart the rollout of a workload');
   const add = (
     verb: string,
     description: string,
@@ -127,14 +127,14 @@ export function addRollout(program: Command): void {
       });
   add('status', 'wait until the rollout is done; exit code 1 when it is stuck', showStatus).option(
     '--no-watch',
-    'say where it stands and end',
+    'print the current status and exit',
   );
-  add('history', 'the revisions of a Deployment', showHistory);
-  add('undo', 'go back to an earlier revision of a Deployment', undo).option(
+  add('history', 'list the revisions of a Deployment', showHistory);
+  add('undo', 'roll back to an earlier revision of a Deployment', undo).option(
     '--to-revision <number>',
-    'which (default: the one before)',
+    'revision to roll back to (default: the previous one)',
   );
-  add('restart', 'replace every pod of a workload, in turn', restart);
-  add('pause', 'let changes of a Deployment wait', setPaused(true, 'paused'));
-  add('resume', 'roll out what has changed since the pause', setPaused(false, 'resumed'));
+  add('restart', 'restart the pods of a workload with a new rollout', restart);
+  add('pause', 'pause the rollout of a Deployment', setPaused(true, 'paused'));
+  add('resume', 'resume a paused Deployment', setPaused(false, 'resumed'));
 }

@@ -70,21 +70,21 @@ async function started(client: ControlClient, name: string, namespace: string): 
     if (reason !== undefined && /^(Err|ImagePull|Invalid|Create)/.test(reason))
       throw new Error(`pod ${name} cannot start: ${reason}: ${message ?? ''}`);
   }
-  throw new Error('the server hung up before the pod ran');
+  throw new Error('the server closed the connection before the pod ran');
 }
 
 /** `balsactl run <name> --image <image> [-it] [--rm] [-- arguments]`. */
 export function addRun(program: Command): void {
   program
     .command('run <name> [arguments...]')
-    .description('start one pod; with -it be in it, as in run -it --rm try --image busybox -- sh')
-    .requiredOption('--image <image>', 'what to run')
+    .description('run one pod; with -it, attach to it, as in run -it --rm try --image busybox -- sh')
+    .requiredOption('--image <image>', 'container image')
     .option('-n, --namespace <name>', 'namespace (default: default)')
     .option('--env <name=value...>', 'environment', [])
     .option('--restart <policy>', 'Always, OnFailure or Never', 'Always')
-    .option('-i, --stdin', 'pass standard input on')
-    .option('-t, --tty', 'in a terminal')
-    .option('--rm', 'delete the pod at the end; needs -i')
+    .option('-i, --stdin', 'pass standard input to the container')
+    .option('-t, --tty', 'allocate a TTY')
+    .option('--rm', 'delete the pod when it exits; needs -i')
     .addOption(jsonOption())
     .action((name: string, command: readonly string[], flags: RunFlags) => {
       if (flags.rm === true && flags.stdin !== true)

@@ -15,11 +15,11 @@ export function addScale(program: Command): void {
   program
     .command('scale <resource> [name]')
     .description('set the number of replicas of a Deployment, ReplicaSet or StatefulSet')
-    .requiredOption('--replicas <number>', 'how many there shall be')
+    .requiredOption('--replicas <number>', 'desired number of replicas')
     .option('-n, --namespace <name>', 'namespace (default: default)')
     .addOption(jsonOption())
     .action(async (resource: string, name: string | undefined, flags: ScaleFlags) => {
-      if (!/^\d+$/.test(flags.replicas)) throw new UsageError(`--replicas ${flags.replicas}: a whole number`);
+      if (!/^\d+$/.test(flags.replicas)) throw new UsageError(`--replicas ${flags.replicas}: expected a whole number`);
       const reference = parseReference(resource, name, flags.namespace);
       const client = connect(program.opts<ConnectionFlags>());
       const { object } = await patch(client, reference, {

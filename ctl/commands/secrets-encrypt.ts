@@ -54,10 +54,10 @@ async function withClient(program: Command, work: (client: SecretsEncryptionClie
 
 /** `balsactl secrets-encrypt status | rotate`. */
 export function addSecretsEncrypt(program: Command): void {
-  const group = program.command('secrets-encrypt').description('the key that Secrets are encrypted with in the store');
+  const group = program.command('secrets-encrypt').description('manage the encryption of Secrets at rest');
   group
     .command('status')
-    .description('which key the servers and the Secrets have; exit code 1 when they differ')
+    .description('show which key the servers and the Secrets use; exit code 1 when they differ')
     .addOption(jsonOption())
     .action((flags: OutputFlags) =>
       withClient(program, async (client) => {
@@ -69,7 +69,7 @@ export function addSecretsEncrypt(program: Command): void {
     );
   group
     .command('rotate')
-    .description('encrypt all Secrets with a new key while the cluster runs; run it again when it was cut off')
+    .description('encrypt all Secrets with a new key while the cluster runs; run it again if it was interrupted')
     .addOption(jsonOption())
     .action((flags: OutputFlags) =>
       withClient(program, async (client) => {

@@ -41,7 +41,7 @@ export function addServer(program: Command): void {
     .command('cert')
     .description("the server's certificates")
     .command('list')
-    .description('whom they name and when they end, the first to end in front')
+    .description('list their subjects and expiry dates, earliest expiry first')
     .addOption(jsonOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {
@@ -63,11 +63,11 @@ export function addServer(program: Command): void {
     });
   program
     .command('compact')
-    .description("forget the store's history now; the API does so every few minutes by itself")
-    .option('--revision <number>', 'up to which (default: the newest)', '0')
+    .description("compact the store's history now; the API server also does so every few minutes")
+    .option('--revision <number>', 'revision to compact up to (default: the latest)', '0')
     .addOption(jsonOption())
     .action((flags: OutputFlags & { revision: string }) => {
-      if (!/^\d+$/.test(flags.revision)) throw new Error(`--revision ${flags.revision}: a whole number`);
+      if (!/^\d+$/.test(flags.revision)) throw new Error(`--revision ${flags.revision}: expected a whole number`);
       return withServer(program, async (client) => {
         const request = { revision: BigInt(flags.revision) };
         const { revision } = await call<CompactResponse>((done) => client.compact(request, done));
@@ -76,14 +76,14 @@ export function addServer(program: Command): void {
     });
   program
     .command('daemon')
-    .description('balsad itself')
+    .description('inspect the balsad process')
     .command('logs')
-    .description('what the server logs; its last 2000 lines are at hand, older ones are in its journal')
-    .option('-f, --follow', 'go on with what comes')
-    .option('--tail <lines>', 'how many to begin with', '200')
+    .description("print the server's log; it keeps the last 2000 lines, older ones are in its journal")
+    .option('-f, --follow', 'stream new lines')
+    .option('--tail <lines>', 'number of recent lines to show', '200')
     .addOption(jsonOption())
     .action((flags: { follow?: boolean; tail: string; output?: string }) => {
-      if (!/^\d+$/.test(flags.tail)) throw new Error(`--tail ${flags.tail}: a whole number`);
+      if (!/^\d+$/.test(flags.tail)) throw new Error(`--tail ${flags.tail}: expected a whole number`);
       return withServer(program, async (client) => {
         const request = { follow: flags.follow ?? false, tailLines: Number(flags.tail) };
         const replies = client.daemonLogs(request) as unknown as AsyncIterable<DaemonLogsResponse>;

@@ -119,10 +119,10 @@ async function restore(path: string, flags: RestoreFlags): Promise<void> {
   });
   tell({ output }, `${config.dataDir} restored at revision ${revision}`, { dataDir: config.dataDir, revision, keptIn });
   const notes = [
-    keptIn === undefined ? undefined : `what was there before is kept in ${keptIn}`,
+    keptIn === undefined ? undefined : `the previous data is kept in ${keptIn}`,
     ...hints,
     label !== undefined && !label.servers.includes(config.nodeName)
-      ? `${config.nodeName} was no server of that cluster (${label.servers.join(', ')}): local volumes belong to a node by its name`
+      ? `${config.nodeName} was not a server of that cluster (${label.servers.join(', ')}): local volumes belong to a node by its name`
       : undefined,
     label?.encrypted === true && label.options === undefined
       ? 'Secrets are encrypted: start balsad with the same --encryption-provider-config as before'
@@ -139,11 +139,14 @@ const scheduleText = (schedule: SnapshotSchedule | undefined): string =>
 
 /** `balsactl snapshot save | status | restore | schedule | list`. */
 export function addSnapshot(program: Command): void {
-  const snapshot = program.command('snapshot').description('save the cluster, and begin a new one from that');
+  const snapshot = program.command('snapshot').description('back up and restore the cluster');
   snapshot
     .command('save <file>')
-    .description('all of the store and the keys of the cluster in one file, while writes go on; - for standard output')
-    .option('--without-keys', 'leave out the keys of the authorities and of tokens; the key of Secrets stays in')
+    .description("save the store and the cluster's keys to one file, while the cluster runs; - for standard output")
+    .option(
+      '--without-keys',
+      'leave out the CA keys and token signing keys; the encryption key of Secrets is still included',
+    )
     .addOption(jsonOption())
     .action((file: string, flags: OutputFlags & { withoutKeys?: boolean }) => {
       if (file === '-' && flags.output === 'json')
@@ -157,32 +160,32 @@ export function addSnapshot(program: Command): void {
     });
   snapshot
     .command('status <file>')
-    .description('read a snapshot from end to end and say what it is; exit code 1 when it is damaged')
+    .description('verify a snapshot and describe it; exit code 1 when it is damaged')
     .addOption(jsonOption())
     .action(async (file: string, flags: OutputFlags) => report(file, await snapshotStatus(file), flags));
   snapshot
     .command('restore <file>')
-    .description('make the data directory of a server of a new cluster; balsad must not run here')
+    .description("restore a snapshot into this server's data directory, as a new cluster; balsad must be stopped")
     .option('--data-dir <directory>', "balsad's --data-dir (default: /var/lib/balsa)")
     .option('--node-name <name>', "balsad's --node-name (default: the host name)")
     .option('--node-ip <address>', "balsad's --node-ip (default: that of the default route)")
     .option('--role <roles>', "balsad's --role (default: server,agent)")
     .option('--member <name=address...>', 'every server that is restored from this file (default: this one alone)', [])
     .option('--cluster-token <text>', 'with several members: the same on each, new for each restore')
-    .option('--replace', 'move the store, keys and settings that are there to replaced-<time> in the data directory')
+    .option('--replace', 'move the existing store, keys and settings to replaced-<time> in the data directory')
     .addOption(jsonOption())
     .action(restore);
   snapshot
     .command('schedule')
-    .description('let every server take snapshots by itself')
-    .option('--every <time>', 'how often, as in 6h')
-    .option('--keep <number>', 'how many each server keeps', '7')
-    .option('--directory <path>', 'where, on the servers (default: snapshots in their data directory)', '')
-    .option('--off', 'take no more')
+    .description('schedule automatic snapshots on every server')
+    .option('--every <time>', 'interval, as in 6h')
+    .option('--keep <number>', 'number of snapshots that each server keeps', '7')
+    .option('--directory <path>', 'directory on the servers (default: snapshots in their data directory)', '')
+    .option('--off', 'turn scheduled snapshots off')
     .addOption(jsonOption())
     .action((flags: OutputFlags & { every?: string; keep: string; directory: string; off?: boolean }) => {
       if ((flags.every === undefined) === (flags.off !== true)) throw new UsageError('say --every <time>, or --off');
-      if (!/^[1-9]\d*$/.test(flags.keep)) throw new Error(`--keep ${flags.keep}: a whole number, at least 1`);
+      if (!/^[1-9]\d*$/.test(flags.keep)) throw new Error(`--keep ${flags.keep}: expected a whole number, at least 1`);
       const everySeconds = BigInt(flags.every === undefined ? 0 : parseDuration('--every', flags.every));
       const wanted = { everySeconds, keep: Number(flags.keep), directory: flags.directory };
       return withServer(program, async (client) => {
@@ -192,7 +195,7 @@ export function addSnapshot(program: Command): void {
     });
   snapshot
     .command('list')
-    .description('the scheduled snapshots that the server asked has; --server asks another')
+    .description('list the scheduled snapshots on one server; choose it with --server')
     .addOption(jsonOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {

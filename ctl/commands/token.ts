@@ -15,10 +15,10 @@ export function addToken(program: Command): void {
   const connected = () => connect(program.opts<ConnectionFlags>());
   token
     .command('create')
-    .description('make a token and print it')
-    .option('--role <role>', 'what the node may become: agent or server', 'agent')
-    .option('--ttl <time>', 'how long the token admits nodes', '24h')
-    .option('--description <text>', 'a note for people', '')
+    .description('create a join token and print it')
+    .option('--role <role>', 'role that the node may join with: agent or server', 'agent')
+    .option('--ttl <time>', 'time until the token expires', '24h')
+    .option('--description <text>', 'what the token is for', '')
     .addOption(jsonOption())
     .action(async (flags: OutputFlags & { role: string; ttl: string; description: string }) => {
       const { role, description } = flags;
@@ -37,7 +37,7 @@ export function addToken(program: Command): void {
     });
   token
     .command('list')
-    .description('tokens there are, without their secrets')
+    .description('list tokens, without their secrets')
     .addOption(jsonOption())
     .action(async (flags: OutputFlags) => {
       const client = connected();
@@ -61,7 +61,7 @@ export function addToken(program: Command): void {
     });
   token
     .command('delete <id>')
-    .description('make a token worthless; the id is its part before the dot')
+    .description('revoke a token; the id is its part before the dot')
     .addOption(jsonOption())
     .action(async (text: string, flags: OutputFlags) => {
       const id = text.split('.')[0] ?? '';

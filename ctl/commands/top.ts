@@ -44,11 +44,11 @@ const byCpu = (a: Row, b: Row): number => b.cpu - a.cpu || b.memory - a.memory;
 
 /** `balsactl top nodes | pods`. */
 export function addTop(program: Command): void {
-  const top = program.command('top').description('what nodes and pods use of the processors and the memory');
+  const top = program.command('top').description('show the CPU and memory usage of nodes and pods');
   top
     .command('nodes')
     .alias('node')
-    .description('use of each node, the busiest first')
+    .description('usage of each node, highest first')
     .addOption(jsonOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {
@@ -66,7 +66,7 @@ export function addTop(program: Command): void {
           }))
           .sort(byCpu);
         for (const name of allocatable.keys())
-          if (!rows.some((row) => row.name === name)) process.stderr.write(`node ${name}: no measurement\n`);
+          if (!rows.some((row) => row.name === name)) process.stderr.write(`node ${name}: metrics not available\n`);
         if (flags.output === 'json') return void process.stdout.write(toJson(rows));
         const headings = ['name', 'cpu(cores)', 'cpu(%)', 'memory(bytes)', 'memory(%)'];
         const cells = rows.map(({ name, cpu, cpuAllocatable, memory, memoryAllocatable }) => [
@@ -82,9 +82,9 @@ export function addTop(program: Command): void {
   top
     .command('pods')
     .alias('pod')
-    .description('use of each pod, the busiest first')
+    .description('usage of each pod, highest first')
     .option('-n, --namespace <name>', 'namespace (default: default)')
-    .option('-A, --all-namespaces', 'pods of every namespace')
+    .option('-A, --all-namespaces', 'pods in all namespaces')
     .addOption(jsonOption())
     .action((flags: { namespace?: string; allNamespaces?: boolean; output?: string }) => {
       return withServer(program, async (client) => {

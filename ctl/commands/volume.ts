@@ -100,7 +100,7 @@ async function waitForRemoval(client: ControlClient, { volume: name, node }: Vol
     if (volume === undefined || volume.status?.reason === directoryRemoved) return;
     if (performance.now() >= deadline) {
       const why = volume.status?.message ?? 'is it running?';
-      throw new Error(`${node} has not removed ${name} yet, and the order stands: ${why}`);
+      throw new Error(`${node} has not removed ${name} yet, and the request stays pending: ${why}`);
     }
     await sleep(pollIntervalMs);
   }
@@ -124,7 +124,7 @@ export function addVolume(program: Command): void {
     );
   volume
     .command('remove <name>')
-    .description('delete the data of an Orphaned or Released volume for good')
+    .description('permanently delete the data of an Orphaned or Released volume')
     .option('--node <name>', 'which node, when several have a directory of that volume')
     .option('--timeout <time>', 'how long to wait for the node', '1m')
     .addOption(jsonOption())
@@ -139,7 +139,8 @@ export function addVolume(program: Command): void {
           process.exitCode = exitCodes.notFound;
           return;
         }
-        if (second !== undefined) throw new Error(`${row.node} and ${second.node} both have ${name}: say --node`);
+        if (second !== undefined)
+          throw new Error(`${row.node} and ${second.node} both have ${name}: choose one with --node`);
         if (row.status === 'Orphaned' && volumes.some(({ metadata }) => metadata.name === name))
           throw new Error(`a PersistentVolume ${name} has another directory: remove ${row.path} on ${row.node}`);
         await orderRemoval(client, row, volumes);
