@@ -1,0 +1,68 @@
+import type { Logger } from '../logger.ts';
+
+export interface Stoppable {
+  stop(): Promise<void> | void;
+}
+
+/** What the manager gives to one start of a component. */
+export interface ComponentContext<Parts> {
+  readonly logger: Logger;
+  /** Aborted when this component is about to be stopped, before any other is. A start that waits should reject then. */
+  readonly signal: AbortSignal;
+  /** Runs `stop` when the component stops or its start fails; the last one added runs first. */
+  onStop(stop: () => unknown): void;
+  /** Restarts this component and those that need it. */
+  restart(): void;
+  /** Has the manager look at `enabled` of every component again. */
+  reconcile(): void;
+  /** For parts that refer to each other: returns a getter for one further down the table. It throws before that one has started. */
+  later<Name extends keyof Parts>(name: Name): () => Parts[Name];
+}
+
+export interface ComponentStatus {
+  readonly name: string;
+  /** `unhealthy`: it runs, but reports a problem or has thrown and is due to restart. `failed`: it is down after an error. */
+  readonly state: 'waiting' | 'starting' | 'running' | 'unhealthy' | 'failed';
+  readonly restarts: number;
+  /** The problem, or else the last error; empty if there never was one. */
+  readonly message: string;
+}
+
+/**
+ * One row of a component table. `Parts` maps the table's names to what their starts return; `Env` is what all its rows are given.
+ */
+export interface Component<Parts, Env, Value, Needs extends keyof Parts = keyof Parts> {
+  /** Rows above this one whose values it uses. It stops before them, and restarts with them. A disabled one's value is undefined. */
+  readonly needs?: readonly Needs[];
+  /** Default: always. */
+  readonly enabled?: (env: Env) => boolean;
+  /**
+   * By default a row starts when the rows above it have. The rows below do not wait for a `parallel` one. Nothing waits for a
+   * `background` one, and if its start fails, it is tried again instead of failing the table's start.
+   */
+  readonly mode?: 'parallel' | 'background';
+  /** Paths below `daemon/`. An uncaught error from this code restarts the component; the longest match wins. */
+  readonly sources?: readonly string[];
+  /** Uncaught errors that say nothing about the component's state. */
+  readonly ignores?: (error: unknown) => boolean;
+  /** If the value has a `stop` method, the manager calls it. */
+  readonly start: (
+    needs: Pick<Parts, NoInfer<Needs>>,
+    context: Env & ComponentContext<Parts>,
+  ) => Value | Promise<Value>;
+  /** Returns what is wrong with the running component, if anything. */
+  health?(value: Value): string | undefined;
+  /** For a component that has a table of its own. */
+  children?(value: Value): readonly ComponentStatus[];
+}
+
+/** The rows by name, in the order of their start. One whose value no other needs has no entry in `Parts`. */
+export type ComponentTable<Parts, Env> = { readonly [Name in keyof Parts]: Component<Parts, Env, Parts[Name]> } & {
+  readonly [name: string]: Component<Parts, Env, unknown>;
+};
+
+/** Returns a function for writing rows, with which the compiler checks that a start uses only what its row needs. */
+export const componentsOf =
+  <Parts, Env>() =>
+  <Value, Needs extends keyof Parts = never>(row: Component<Parts, Env, Value, Needs>): Component<Parts, Env, Value> =>
+    row;

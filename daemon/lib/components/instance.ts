@@ -1,0 +1,72 @@
+import type { Logger } from '../logger.ts';
+import type { Stoppable } from './component.ts';
+
+const isStoppable = (value: unknown): value is Stoppable =>
+  typeof (value as Partial<Stoppable> | undefined)?.stop === 'function';
+
+/** One life of a component: a start, and the stop that undoes as much as the start has done. */
+export class ComponentInstance {
+  readonly #logger: Logger;
+  readonly #abort = new AbortController();
+  readonly #stops: (() => unknown)[] = [];
+  #starting: Promise<unknown> = Promise.resolve();
+  #stopping: Promise<void> | undefined;
+  #abortedAt = 0;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  readonly onStop = (stop: () => unknown): void => void this.#stops.push(stop);
+
+  start(start: () => unknown): Promise<unknown> {
+    this.#starting = (async () => {
+      const value = await start();
+      if (isStoppable(value)) this.onStop(() => value.stop());
+      return value;
+    })();
+    return this.#starting;
+  }
+
+  abort(): void {
+    if (this.signal.aborted) return;
+    this.#abortedAt = performance.now();
+    this.#abort.abort(new Error('the component is stopping'));
+  }
+
+  /** Never rejects. A start that is still in flight `timeoutMs` after the abort is left behind, and undone whenever it ends. */
+  stop(timeoutMs: number): Promise<void> {
+    this.abort();
+    this.#stopping ??= this.#stop(this.#abortedAt + timeoutMs - performance.now());
+    return this.#stopping;
+  }
+
+  async #stop(timeoutMs: number): Promise<void> {
+    // The manager reports a start that fails.
+    const ended = Promise.allSettled([this.#starting]);
+    const hasEnded = await new Promise<boolean>((resolve) => {
+      const timer = setTimeout(resolve, Math.max(timeoutMs, 1), false);
+      void ended.then(() => {
+        clearTimeout(timer);
+        resolve(true);
+      });
+    });
+    await this.#runStops();
+    if (hasEnded) return;
+    this.#logger.warn('the component is still starting; it will be stopped when it has started');
+    void ended.then(() => this.#runStops());
+  }
+
+  async #runStops(): Promise<void> {
+    for (const stop of this.#stops.splice(0).reverse())
+      try {
+        await stop();
+      } catch (err) {
+        this.#logger.error({ err }, 'the component did not stop cleanly');
+      }
+  }
+}

@@ -1,0 +1,229 @@
+import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises';
+import fc from 'fast-check';
+import t from 'tap';
+import { createLogger } from '../logger.ts';
+import { until } from '../testing/eventually.ts';
+import { dispatchUncaught } from '../uncaught-errors.ts';
+import { ComponentManager } from './manager.ts';
+
+const logger = createLogger('test', 'silent');
+const managerOf = (table, options = {}) =>
+  new ComponentManager(table, { env: {}, logger, backoff: { initialMs: 1, maxMs: 4 }, ...options });
+
+const throwIn = (source: string, message = 'boom') => {
+  const err = Object.assign(new Error(message), { stack: `Error\n    at f (/src/daemon/${source}:1:1)` });
+  dispatchUncaught({ err, origin: 'uncaught exception' }, logger);
+};
+
+/** Rows that write `+name` when they have started and `-name` when they have stopped. */
+function recorder() {
+  const log: string[] = [];
+  const row = (name: string, more = {}, start = (_needs, _context): unknown => undefined) => ({
+    ...more,
+    async start(needs, context) {
+      await start(needs, context);
+      log.push(`+${name}`);
+      return { name, stop: () => void log.push(`-${name}`) };
+    },
+  });
+  return { log, row };
+}
+const states = (manager) => Object.fromEntries(manager.status().map(({ name, state }) => [name, state]));
+const aborted = (_, { signal }) => delay(60_000, undefined, { signal });
+
+t.test('rows start in order with what they need, and stop in reverse', async (t) => {
+  const { log, row } = recorder();
+  let given: unknown;
+  const manager = managerOf({
+    a: row('a', {}, () => delay(5)),
+    off: row('off', { enabled: () => false }),
+    b: row('b'),
+    c: row('c', { needs: ['a', 'off'] }, (needs) => {
+      given = needs;
+    }),
+  });
+  await manager.start();
+  t.strictSame(given, { a: manager.get('a'), off: undefined });
+  t.same(states(manager), { a: 'running', b: 'running', c: 'running' });
+  await Promise.all([manager.stop(), manager.stop()]);
+  t.same(log, ['+a', '+b', '+c', '-c', '-b', '-a']);
+  t.throws(() => managerOf({ a: row('a', { needs: ['b'] }), b: row('b') }), /a needs b, which is not above it/);
+});
+
+t.test('only those that need a parallel row wait for it', async (t) => {
+  const { log, row } = recorder();
+  const manager = managerOf({
+    slow: row('slow', { mode: 'parallel' }, () => until(() => log.includes('+b'))),
+    b: row('b'),
+    c: row('c', { needs: ['slow'] }),
+  });
+  await manager.start();
+  t.same(log, ['+b', '+slow', '+c']);
+});
+
+t.test('a start that fails is rolled back, with its own first steps and the starts in flight', async (t) => {
+  const { log, row } = recorder();
+  const manager = managerOf({
+    a: row('a'),
+    waiting: row('waiting', { mode: 'parallel' }, aborted),
+    slow: row('slow', { mode: 'parallel' }, () => until(() => log.includes('undone'))),
+    bad: row('bad', {}, (_, { onStop }) => {
+      onStop(() => log.push('undone'));
+      onStop(() => Promise.reject(new Error('a stop that fails does not keep the others from running')));
+      throw new Error('port taken');
+    }),
+    never: row('never'),
+  });
+  await t.rejects(manager.start(), /port taken/);
+  t.same(log, ['+a', 'undone', '+slow', '-slow', '-a']);
+});
+
+t.test('a start that ignores its signal holds up no stop, and is undone when it ends', async (t) => {
+  const { log, row } = recorder();
+  const giveUp = new AbortController();
+  const deaf = async () => {
+    await nextTick();
+    giveUp.abort(new Error('given up'));
+    await until(() => log.includes('-a'));
+  };
+  const manager = managerOf({ a: row('a'), deaf: row('deaf', {}, deaf) }, { abortTimeoutMs: 1 });
+  await t.rejects(manager.start(giveUp.signal), /given up/);
+  await until(() => log.includes('-deaf'));
+  t.same(log, ['+a', '-a', '+deaf', '-deaf']);
+});
+
+t.test('a component that throws restarts with those that need it, and no others', async (t) => {
+  const { log, row } = recorder();
+  const manager = managerOf({
+    a: row('a', { sources: ['a/'], ignores: (error) => error.message === 'harmless' }),
+    inner: row('inner', { sources: ['a/inner.ts'] }),
+    b: row('b', { needs: ['a'] }),
+    c: row('c', { needs: ['b'] }),
+  });
+  await manager.start();
+  t.teardown(() => manager.stop());
+  log.length = 0;
+  throwIn('a/x.ts', 'harmless');
+  throwIn('nobody/x.ts');
+  t.equal(states(manager).a, 'running');
+  throwIn('a/x.ts');
+  throwIn('a/x.ts');
+  t.same(states(manager), { a: 'unhealthy', inner: 'running', b: 'running', c: 'running' });
+  await until(() => log.includes('+c'));
+  t.same(log.splice(0), ['-c', '-b', '-a', '+a', '+b', '+c']);
+  t.same(manager.status()[0], { name: 'a', state: 'running', restarts: 1, message: 'boom' });
+  throwIn('a/inner.ts');
+  await until(() => log.includes('+inner'));
+  t.same(log, ['-inner', '+inner']);
+});
+
+t.test('a background row that cannot start is tried again alone, with growing delays', async (t) => {
+  const { log, row } = recorder();
+  const delays: number[] = [];
+  const whileFailing: string[] = [];
+  const spy = { child: () => spy, error: ({ delayMs }) => delays.push(delayMs), info() {}, debug() {} };
+  const failing = () => {
+    if (delays.length > 0) whileFailing.push(states(manager).bad);
+    if (delays.length < 4) throw new Error('not yet');
+  };
+  const manager = managerOf(
+    { good: row('good', { mode: 'background' }), bad: row('bad', { mode: 'background' }, failing), last: row('last') },
+    { logger: spy },
+  );
+  await manager.start();
+  await until(() => log.includes('+bad'));
+  t.same(new Set(whileFailing), new Set(['failed']));
+  t.same(delays, [1, 2, 4, 4]);
+  t.same(log, ['+good', '+last', '+bad']);
+});
+
+t.test('a row that is disabled and enabled again at once starts again', async (t) => {
+  const { log, row } = recorder();
+  let leads = true;
+  let reconcile = () => {};
+  const leader = { mode: 'background', enabled: () => leads };
+  const manager = managerOf({
+    a: row('a', {}, (_, context) => ({ reconcile } = context)),
+    fence: row('fence', leader),
+    waiting: row('waiting', { ...leader, needs: ['fence'] }, aborted),
+  });
+  await manager.start();
+  await until(() => states(manager).waiting === 'starting');
+  for (leads of [false, true]) reconcile();
+  await until(() => log.length === 4);
+  t.same(log, ['+a', '+fence', '-fence', '+fence']);
+  await manager.stop();
+});
+
+t.test('the status has problems and children', async (t) => {
+  const child = { name: 'part', state: 'failed', restarts: 2, message: 'x' };
+  const manager = managerOf({ a: { start: () => 7, health: (value) => `${value} is odd`, children: () => [child] } });
+  t.same(states(manager), { a: 'waiting' });
+  await manager.start();
+  t.same(manager.status(), [
+    { name: 'a', state: 'unhealthy', restarts: 0, message: '7 is odd' },
+    { ...child, name: 'a/part' },
+  ]);
+});
+
+t.test('whatever fails or is toggled: one instance a row, none outlives a need, all recover and stop', async (t) => {
+  const rows = fc.array(fc.record({ needs: fc.array(fc.nat(5)), ticks: fc.nat(2), leader: fc.boolean() }), {
+    minLength: 1,
+    maxLength: 6,
+  });
+  const events = fc.array(fc.tuple(fc.constantFrom('throw', 'fail start', 'toggle', 'tick', 'sleep'), fc.nat(5)));
+  const ticks = async (count: number) => {
+    for (let tick = 0; tick < count; tick++) await nextTick();
+  };
+  await fc.assert(
+    fc.asyncProperty(rows, events, fc.boolean(), async (specs, steps, recover) => {
+      const live = new Map<string, object>();
+      const failNext = new Set<string>();
+      const violations: string[] = [];
+      let leads = false;
+      let reconcile = () => {};
+      const table = { root: { start: (_, context) => ({ reconcile } = context) } };
+      for (const [index, spec] of specs.entries()) {
+        const name = `r${index}`;
+        const needs = spec.needs.filter((n) => n < index && (spec.leader || !specs[n].leader)).map((n) => `r${n}`);
+        table[name] = {
+          needs,
+          sources: [`${name}/`],
+          ...(spec.leader ? { mode: 'background', enabled: () => leads } : {}),
+          async start(given, { onStop }) {
+            const check = () => needs.every((n) => live.get(n) === given[n]) || violations.push(`${name}: stale need`);
+            if (live.has(name)) violations.push(`${name}: twice`);
+            const self = {};
+            live.set(name, self);
+            onStop(async () => {
+              await ticks(spec.ticks);
+              check();
+              live.delete(name);
+            });
+            await ticks(spec.ticks);
+            check();
+            if (failNext.delete(name)) throw new Error('cannot start');
+            return self;
+          },
+        };
+      }
+      const manager = managerOf(table, { abortTimeoutMs: 60_000 });
+      await manager.start();
+      for (const [event, index] of steps) {
+        if (event === 'throw') throwIn(`r${index}/x.ts`);
+        if (event === 'fail start') failNext.add(`r${index}`);
+        if (event === 'tick') await ticks(index);
+        if (event === 'sleep') await delay(1);
+        if (event === 'toggle') {
+          leads = !leads;
+          reconcile();
+        }
+      }
+      if (recover) await until(() => manager.status().every(({ state }) => state === 'running'), 1);
+      await manager.stop();
+      if (violations.length > 0 || live.size > 0) throw new Error(`${violations}; running: ${[...live.keys()]}`);
+    }),
+    { numRuns: 300 },
+  );
+  t.pass();
+});

@@ -1,0 +1,244 @@
+import { type BackoffLimits, backoffMs } from '../backoff.ts';
+import { errorMessage } from '../errors.ts';
+import type { Logger } from '../logger.ts';
+import { onUncaught } from '../uncaught-errors.ts';
+import type { Component, ComponentContext, ComponentStatus, ComponentTable } from './component.ts';
+import { ComponentInstance } from './instance.ts';
+
+/** A component that has thrown keeps running until its restart. One that could not start is down, so it is tried more often. */
+const backoffs = { running: { initialMs: 100, maxMs: 30_000 }, down: { initialMs: 100, maxMs: 5000 } };
+/** A component that has run this long starts over with the shortest backoff. */
+const stableMs = 60_000;
+
+export interface ManagerOptions<Env> {
+  readonly env: Env;
+  readonly logger: Logger;
+  /** The field of log lines that names the row: `part` within a component. Default: `component`. */
+  readonly logField?: string;
+  /** How long a stop waits for a start that ignores its signal. Default: 5 s. */
+  readonly abortTimeoutMs?: number;
+  readonly backoff?: BackoffLimits;
+}
+
+interface Row<Parts, Env> {
+  readonly name: keyof Parts & string;
+  readonly component: Component<Parts, Env, unknown>;
+  readonly logger: Logger;
+  readonly needs: readonly Row<Parts, Env>[];
+  instance?: ComponentInstance | undefined;
+  /** When `instance` finished starting. */
+  runningSince?: number | undefined;
+  /** The stops in flight that include this row. */
+  stops: number;
+  /** Set while a restart is scheduled. */
+  timer?: NodeJS.Timeout | undefined;
+  /** From a failure until it runs again. */
+  hasFailed: boolean;
+  failures: number;
+  restarts: number;
+  lastError: string;
+}
+
+/**
+ * Runs a component table: starts the rows in order, rolls back a start that fails, restarts a component that throws (with backoff),
+ * and stops them in reverse. It is level-triggered: after every change it starts whatever should run and can.
+ */
+export class ComponentManager<Parts, Env> {
+  readonly #options: ManagerOptions<Env>;
+  readonly #rows: Row<Parts, Env>[] = [];
+  /** What each row's last successful start returned. */
+  readonly #values = new Map<keyof Parts, unknown>();
+  /** Set until the table has started. */
+  #starting: { resolve(): void; reject(error: unknown): void } | undefined;
+  #stopping: Promise<void> | undefined;
+  #isActive = false;
+
+  constructor(table: ComponentTable<Parts, Env>, options: ManagerOptions<Env>) {
+    this.#options = options;
+    for (const name of Object.keys(table) as (keyof Parts & string)[]) {
+      const component = table[name] as Component<Parts, Env, unknown>;
+      const needs = (component.needs ?? []).map((need) => {
+        const row = this.#rows.find((above) => above.name === need);
+        if (row === undefined) throw new Error(`the component ${name} needs ${String(need)}, which is not above it`);
+        return row;
+      });
+      const logger = options.logger.child({ [options.logField ?? 'component']: name });
+      const counts = { stops: 0, failures: 0, restarts: 0 };
+      this.#rows.push({ name, component, logger, needs, ...counts, hasFailed: false, lastError: '' });
+    }
+  }
+
+  /** Resolves when all but the background rows run. If one fails or `signal` is aborted, stops the others and rejects. */
+  async start(signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
+    const abort = (): void => this.#starting?.reject(signal?.reason);
+    signal?.addEventListener('abort', abort);
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.#starting = { resolve, reject };
+        this.#isActive = true;
+        this.#reconcile();
+      });
+    } catch (error) {
+      await this.stop();
+      throw error;
+    } finally {
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  stop(): Promise<void> {
+    this.#isActive = false;
+    this.#starting?.reject(new Error('stopped while starting'));
+    this.#stopping ??= this.#stopRows(this.#rows);
+    return this.#stopping;
+  }
+
+  /** What a row's last start returned. */
+  get<Name extends keyof Parts>(name: Name): Parts[Name] {
+    if (!this.#values.has(name)) throw new Error(`the component ${String(name)} has not started`);
+    return this.#values.get(name) as Parts[Name];
+  }
+
+  /** The enabled rows, each followed by its children as `<row>/<child>`. */
+  status(): ComponentStatus[] {
+    return this.#rows
+      .filter((row) => this.#isEnabled(row))
+      .flatMap((row) => {
+        const { name, component, restarts } = row;
+        const value = this.#values.get(name);
+        const runs = row.runningSince !== undefined;
+        const problem = runs ? component.health?.(value) : undefined;
+        const children = (runs ? component.children?.(value) : undefined) ?? [];
+        return [
+          { name, state: stateOf(row, problem), restarts, message: problem ?? row.lastError },
+          ...children.map((child) => ({ ...child, name: `${name}/${child.name}` })),
+        ];
+      });
+  }
+
+  #isEnabled({ component }: Row<Parts, Env>): boolean {
+    return component.enabled?.(this.#options.env) ?? true;
+  }
+
+  #reconcile(): void {
+    if (!this.#isActive) return;
+    const isUp = (row: Row<Parts, Env>): boolean => row.runningSince !== undefined && row.stops === 0;
+    const isIdle = (row: Row<Parts, Env>): boolean => row.instance === undefined && row.timer === undefined;
+    const unwanted = this.#rows.filter((row) => !isIdle(row) && row.stops === 0 && !this.#isEnabled(row));
+    if (unwanted.length > 0) void this.#stopRows(this.#withDependents(unwanted));
+
+    let allStarted = true;
+    for (const row of this.#rows.filter((each) => this.#isEnabled(each))) {
+      const canStart = row.needs.every((need) => isUp(need) || !this.#isEnabled(need));
+      if (canStart && isIdle(row) && row.stops === 0) this.#startRow(row);
+      if (this.#values.has(row.name) || row.component.mode === 'background') continue;
+      if (row.component.mode !== 'parallel') return;
+      allStarted = false;
+    }
+    if (!allStarted) return;
+    this.#starting?.resolve();
+    this.#starting = undefined;
+  }
+
+  #startRow(row: Row<Parts, Env>): void {
+    const { name, component, logger } = row;
+    const instance = new ComponentInstance(logger);
+    row.instance = instance;
+    const context: ComponentContext<Parts> = {
+      logger,
+      signal: instance.signal,
+      onStop: instance.onStop,
+      restart: () => {
+        if (!instance.signal.aborted) void this.#stopRows(this.#withDependents([row]));
+      },
+      reconcile: () => this.#reconcile(),
+      later: (other) => () => this.get(other),
+    };
+    const needs = Object.fromEntries(
+      row.needs.map((need) => [need.name, this.#isEnabled(need) ? this.#values.get(need.name) : undefined]),
+    ) as Parts;
+    instance
+      .start(() => component.start(needs, { ...this.#options.env, ...context }))
+      .then(
+        (value) => {
+          if (!instance.signal.aborted) this.#onStarted(row, instance, value);
+        },
+        (err: unknown) => {
+          if (instance.signal.aborted) logger.debug({ err }, 'the start of the component was given up');
+          else if (component.mode !== 'background' && !this.#values.has(name)) {
+            this.#isActive = false;
+            this.#starting?.reject(err);
+          } else {
+            void this.#stopRows([row]);
+            this.#scheduleRestart(row, { err, origin: 'start' });
+          }
+        },
+      );
+  }
+
+  #onStarted(row: Row<Parts, Env>, instance: ComponentInstance, value: unknown): void {
+    const { sources = [], ignores } = row.component;
+    this.#values.set(row.name, value);
+    row.runningSince = performance.now();
+    if (row.hasFailed) {
+      row.hasFailed = false;
+      row.restarts++;
+      row.logger.info('the component runs again');
+    }
+    const forget = onUncaught(sources, (uncaught) => {
+      if (ignores?.(uncaught.err) === true) return false;
+      if (row.timer !== undefined || instance.signal.aborted) row.logger.error(uncaught, 'uncaught error');
+      else this.#scheduleRestart(row, uncaught);
+      return true;
+    });
+    instance.onStop(forget);
+    this.#reconcile();
+  }
+
+  #scheduleRestart(row: Row<Parts, Env>, failure: { readonly err: unknown; readonly origin: string }): void {
+    forgetOldFailures(row);
+    const limits = this.#options.backoff ?? backoffs[row.runningSince === undefined ? 'down' : 'running'];
+    const delayMs = backoffMs(row.failures++, limits);
+    row.hasFailed = true;
+    row.lastError = errorMessage(failure.err);
+    row.logger.error({ ...failure, delayMs }, 'the component has failed and will be restarted');
+    row.timer = setTimeout(() => void this.#stopRows(this.#withDependents([row])), delayMs);
+  }
+
+  #withDependents(roots: readonly Row<Parts, Env>[]): Row<Parts, Env>[] {
+    const found = new Set(roots);
+    for (const row of this.#rows) if (row.needs.some((need) => found.has(need))) found.add(row);
+    return this.#rows.filter((row) => found.has(row));
+  }
+
+  /** Stops `rows` in reverse, then starts those again that should run. */
+  async #stopRows(rows: readonly Row<Parts, Env>[]): Promise<void> {
+    for (const row of rows) {
+      row.stops++;
+      clearTimeout(row.timer);
+      row.timer = undefined;
+    }
+    for (const row of rows) row.instance?.abort();
+    for (const row of rows.toReversed()) {
+      if (row.instance === undefined) continue;
+      row.logger.debug('stopping');
+      await row.instance.stop(this.#options.abortTimeoutMs ?? 5000);
+      if (!row.hasFailed) forgetOldFailures(row);
+      row.instance = undefined;
+      row.runningSince = undefined;
+    }
+    for (const row of rows) row.stops--;
+    this.#reconcile();
+  }
+}
+
+function forgetOldFailures<Parts, Env>(row: Row<Parts, Env>): void {
+  if (row.runningSince !== undefined && performance.now() - row.runningSince > stableMs) row.failures = 0;
+}
+
+function stateOf<Parts, Env>(row: Row<Parts, Env>, problem: string | undefined): ComponentStatus['state'] {
+  if (row.runningSince !== undefined) return problem === undefined && !row.hasFailed ? 'running' : 'unhealthy';
+  if (row.hasFailed) return 'failed';
+  return row.instance === undefined ? 'waiting' : 'starting';
+}
