@@ -70,11 +70,12 @@ export class HealthChecks {
   }
 }
 
-/** The checks of a server. All but `storage-readable` have kube-apiserver's names, which probes use in `?exclude=`. */
+/** The checks of a server. All but `storage-readable` and `components` have kube-apiserver's names, which probes use in `?exclude=`. */
 export function serverHealth(
   state: Readonly<Record<'isLoaded' | 'isBootstrapped' | 'isStopping', () => boolean>> & {
     /** Names the stored objects that cannot be decrypted or decoded, if there are any. */
     readonly unreadable: () => string | undefined;
+    readonly failedComponents?: (() => string | undefined) | undefined;
   },
 ): HealthChecks {
   const [all, ready] = [['healthz', 'livez', 'readyz'], ['readyz']] as const;
@@ -85,6 +86,9 @@ export function serverHealth(
     { name: 'etcd', endpoints: all, failure: loaded },
     { name: 'etcd-readiness', endpoints: ready, failure: loaded },
     { name: 'storage-readable', endpoints: ready, failure: state.unreadable },
+    ...(state.failedComponents === undefined
+      ? []
+      : [{ name: 'components', endpoints: ready, failure: state.failedComponents }]),
     { name: 'informer-sync', endpoints: ready, failure: loaded },
     {
       name: 'poststarthook/rbac/bootstrap-roles',

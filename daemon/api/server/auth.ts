@@ -1,0 +1,73 @@
+import { authenticatorsOf, authorizersOf, bearerTokens } from '../access.ts';
+import { AdmissionVariables } from '../admission/policy/variables.ts';
+import { ClientCertificateAuthenticator } from '../authentication/client-certificate.ts';
+import { legacyTokens } from '../authentication/legacy-token.ts';
+import { RequestHeaderAuthenticator } from '../authentication/request-header.ts';
+import { ServiceAccountTokens, serviceAccountTokens } from '../authentication/service-account-token.ts';
+import type { AuthorizerChain } from '../authorization/authorizer.ts';
+import { ingressCertificates } from '../authorization/ingress-certificates.ts';
+import { NodeAuthorizer } from '../authorization/node.ts';
+import { RbacAuthorizer } from '../authorization/rbac.ts';
+import { cacheKey } from '../registry/stored-object.ts';
+import type { ApiContext, ApiNeeds } from './components.ts';
+
+import { cachesOf } from './storage.ts';
+
+const frontProxyName = 'front-proxy-client';
+
+export interface Auth {
+  readonly authenticators: ReturnType<typeof authenticatorsOf>;
+  readonly bearers: ReturnType<typeof bearerTokens>;
+  readonly tokens: ServiceAccountTokens;
+  readonly audiences: string[];
+  readonly rbac: RbacAuthorizer;
+  readonly authorizer: AuthorizerChain;
+  readonly admissionVariables: AdmissionVariables;
+}
+
+/** Authentication and authorization. */
+export function createAuth({ registry }: ApiNeeds<'registry'>, { options }: ApiContext): Auth {
+  const { logger } = options;
+  const cacheOf = cachesOf(registry);
+  const rbacGroup = 'rbac.authorization.k8s.io';
+  const rbac = new RbacAuthorizer({
+    roles: cacheOf(rbacGroup, 'roles'),
+    roleBindings: cacheOf(rbacGroup, 'rolebindings'),
+    clusterRoles: cacheOf(rbacGroup, 'clusterroles'),
+    clusterRoleBindings: cacheOf(rbacGroup, 'clusterrolebindings'),
+  });
+  const access = options.access ?? {};
+  const authorizer = authorizersOf(
+    access,
+    { node: new NodeAuthorizer(cacheOf), rbac, ingress: ingressCertificates(cacheOf) },
+    logger,
+  );
+
+  const { issuer } = options.serviceAccount;
+  const tokens = new ServiceAccountTokens({
+    ...options.serviceAccount,
+    objects: {
+      metadataOf: (resource, namespace, name) => cacheOf('', resource).get(cacheKey(namespace, name))?.object.metadata,
+      catchUp: () => registry.reads.reach(undefined),
+    },
+  });
+  const audiences = [issuer];
+  const bearers = bearerTokens(
+    access,
+    [serviceAccountTokens(tokens), legacyTokens(tokens, registry, logger)],
+    cacheOf('', 'secrets'),
+    audiences,
+  );
+  const authenticators = authenticatorsOf(
+    access,
+    [
+      ...(options.tls.requestHeaderCa === undefined
+        ? []
+        : [new RequestHeaderAuthenticator(options.tls, [frontProxyName])]),
+      new ClientCertificateAuthenticator(options.tls),
+    ],
+    bearers,
+  );
+  const admissionVariables = new AdmissionVariables(registry, authorizer);
+  return { authenticators, bearers, tokens, audiences, rbac, authorizer, admissionVariables };
+}

@@ -1,0 +1,130 @@
+import { isApiError } from '../../apimachinery/api-error.ts';
+import { type ComponentContext, type ComponentTable, componentsOf } from '../../lib/components/component.ts';
+import type { Store } from '../../store/store.ts';
+import { keepPolicyStatus } from '../admission/policy/policy-status.ts';
+import { WebhookClient } from '../admission/webhook/webhook-client.ts';
+import type { ApiServerOptions } from '../api-server.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
+import { publishApiServices } from '../bootstrap/api-services.ts';
+import { maintainFlowControl } from '../bootstrap/flow-control.ts';
+import { maintainIpAddresses } from '../bootstrap/ip-addresses.ts';
+import { type KubernetesService, maintainKubernetesService } from '../bootstrap/kubernetes-service.ts';
+import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
+import { compactRegularly } from '../registry/compaction.ts';
+import type { Registry } from '../registry/registry.ts';
+import { measureStorage } from '../registry/storage-metrics.ts';
+import { type Admission, createAdmission } from './admission.ts';
+import { type Auth, createAuth } from './auth.ts';
+import { type Listener, openAudit, startFairness, startListener } from './listener.ts';
+import { createExtensions, createResources, type Extensions, type Resources } from './resources.ts';
+import { startRegistry, wrapStore } from './storage.ts';
+import { writeSystemObjects } from './system-objects.ts';
+
+export interface ApiEnv {
+  readonly options: ApiServerOptions;
+  /** What `/readyz` says. */
+  readonly phase: { isBootstrapped: boolean; isStopping: boolean };
+}
+
+/** What rows give to the rows below. */
+export interface ApiParts {
+  encryption: { readonly store: Store };
+  admission: Admission;
+  registry: Registry;
+  'webhook-client': WebhookClient;
+  auth: Auth;
+  resources: Resources;
+  extensions: Extensions;
+  audit: AuditLog | undefined;
+  fairness: PriorityAndFairness;
+  listener: Listener;
+  'kubernetes-service': KubernetesService;
+}
+
+export type ApiNeeds<Name extends keyof ApiParts> = Pick<ApiParts, Name>;
+export type ApiContext = ApiEnv & ComponentContext<ApiParts>;
+
+const row = componentsOf<ApiParts, ApiEnv>();
+
+/** The parts of the API server. One without `sources` is restarted with the whole server, by the node. */
+export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
+  encryption: row({ start: wrapStore }),
+  admission: row({ start: createAdmission }),
+  registry: row({ needs: ['encryption', 'admission'], start: startRegistry }),
+  'webhook-client': row({ needs: ['registry'], start: ({ registry }) => new WebhookClient(registry) }),
+  auth: row({ needs: ['registry'], start: createAuth }),
+  resources: row({ needs: ['registry', 'auth', 'admission'], start: createResources }),
+  extensions: row({ needs: ['registry', 'resources', 'webhook-client'], start: createExtensions }),
+  audit: row({ start: openAudit }),
+  fairness: row({ needs: ['registry'], start: startFairness }),
+  listener: row({
+    needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness'],
+    sources: ['api/'],
+    // An answer such as NotFound that an in-process client has left unhandled.
+    ignores: isApiError,
+    start: startListener,
+  }),
+  watches: row({ needs: ['registry'], start: ({ registry }, { onStop }) => onStop(() => registry.watches.stop()) }),
+  crds: row({
+    needs: ['extensions'],
+    async start({ extensions: { customResources } }, { onStop }) {
+      onStop(() => customResources.stop());
+      await customResources.start();
+    },
+  }),
+  'system-objects': row({ needs: ['registry'], start: writeSystemObjects }),
+  'kubernetes-service': row({
+    needs: ['registry', 'listener'],
+    start({ registry, listener }, { options: { serviceCidr, advertiseAddress }, logger }) {
+      const address = { serviceCidr: serviceCidr.split(',')[0]!, advertiseAddress, port: listener.address.port };
+      return maintainKubernetesService(registry, address, logger);
+    },
+  }),
+  webhooks: row({
+    needs: ['admission'],
+    start({ admission }, { phase }) {
+      phase.isBootstrapped = true;
+      admission.webhooks.enabled = true;
+    },
+  }),
+  'ip-addresses': row({
+    needs: ['registry'],
+    sources: ['api/bootstrap/ip-addresses.ts'],
+    start: ({ registry }, { logger, onStop }) => onStop(maintainIpAddresses(registry, logger)),
+  }),
+  aggregation: row({
+    needs: ['extensions'],
+    start({ extensions: { aggregator, customApiServices } }, { onStop }) {
+      onStop(() => aggregator.stop());
+      aggregator.start();
+      customApiServices.start();
+    },
+  }),
+  'flow-schemas': row({
+    needs: ['registry'],
+    sources: ['api/bootstrap/flow-control.ts'],
+    start: async ({ registry }, { logger, onStop }) => onStop(await maintainFlowControl(registry, logger)),
+  }),
+  'policy-status': row({
+    needs: ['registry'],
+    sources: ['api/admission/policy/policy-status.ts'],
+    start: ({ registry }, { logger, onStop }) => onStop(keepPolicyStatus(registry, logger)),
+  }),
+  'api-services': row({
+    needs: ['registry', 'extensions'],
+    // Nothing waits for these: they tell the aggregation layer's clients what is served here.
+    start: ({ registry, extensions }, { logger }) =>
+      void publishApiServices(registry, extensions.builtIn).catch((err: unknown) =>
+        logger.warn({ err }, 'cannot register the APIServices'),
+      ),
+  }),
+  'storage-metrics': row({
+    needs: ['registry', 'encryption'],
+    start: ({ registry, encryption }, { onStop }) => onStop(measureStorage(registry, encryption.store)),
+  }),
+  compaction: row({
+    needs: ['encryption'],
+    sources: ['api/registry/compaction.ts'],
+    start: ({ encryption }, { logger, onStop }) => onStop(compactRegularly(encryption.store, logger)),
+  }),
+};

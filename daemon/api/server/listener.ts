@@ -1,0 +1,107 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { readTextFile } from '../../apimachinery/text-file.ts';
+import { hostPort } from '../../lib/host-port.ts';
+import { live } from '../../transport/tls/live.ts';
+import type { ApiServerOptions } from '../api-server.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
+import { openAuditLog } from '../audit/audit-log.ts';
+import { parseAuditPolicy } from '../audit/policy.ts';
+import { HandlerChain } from '../filters/handler-chain.ts';
+import { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
+import { seatsOf } from '../flowcontrol/work-estimate.ts';
+import { serverHealth } from '../http/health.ts';
+import { createOpenApiHandler } from '../http/openapi-handler.ts';
+import { createPathHandler } from '../http/paths.ts';
+import { ResourceHandler } from '../http/resource-handler.ts';
+import { type ListenerTls, listen } from '../http/tls-listener.ts';
+import { describeUnreadable } from '../watchcache/unreadable-object.ts';
+import type { ApiContext, ApiNeeds } from './components.ts';
+import { cachesOf } from './storage.ts';
+
+const stopGraceMs = 5000;
+
+const requestTimeoutOf = (options: ApiServerOptions): number => options.requestTimeoutMs ?? 60_000;
+
+export function openAudit(_: unknown, { options, logger, onStop }: ApiContext): AuditLog | undefined {
+  if (options.audit === undefined) return undefined;
+  const { policyFile, logPath } = options.audit;
+  const policy = parseAuditPolicy(readTextFile(policyFile), policyFile, (warning) => logger.warn(warning));
+  const audit = openAuditLog(policy, logPath, logger);
+  onStop(async () => {
+    // A connection's last response learns of its end one turn of the event loop later, and belongs in the log too.
+    await delay(1);
+    await audit.close();
+  });
+  return audit;
+}
+
+export function startFairness({ registry }: ApiNeeds<'registry'>, { options }: ApiContext): PriorityAndFairness {
+  const cacheOf = cachesOf(registry);
+  const group = 'flowcontrol.apiserver.k8s.io';
+  return new PriorityAndFairness({
+    schemas: cacheOf(group, 'flowschemas'),
+    levels: cacheOf(group, 'prioritylevelconfigurations'),
+    limit: options.maxRequestsInflight ?? 600,
+    queueWaitMs: requestTimeoutOf(options) / 4,
+  });
+}
+
+export type Listener = Awaited<ReturnType<typeof listen>>;
+
+/** Opens the port, and hands each request to the handler chain. */
+export async function startListener(
+  needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness'>,
+  { options, phase, onStop }: ApiContext,
+): Promise<Listener> {
+  const {
+    registry,
+    auth,
+    resources: { api },
+    extensions,
+    audit,
+    fairness,
+  } = needs;
+  const { logger } = options;
+  let chain: HandlerChain | undefined;
+  const listener = await listen({
+    ...options.listen,
+    tls: live<ListenerTls>({
+      cert: () => options.tls.cert,
+      key: () => options.tls.key,
+      clientCa: () => [options.tls.clientCa, options.tls.requestHeaderCa ?? ''].join('\n'),
+      renewals: () => options.tls.renewals,
+    }),
+    tlsMinVersion: options.tlsMinVersion,
+    onExchange: (exchange) => void chain?.handle(exchange),
+    logger,
+  });
+  // At a restart nobody has ended the watches, and no new connection is accepted while they last.
+  onStop(() => listener.close(phase.isStopping ? stopGraceMs : 0));
+  chain = new HandlerChain({
+    authenticators: auth.authenticators,
+    authorizer: auth.authorizer,
+    resources: new ResourceHandler(api),
+    ...(audit === undefined ? {} : { audit }),
+    paths: createPathHandler({
+      discovery: extensions.discovery,
+      health: serverHealth({
+        isLoaded: () => registry.hub.ready,
+        isBootstrapped: () => phase.isBootstrapped,
+        isStopping: () => phase.isStopping,
+        unreadable: () => describeUnreadable(registry.hub.unreadable()),
+        failedComponents: options.failedComponents,
+      }),
+      tokens: auth.tokens,
+      serverAddress: hostPort(options.advertiseAddress, listener.address.port),
+      openApi: createOpenApiHandler(extensions.openApi),
+      fairness,
+    }),
+    fairness,
+    isServed: (resource) => api.serves(resource),
+    seatsOf: (info) => seatsOf(info, registry),
+    requestTimeoutMs: requestTimeoutOf(options),
+    aggregated: (context) => extensions.aggregator.serve(context),
+    logger,
+  });
+  return listener;
+}
