@@ -9,11 +9,11 @@ import { addConfigOptions, type Config, ConfigError, loadConfig } from './config
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
+import { catchUncaught, onUncaught } from './lib/uncaught-errors.ts';
 import { version } from './lib/version.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
 import { startFollowingAddress } from './node/follow-address.ts';
 import { startNode } from './node/node.ts';
-import { catchUncaught, onUncaught } from './node/supervisor.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;
@@ -127,7 +127,7 @@ async function run(): Promise<void> {
       logger.error({ seconds: stopTimeoutMs / 1000 }, 'could not stop in order');
       process.exit(1);
     }, stopTimeoutMs).unref();
-    node.stop().then(
+    Promise.resolve(node.stop()).then(
       () => {
         release();
         process.exit(0);
@@ -149,6 +149,7 @@ async function run(): Promise<void> {
     (uncaught) => {
       logger.error(uncaught, 'uncaught error in the store');
       if (uncaught.origin === 'uncaught exception') failWith(uncaught.err);
+      return true;
     },
   );
 }

@@ -1,6 +1,11 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { Command } from 'commander';
-import type { FailingCheck, StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
+import type {
+  Component,
+  FailingCheck,
+  StatusResponse,
+  StoreStatus,
+} from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../call.ts';
 import { formatAge, formatBytes, formatColumns } from '../columns.ts';
 import { atHost, type ConnectionFlags, connect } from '../connection.ts';
@@ -9,7 +14,7 @@ import { jsonOption, toJson } from '../output.ts';
 import { roleOf } from './member.ts';
 
 /** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
-const patience = 3000;
+const answerTimeoutMs = 3000;
 
 /** What each member that answers says of itself, by the member's id. */
 async function askMembers(flags: ConnectionFlags, reply: StatusResponse): Promise<ReadonlyMap<bigint, StatusResponse>> {
@@ -20,7 +25,7 @@ async function askMembers(flags: ConnectionFlags, reply: StatusResponse): Promis
       if (host === undefined) return undefined;
       const client = connect(atHost(flags, host));
       try {
-        const deadline = Date.now() + patience;
+        const deadline = Date.now() + answerTimeoutMs;
         return await call<StatusResponse>((done) => client.status({}, new Metadata(), { deadline }, done));
       } catch {
         return undefined; // Shown as a member that does not answer.
@@ -32,16 +37,29 @@ async function askMembers(flags: ConnectionFlags, reply: StatusResponse): Promis
   return new Map(answers.flatMap((each) => (each?.store === undefined ? [] : [[each.store.memberId, each]])));
 }
 
-interface ServerCheck extends FailingCheck {
-  readonly server: string;
+type OfServer<T> = T & { readonly server: string };
+
+/** What `pick` finds in the answer of each server, with that server's name. */
+function ofEveryServer<T>(
+  reply: StatusResponse,
+  answers: ReadonlyMap<bigint, StatusResponse>,
+  pick: (answer: StatusResponse) => readonly T[],
+): OfServer<T>[] {
+  return [...new Set([reply, ...answers.values()])].flatMap((answer) => {
+    const server = reply.members.find(({ id }) => id === answer.store?.memberId)?.name || '-';
+    return pick(answer).map((item) => ({ server, ...item }));
+  });
 }
 
-/** The failing `/readyz` checks of every server that answers. */
-function failingChecksOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): ServerCheck[] {
-  return [...new Set([reply, ...answers.values()])].flatMap(({ store, failingChecks }) => {
-    const server = reply.members.find(({ id }) => id === store?.memberId)?.name || '-';
-    return failingChecks.map((check) => ({ server, ...check }));
-  });
+/** A count, and a table of those that do not run or have been restarted. */
+function printComponents(components: readonly OfServer<Component>[]): string {
+  if (components.length === 0) return '';
+  const running = components.filter(({ state }) => state === 'running').length;
+  const rows = components
+    .filter(({ state, restarts }) => state !== 'running' || restarts > 0)
+    .map(({ server, name, state, restarts, message }) => [server, name, state, String(restarts), message]);
+  const table = rows.length === 0 ? '' : formatColumns(['server', 'component', 'state', 'restarts', 'message'], rows);
+  return `\nComponents: ${running} of ${components.length} running\n${table}`;
 }
 
 const noQuorumHint =
@@ -56,7 +74,8 @@ const storeCells = (store: StoreStatus | undefined, newest: bigint): string[] =>
 function print(
   reply: StatusResponse,
   stores: ReadonlyMap<bigint, StoreStatus>,
-  checks: readonly ServerCheck[],
+  checks: readonly OfServer<FailingCheck>[],
+  components: readonly OfServer<Component>[],
   now: number,
 ): string {
   const newest = [...stores.values()].reduce((most, { raftIndex }) => (raftIndex > most ? raftIndex : most), 0n);
@@ -87,6 +106,7 @@ function print(
     const rows = checks.map(({ server, name, reason }) => [server, name, reason]);
     parts.push('\nAPI: not ready\n', formatColumns(['server', 'check', 'reason'], rows));
   }
+  parts.push(printComponents(components));
   if (reply.apiError !== '') return `${parts.join('')}\nNodes and pods: unknown: ${reply.apiError}\n`;
   const nodeStatus = (node: StatusResponse['nodes'][number]): string =>
     `${node.ready ? 'Ready' : 'NotReady'}${node.unschedulable ? ',SchedulingDisabled' : ''}`;
@@ -121,22 +141,24 @@ function print(
 export function addStatus(program: Command): void {
   program
     .command('status')
-    .description('the cluster at a glance: store, members, failing API checks, nodes, pods that are not well')
+    .description('the cluster at a glance: store, members, failing API checks, components, nodes, unhealthy pods')
     .addOption(jsonOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {
         const reply = await call<StatusResponse>((done) => client.status({}, done));
         const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
         const stores = new Map([...answers].map(([id, { store }]) => [id, store!]));
-        const failingChecks = failingChecksOf(reply, answers);
+        const failingChecks = ofEveryServer(reply, answers, (answer) => answer.failingChecks);
+        const components = ofEveryServer(reply, answers, (answer) => answer.components);
         process.stdout.write(
           flags.output === 'json'
-            ? toJson({ ...reply, failingChecks, stores: [...stores.values()] })
-            : print(reply, stores, failingChecks, Date.now()),
+            ? toJson({ ...reply, failingChecks, components, stores: [...stores.values()] })
+            : print(reply, stores, failingChecks, components, Date.now()),
         );
         if (reply.store?.leaderId === 0n && reply.members.length > 1) process.stderr.write(`hint: ${noQuorumHint}\n`);
         const well =
           failingChecks.length === 0 &&
+          components.every(({ state }) => state !== 'failed' && state !== 'unhealthy') &&
           reply.apiError === '' &&
           (reply.store?.errors.length ?? 0) === 0 &&
           reply.members.every(({ id }) => stores.has(id)) &&

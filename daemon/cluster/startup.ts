@@ -2,8 +2,6 @@
 export interface Startup {
   /** The start is given up: the step throws. */
   readonly signal?: AbortSignal;
-  /** Aborted when the node begins to stop, before any component does. */
-  readonly stopping?: AbortSignal;
   /** Told what the step waits for, in one line for the user. */
   readonly onWaiting?: (status: string) => void;
 }

@@ -2,12 +2,13 @@ import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { BackOff } from './back-off.ts';
-import type { CgroupHost } from './container/cgroups.ts';
+import type { Cgroups } from './container/cgroups.ts';
 import type { ClusterDns } from './container/dns.ts';
 import type { ConfigSource } from './container/environment.ts';
 import type { NodeResources } from './container/resources.ts';
 import type { DeviceManager } from './devices/device-manager.ts';
 import type { KubeletEvents } from './events.ts';
+import type { KubeletHost } from './host.ts';
 import type { ImageManager } from './images/image-manager.ts';
 import type { KubeletMetrics } from './kubelet-metrics.ts';
 import type { Pressures } from './node/node-status.ts';
@@ -37,7 +38,8 @@ export interface KubeletContext {
   readonly clusterDns: ClusterDns;
   readonly hostIps: readonly string[];
   readonly node: NodeResources;
-  readonly cgroups: CgroupHost;
+  readonly cgroups: Cgroups;
+  readonly bindSubPath: KubeletHost['bindSubPath'];
   /** Kernel settings that pods may have besides the safe ones. */
   readonly allowedSysctls: readonly string[];
   services(): readonly Service[];

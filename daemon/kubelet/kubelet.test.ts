@@ -9,6 +9,7 @@ import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
 import { type Kubelet, startKubelet } from './kubelet.ts';
 import type { ContainerRuntime } from './runtime.ts';
+import { hollowHost } from './testing/hollow-host.ts';
 import { type HollowOptions, HollowRuntime } from './testing/hollow-runtime.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'balsa-kubelet-'));
@@ -31,8 +32,7 @@ class Node {
       nodeName: 'n1',
       nodeIp: '192.0.2.1',
       dataDir: this.dataDir,
-      runtimeEndpoint: '',
-      runtime: this.runtime,
+      host: hollowHost(this.runtime),
       clusterDns: ['10.96.0.10'],
       clusterDomain: 'cluster.local',
       logger,

@@ -1,4 +1,3 @@
-import type { Identity } from '../apimachinery/identity.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createHttpsClient } from '../client/https-client.ts';
 import { openAgentPki } from '../cluster/join/agent-pki.ts';
@@ -6,32 +5,28 @@ import { learnSecondFamily } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
-import { changeMembership, type Membership } from '../cluster/join/membership-file.ts';
+import { changeMembership } from '../cluster/join/membership-file.ts';
 import { followServers } from '../cluster/join/server-list.ts';
 import { endRemoved } from '../cluster/left-cluster.ts';
 import type { AgentLeafName } from '../cluster/pki/layout.ts';
-import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
 import type { ServingOptions } from '../kubelet/server/server.ts';
-import type { Logger } from '../lib/logger.ts';
+import type { Stoppable } from '../lib/components/component.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
-
-export interface Role {
-  stop(): Promise<void>;
-}
-
-export type Started = <R extends Role>(name: string, role: R) => R;
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { serviceAccount, systemUser } from './identities.ts';
 
 /** How the parts of an agent reach the API, each as itself, and what the kubelet shows to those who reach it. */
 export interface AgentAccess {
   readonly clients: Readonly<Record<AgentLeafName, ApiClient>>;
   readonly serving: ServingOptions;
+  readonly renewals: Renewals;
 }
 
 /** How a kubelet serves: with these certificates as they are when someone connects. */
-export function servingWith(config: Config, pair: KeyPair, ca: () => string, renewals: Renewals): ServingOptions {
+function servingWith(config: Config, pair: KeyPair, ca: () => string, renewals: Renewals): ServingOptions {
   return live<ServingOptions>({
     host: () => config.bindAddress,
     port: () => config.kubeletPort,
@@ -43,78 +38,98 @@ export function servingWith(config: Config, pair: KeyPair, ca: () => string, ren
   });
 }
 
-/** What a node shows to servers, as it does to those who connect to it. */
-export const clientTls = (serving: ServingOptions) =>
+/** What a node shows to servers: the same as to those who connect to it. */
+const clientTls = (serving: ServingOptions): { ca: string; cert: string; key: string } =>
   live({ ca: () => serving.clientCa, cert: () => serving.cert, key: () => serving.key });
 
-const serviceAccount = (name: string): Identity => ({
-  name: `system:serviceaccount:kube-system:${name}`,
-  groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
-});
-
-/** On a server: in this process, and nothing to connect to. */
+/** On a server: in this process, with nothing to connect to. */
 export function localAccess(
-  config: Config,
-  clientFor: (identity: Identity) => ApiClient,
-  serving: AgentAccess['serving'],
+  { certificates: { pki }, api }: NodeNeeds<'certificates' | 'api'>,
+  { config }: NodeContext,
 ): AgentAccess {
   return {
     clients: {
-      kubelet: clientFor({
+      kubelet: api.clientFor({
         name: `system:node:${config.nodeName}`,
         groups: ['system:nodes', 'system:authenticated'],
       }),
-      'kube-proxy': clientFor({ name: 'system:kube-proxy', groups: ['system:authenticated'] }),
-      coredns: clientFor(serviceAccount('coredns')),
-      'balsa-network': clientFor(serviceAccount('balsa-network')),
-      'balsa-ingress': clientFor(serviceAccount('balsa-ingress')),
+      'kube-proxy': api.clientFor(systemUser('kube-proxy')),
+      coredns: api.clientFor(serviceAccount('coredns')),
+      'balsa-network': api.clientFor(serviceAccount('balsa-network')),
+      'balsa-ingress': api.clientFor(serviceAccount('balsa-ingress')),
     },
-    serving,
+    serving: servingWith(config, pki.leaves.kubelet, () => pki.authorities.ca.cert, pki.renewals),
+    renewals: pki.renewals,
   };
 }
 
-/** On a node that has joined: over HTTPS to any of the servers, with the certificates that it was given. */
-export async function remoteAccess(
-  config: Config,
-  membership: Membership,
-  logger: Logger,
-  started: Started,
-  startup: Startup = {},
-): Promise<AgentAccess> {
-  const servers = [...membership.apiServers];
-  const { dataDir, nodeName, nodeIp } = config;
-  const join = config.join === '' ? undefined : parseJoinAddress(config.join);
-  const pki = started(
-    'certificates',
-    await openAgentPki({ dataDir, nodeName, nodeIp, servers, joinPort: membership.joinPort, join, ...startup, logger }),
-  );
+export type AgentPki = Awaited<ReturnType<typeof openAgentPki>>;
+
+/** How a node without a server finds the join port. */
+function joinTarget({ config, membership }: NodeContext): {
+  joinPort: number | undefined;
+  join: ReturnType<typeof parseJoinAddress> | undefined;
+} {
+  if (membership === undefined) throw new Error('an agent needs a cluster: balsad join <server> --token <token>');
+  return { joinPort: membership.joinPort, join: config.join === '' ? undefined : parseJoinAddress(config.join) };
+}
+
+export function openAgentCertificates(_: unknown, context: NodeContext): Promise<AgentPki> {
+  const {
+    config: { dataDir, nodeName, nodeIp },
+    servers,
+    startup,
+    log,
+  } = context;
+  return openAgentPki({
+    dataDir,
+    nodeName,
+    nodeIp,
+    servers,
+    ...joinTarget(context),
+    ...startup,
+    logger: log('client'),
+  });
+}
+
+export function checkAgentMembership(
+  { 'agent-certificates': pki }: NodeNeeds<'agent-certificates'>,
+  context: NodeContext,
+): Stoppable {
+  const {
+    config: { dataDir },
+    servers,
+    logger,
+  } = context;
+  return startMembershipCheck({
+    pair: pki.pairs.kubelet,
+    ca: () => pki.ca,
+    servers: async () => servers,
+    ...joinTarget(context),
+    onServers(apiServers) {
+      servers.splice(0, servers.length, ...apiServers);
+      changeMembership(dataDir, { apiServers });
+      logger.info({ servers }, 'the API servers have changed');
+    },
+    onRemoved: () => endRemoved(dataDir),
+    onRanges: (ranges) => learnSecondFamily(dataDir, ranges, logger),
+    logger,
+  });
+}
+
+/** On a node without a server: over HTTPS to any of the servers, with the certificates that it was given. */
+export function remoteAccess(
+  { 'agent-certificates': pki }: NodeNeeds<'agent-certificates'>,
+  { config, servers, log, signal, onStop }: NodeContext,
+): AgentAccess {
   const { pairs } = pki;
-  started(
-    'belonging',
-    startMembershipCheck({
-      pair: pairs.kubelet,
-      ca: () => pki.ca,
-      servers: async () => servers,
-      joinPort: membership.joinPort,
-      join,
-      onServers(apiServers) {
-        servers.splice(0, servers.length, ...apiServers);
-        changeMembership(dataDir, { apiServers });
-        logger.info({ servers }, 'the API servers have changed');
-      },
-      onRemoved: () => endRemoved(dataDir),
-      onRanges: (ranges) => learnSecondFamily(dataDir, ranges, logger),
-      logger,
-    }),
-  );
-  const clientWith = (pair: KeyPair) =>
-    createHttpsClient({
-      servers,
-      tls: live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key }),
-      userAgent: 'balsad',
-      stopConnecting: startup.stopping,
-      logger,
-    });
+  const logger = log('client');
+  const clientWith = (pair: KeyPair): ApiClient => {
+    const tls = live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key });
+    const client = createHttpsClient({ servers, tls, userAgent: 'balsad', stopConnecting: signal, logger });
+    onStop(() => client.close());
+    return client;
+  };
   const clients = {
     kubelet: clientWith(pairs.kubelet),
     'kube-proxy': clientWith(pairs['kube-proxy']),
@@ -122,25 +137,25 @@ export async function remoteAccess(
     'balsa-network': clientWith(pairs['balsa-network']),
     'balsa-ingress': clientWith(pairs['balsa-ingress']),
   };
-  started('api clients', {
-    async stop() {
-      for (const client of Object.values(clients)) client.close();
-    },
+  return { clients, serving: servingWith(config, pairs.kubelet, () => pki.ca, pki.renewals), renewals: pki.renewals };
+}
+
+export function followServersRemotely(
+  { 'agent-certificates': pki, access }: NodeNeeds<'agent-certificates' | 'access'>,
+  { config, servers, logger }: NodeContext,
+): Stoppable {
+  return followServers({
+    client: access.clients['kube-proxy'],
+    servers,
+    onChange: (apiServers) => changeMembership(config.dataDir, { apiServers }),
+    onAuthorityStep: (step) => pki.takeStep(step),
+    logger,
   });
-  started(
-    'server list',
-    followServers({
-      client: clients['kube-proxy'],
-      servers,
-      onChange: (apiServers) => changeMembership(dataDir, { apiServers }),
-      onAuthorityStep: (step) => pki.takeStep(step),
-      logger,
-    }),
-  );
-  const serving = servingWith(config, pairs.kubelet, () => pki.ca, pki.renewals);
-  started(
-    'local API',
-    await startLocalApi({ config, servers, tls: clientTls(serving), renewals: pki.renewals, logger }),
-  );
-  return { clients, serving };
+}
+
+export function startApiRelay(
+  { access }: NodeNeeds<'access'>,
+  { config, servers, logger }: NodeContext,
+): Promise<Stoppable> {
+  return startLocalApi({ config, servers, tls: clientTls(access.serving), renewals: access.renewals, logger });
 }

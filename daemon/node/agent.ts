@@ -3,14 +3,18 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { completePod, decodePod } from '../api/resources/complete-pod.ts';
 import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
-import type { ApiClient } from '../client/api-client.ts';
 import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
 import { startDns } from '../dns/dns.ts';
 import { servesIngress, startIngress } from '../ingress/ingress.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
+import { startContainerd } from '../kubelet/containerd.ts';
+import { linuxHost } from '../kubelet/host.ts';
+import { pauseImage } from '../kubelet/images/local-images.ts';
+import type { Kubelet } from '../kubelet/kubelet.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
-import type { Logger } from '../lib/logger.ts';
+import type { Stoppable } from '../lib/components/component.ts';
+import { errorMessage } from '../lib/errors.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { ipamDirOf } from '../network/cni-config.ts';
 import { startNetwork } from '../network/network.ts';
@@ -18,15 +22,152 @@ import { writeNetworkRecord } from '../network/network-record.ts';
 import { startNetworkPolicy } from '../network/policy/network-policy.ts';
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
-import type { AgentAccess, Started } from './agent-access.ts';
-import { supervise } from './supervisor.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+
+export type Proxy = Awaited<ReturnType<typeof startProxy>>;
+
+/** The node's address, and in a dual-stack cluster that of the other family. */
+export function nodeIpsOf(config: Config): string[] {
+  const second = config.podCidr.includes(',') ? (config.nodeIpv6 ?? ipv6Beside(config.nodeIp)) : undefined;
+  return [config.nodeIp, second ?? []].flat();
+}
+
+const cniConfDirOf = (config: Config): string => join(config.dataDir, 'cni/net.d');
+
+export function startOwnContainerd(_: unknown, { config, logger }: NodeContext): Promise<Containerd> {
+  const { dataDir, runDir, cniBinDir } = config;
+  return startContainerd({ dataDir, runDir, cniConfDir: cniConfDirOf(config), cniBinDir, pauseImage, logger });
+}
+
+export function startNodeKubelet(
+  { access, addresses, containerd }: NodeNeeds<'access' | 'addresses' | 'containerd'>,
+  { config, logger, signal }: NodeContext,
+): Promise<Kubelet> {
+  return startKubelet({
+    client: access.clients.kubelet,
+    nodeName: config.nodeName,
+    nodeIp: config.nodeIp,
+    secondNodeIp: addresses[1],
+    dataDir: config.dataDir,
+    podLogsDir: config.podLogsDir,
+    maxPods: config.maxPods,
+    allowedUnsafeSysctls: config.allowedUnsafeSysctls,
+    host: linuxHost(containerd?.endpoint ?? config.containerRuntimeEndpoint),
+    serving: access.serving,
+    clusterDns: [config.clusterDns],
+    clusterDomain: config.clusterDomain,
+    ...(config.podManifestPath === undefined
+      ? {}
+      : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
+    nodeLabels: { [servingLabel]: servesIngress(config) ? 'true' : null },
+    signal,
+    logger,
+  });
+}
+
+export function startPodNetwork({ access }: NodeNeeds<'access'>, { config, logger }: NodeContext): Promise<Stoppable> {
+  return startNetwork({
+    // It follows every node's addresses, which a kubelet may not read.
+    client: access.clients['kube-proxy'],
+    nodeName: config.nodeName,
+    dataDir: config.dataDir,
+    cniConfDir: cniConfDirOf(config),
+    cniBinDir: config.cniBinDir,
+    clusterPodCidr: config.podCidr,
+    serviceCidr: config.serviceCidr,
+    logger,
+  });
+}
+
+export function startPolicyEnforcement(
+  { access }: NodeNeeds<'access'>,
+  { config, logger }: NodeContext,
+): Promise<Stoppable> {
+  return startNetworkPolicy({
+    client: access.clients['balsa-network'],
+    nodeName: config.nodeName,
+    logger,
+  });
+}
+
+export function startServiceProxy(
+  { access, addresses: nodeIps }: NodeNeeds<'access' | 'addresses'>,
+  { config, logger }: NodeContext,
+): Promise<Proxy> {
+  return startProxy({
+    client: access.clients['kube-proxy'],
+    nodeName: config.nodeName,
+    nodeIps,
+    clusterPodCidr: config.podCidr,
+    backend: config.proxyMode,
+    reserved: reservedBy(config, nodeIps),
+    health: { host: config.bindAddress, port: config.proxyHealthPort },
+    logger,
+  });
+}
+
+export function startClusterDns({ access }: NodeNeeds<'access'>, { config, logger }: NodeContext): Promise<Stoppable> {
+  return startDns({
+    client: access.clients.coredns,
+    listen: { host: config.clusterDns, port: 53 },
+    clusterDomain: config.clusterDomain,
+    logger,
+  });
+}
+
+/** Tells `balsactl doctor` what this node's network should look like. */
+export function recordNetwork({ proxy }: NodeNeeds<'proxy'>, { config }: NodeContext): Promise<void> {
+  return writeNetworkRecord(config.runDir, {
+    pid: process.pid,
+    podCidrs: config.podCidr.split(','),
+    serviceCidrs: config.serviceCidr.split(','),
+    clusterDns: config.clusterDns,
+    proxyMode: proxy.mode,
+    ipamDir: ipamDirOf(config.dataDir),
+  });
+}
+
+export function startAddressAnnouncer(
+  { access, addresses: nodeIps, proxy }: NodeNeeds<'access' | 'addresses' | 'proxy'>,
+  { config, logger }: NodeContext,
+): Promise<Stoppable> {
+  return startAnnouncer({
+    client: access.clients['kube-proxy'],
+    nodeName: config.nodeName,
+    nodeIps,
+    pool: config.loadBalancerPool,
+    healthPort: config.proxyHealthPort,
+    onSilence: (silentNodes) => proxy.avoid(silentNodes),
+    logger,
+  });
+}
+
+export function startIngressProxy(
+  { access }: NodeNeeds<'access'>,
+  { config, logger }: NodeContext,
+): Promise<Stoppable> {
+  return startIngress({
+    client: access.clients['balsa-ingress'],
+    nodeName: config.nodeName,
+    dataDir: config.dataDir,
+    runDir: config.runDir,
+    httpPort: config.ingressHttpPort,
+    httpsPort: config.ingressHttpsPort,
+    metricsPort: config.ingressMetricsPort,
+    logger,
+  });
+}
 
 /** How long a node may take to become Ready before the log says, each time that long, what it waits for. */
-const readyPatienceMs = 10_000;
+const warnEveryMs = 10_000;
 
-/** Resolves when the API says this node is Ready, however long that takes: whoever waits reads why in the log. */
-async function nodeReady(client: ApiClient, name: string, logger: Logger): Promise<void> {
-  let complainAt = performance.now() + readyPatienceMs;
+/** Resolves when the API says that this node is Ready, however long that takes. */
+export async function waitUntilReady(
+  { access }: NodeNeeds<'access'>,
+  { config, logger, signal }: NodeContext,
+): Promise<void> {
+  const [client, name] = [access.clients.kubelet, config.nodeName];
+  let warnAt = performance.now() + warnEveryMs;
   for (;;) {
     let waitsFor: string | undefined;
     try {
@@ -35,137 +176,12 @@ async function nodeReady(client: ApiClient, name: string, logger: Logger): Promi
       if (ready?.status === 'True') return;
       waitsFor = ready?.message;
     } catch (error) {
-      waitsFor = error instanceof Error ? error.message : String(error);
+      waitsFor = errorMessage(error);
     }
-    if (performance.now() >= complainAt) {
+    if (performance.now() >= warnAt) {
       logger.warn({ node: name, waitsFor }, 'the node is not Ready yet');
-      complainAt = performance.now() + readyPatienceMs;
+      warnAt = performance.now() + warnEveryMs;
     }
-    await delay(50);
+    await delay(50, undefined, { signal });
   }
-}
-
-/** The roles of a node that runs pods; resolves when the node is Ready. */
-export async function startAgent(
-  config: Config,
-  access: AgentAccess,
-  containerd: Promise<Containerd> | undefined,
-  log: (name: string) => Logger,
-  started: Started,
-): Promise<void> {
-  const { clients, serving } = access;
-  // Whether there are two families is the cluster's to say.
-  const secondNodeIp = config.podCidr.includes(',') ? (config.nodeIpv6 ?? ipv6Beside(config.nodeIp)) : undefined;
-  const nodeIps = [config.nodeIp, secondNodeIp ?? []].flat();
-  const runtime = containerd === undefined ? undefined : await containerd;
-  if (runtime !== undefined) started('containerd', { stop: () => runtime.stop() });
-  started(
-    'kubelet',
-    await supervise(['kubelet/'], log('kubelet'), () =>
-      startKubelet({
-        client: clients.kubelet,
-        nodeName: config.nodeName,
-        nodeIp: config.nodeIp,
-        secondNodeIp,
-        dataDir: config.dataDir,
-        podLogsDir: config.podLogsDir,
-        maxPods: config.maxPods,
-        allowedUnsafeSysctls: config.allowedUnsafeSysctls,
-        runtimeEndpoint: runtime?.endpoint ?? config.containerRuntimeEndpoint,
-        serving,
-        clusterDns: [config.clusterDns],
-        clusterDomain: config.clusterDomain,
-        ...(config.podManifestPath === undefined
-          ? {}
-          : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
-        nodeLabels: { [servingLabel]: servesIngress(config) ? 'true' : null },
-        logger: log('kubelet'),
-      }),
-    ),
-  );
-  const [network, policy, proxy, dns] = await Promise.all([
-    supervise(['network/'], log('network'), () =>
-      startNetwork({
-        // It follows every node's addresses, which a kubelet may not read.
-        client: clients['kube-proxy'],
-        nodeName: config.nodeName,
-        dataDir: config.dataDir,
-        cniConfDir: join(config.dataDir, 'cni/net.d'),
-        cniBinDir: config.cniBinDir,
-        clusterPodCidr: config.podCidr,
-        serviceCidr: config.serviceCidr,
-        logger: log('network'),
-      }),
-    ),
-    supervise(['network/policy/'], log('network-policy'), () =>
-      startNetworkPolicy({
-        client: clients['balsa-network'],
-        nodeName: config.nodeName,
-        logger: log('network-policy'),
-      }),
-    ),
-    supervise(['proxy/'], log('proxy'), () =>
-      startProxy({
-        client: clients['kube-proxy'],
-        nodeName: config.nodeName,
-        nodeIps,
-        clusterPodCidr: config.podCidr,
-        backend: config.proxyMode,
-        reserved: reservedBy(config, nodeIps),
-        health: { host: config.bindAddress, port: config.proxyHealthPort },
-        logger: log('proxy'),
-      }),
-    ),
-    supervise(['dns/'], log('dns'), () =>
-      startDns({
-        client: clients.coredns,
-        listen: { host: config.clusterDns, port: 53 },
-        clusterDomain: config.clusterDomain,
-        logger: log('dns'),
-      }),
-    ),
-  ]);
-  started('network', network);
-  started('network-policy', policy);
-  started('proxy', proxy);
-  started('dns', dns);
-  if (proxy.current !== undefined)
-    await writeNetworkRecord(config.runDir, {
-      pid: process.pid,
-      podCidrs: config.podCidr.split(','),
-      serviceCidrs: config.serviceCidr.split(','),
-      clusterDns: config.clusterDns,
-      proxyMode: proxy.current.mode,
-      ipamDir: ipamDirOf(config.dataDir),
-    });
-  if (config.loadBalancerPool.length > 0)
-    started(
-      'announcer',
-      await supervise(['loadbalancer/announcer.ts', 'loadbalancer/peer-health.ts'], log('announcer'), () =>
-        startAnnouncer({
-          client: clients['kube-proxy'],
-          nodeName: config.nodeName,
-          nodeIps,
-          pool: config.loadBalancerPool,
-          healthPort: config.proxyHealthPort,
-          onSilence: (silentNodes) => proxy.current?.avoid(silentNodes),
-          logger: log('announcer'),
-        }),
-      ),
-    );
-  const ingress = servesIngress(config)
-    ? supervise(['ingress/'], log('ingress'), () =>
-        startIngress({
-          client: clients['balsa-ingress'],
-          nodeName: config.nodeName,
-          dataDir: config.dataDir,
-          runDir: config.runDir,
-          httpPort: config.ingressHttpPort,
-          httpsPort: config.ingressHttpsPort,
-          metricsPort: config.ingressMetricsPort,
-          logger: log('ingress'),
-        }),
-      ).then((role) => void started('ingress', role))
-    : undefined;
-  await Promise.all([ingress, nodeReady(clients.kubelet, config.nodeName, log('node'))]);
 }

@@ -2,8 +2,8 @@ import { readMembership } from '../cluster/join/membership-file.ts';
 import { watchNodeIp } from '../config/address-watch.ts';
 import type { Config } from '../config/config.ts';
 import { hostAddresses } from '../config/host-facts.ts';
+import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { Role } from './agent-access.ts';
 
 /** Connections from the old address are dead, and each component takes some seconds to give up on its own. */
 const stopTimeoutMs = 90_000;
@@ -11,7 +11,7 @@ const stopTimeoutMs = 90_000;
 export interface FollowAddressOptions {
   readonly config: Config;
   /** Starts all components. `signal`: the address has changed, so a start that waits for other nodes should fail. */
-  readonly start: (config: Config, signal: AbortSignal) => Promise<Role>;
+  readonly start: (config: Config, signal: AbortSignal) => Promise<Stoppable>;
   /** The node could not be restarted; the process should end. */
   readonly onFatal: (error: unknown) => void;
   readonly logger: Logger;
@@ -28,17 +28,22 @@ function firstNodeIp({ dataDir, nodeIp }: Config): string {
  * Starts the node. If its address was detected rather than given, restarts its components whenever the host gets another one:
  * a change while the node runs takes the same path as one across a reboot. Pods keep running.
  */
-export async function startFollowingAddress({ config, start, onFatal, logger }: FollowAddressOptions): Promise<Role> {
+export async function startFollowingAddress({
+  config,
+  start,
+  onFatal,
+  logger,
+}: FollowAddressOptions): Promise<Stoppable> {
   if (!config.nodeIpIsDetected) return start(config, new AbortController().signal);
   let nodeIp = firstNodeIp(config);
   /** Undefined while the node starts or stops. */
-  let running: Role | undefined;
+  let running: Stoppable | undefined;
   let stopping: Promise<void> = Promise.resolve();
   let unwatch = (): void => {};
   let stopped = false;
 
   const stopRunning = (): Promise<void> => {
-    if (running !== undefined) stopping = running.stop();
+    if (running !== undefined) stopping = Promise.resolve(running.stop());
     running = undefined;
     return stopping;
   };

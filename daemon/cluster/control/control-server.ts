@@ -37,6 +37,7 @@ import {
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { Config } from '../../config/options.ts';
+import type { ComponentStatus } from '../../lib/components/component.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { StoreError } from '../../store/store.ts';
@@ -71,6 +72,7 @@ export interface ControlServerOptions {
   readonly config: Config;
   /** Undefined until the API server has started. */
   readonly removal: () => NodeRemoval | undefined;
+  readonly components: () => readonly ComponentStatus[];
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -210,7 +212,7 @@ export async function startControlServer(
     };
 
   const handlers: ControlServer = {
-    status: unary((caller) => clusterStatus(caller, store.store, version)),
+    status: unary((caller) => clusterStatus(caller, store.store, version, options.components)),
     get: unary(getObjects),
     watch: streaming(async function* (caller, request, signal) {
       for await (const event of watchObjects(caller, request, signal)) yield { event };

@@ -7,6 +7,7 @@ import type {
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { ComponentStatus } from '../../lib/components/component.ts';
 import type { Store } from '../../store/store.ts';
 import { failingChecks } from './readiness.ts';
 import type { RestCaller } from './rest-caller.ts';
@@ -123,20 +124,27 @@ async function workloads(caller: RestCaller): Promise<{ nodes: readonly Node[]; 
  * The cluster at a glance, as far as the caller may see it. Throws ApiError when the caller may not list nodes or pods. While the API
  * cannot say who may, only system:masters get an answer.
  */
-export async function clusterStatus(caller: RestCaller, store: Store, version: string): Promise<StatusResponse> {
+export async function clusterStatus(
+  caller: RestCaller,
+  store: Store,
+  version: string,
+  components: () => readonly ComponentStatus[],
+): Promise<StatusResponse> {
   const ofStore = await storeStatus(store);
   const [listed, checks] = await Promise.all([
     // Without a leader a list would only time out.
     ofStore.store?.leaderId === 0n ? apiError('ServiceUnavailable', 'the store has no leader') : workloads(caller),
     failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
   ]);
-  if (isApiError(listed) && !caller.identity.groups.includes('system:masters')) throw listed;
+  const isAdministrator = caller.identity.groups.includes('system:masters');
+  if (isApiError(listed) && !isAdministrator) throw listed;
   const { nodes, pods } = isApiError(listed) ? { nodes: [], pods: [] } : listed;
   const unhealthy = pods.map((pod) => trouble(pod, Date.now())).filter((pod) => pod !== undefined);
   return {
     version,
     ...ofStore,
     failingChecks: checks,
+    components: isAdministrator ? [...components()] : [],
     apiError: isApiError(listed) ? listed.message : '',
     nodes: nodes.map(nodeReply),
     unhealthyPods: unhealthy.slice(0, unhealthyPodsShown),

@@ -16,9 +16,19 @@ export interface CgroupHost {
   /** systemd names and owns cgroups (as slices), else they are plain directories. */
   readonly systemd: boolean;
   readonly cgroup2: boolean;
-  /** Containers are not real, and have no cgroups. */
-  readonly hollow?: boolean;
 }
+
+/** The cgroups of pods and of their QoS classes. */
+export interface Cgroups extends CgroupHost {
+  set(name: readonly string[], resources: CgroupResources): Promise<void>;
+  removePod(uid: string): Promise<void>;
+}
+
+export const linuxCgroups = (host: CgroupHost): Cgroups => ({
+  ...host,
+  set: (name, resources) => setCgroup(name, resources, host),
+  removePod: (uid) => removePodCgroup(uid, host),
+});
 
 export const qosTiers: readonly QosClass[] = ['Guaranteed', 'Burstable', 'BestEffort'];
 
@@ -81,16 +91,15 @@ async function writeCgroup(path: string, resources: CgroupResources, cgroup2: bo
   }
 }
 
-export async function setCgroup(name: readonly string[], resources: CgroupResources, host: CgroupHost): Promise<void> {
-  if (host.hollow === true) return;
+async function setCgroup(name: readonly string[], resources: CgroupResources, host: CgroupHost): Promise<void> {
   const path = cgroupName(name, host.systemd);
   if (host.systemd) await setSlice(path, sliceProperties(resources));
   else await writeCgroup(path, resources, host.cgroup2);
 }
 
 /** Gives a pod's cgroup its share of the CPU and its limits: what is set for the pod as a whole, or the sum of its containers. */
-export const ensurePodCgroup = (pod: Pod, host: CgroupHost): Promise<void> =>
-  setCgroup(podName(qosClass(pod), uidOf(pod)), podLinuxResources(pod), host);
+export const ensurePodCgroup = (pod: Pod, cgroups: Cgroups): Promise<void> =>
+  cgroups.set(podName(qosClass(pod), uidOf(pod)), podLinuxResources(pod));
 
 /** Takes a cgroup and those below it away. False: a process is still in it. */
 async function removeTree(directory: string): Promise<boolean> {
@@ -124,7 +133,6 @@ const REMOVE_PAUSE_MS = 50;
  * pod that the API no longer knows only the uid is left.
  */
 export async function removePodCgroup(uid: string, host: CgroupHost): Promise<void> {
-  if (host.hollow === true) return;
   const paths = podCgroupPaths(uid, host);
   if (host.systemd) await removeSlices(paths.map((path) => basename(path)));
   const directories = (await hierarchies(host.cgroup2)).flatMap((root) => paths.map((path) => join(root, path)));

@@ -3,12 +3,12 @@ import { chmod, mkdir, realpath, writeFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { Device, Mount, MountPropagation } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod, VolumeMount } from '../../apimachinery/types/core-v1.ts';
+import type { KubeletHost } from '../host.ts';
 import { containerDirectory, hostsFilePath, type KubeletPaths, podDirectory, subPathsDirectory } from '../paths.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { expand } from './expansion.ts';
 import { hostsFile } from './hosts-file.ts';
 import { uidOf } from './labels.ts';
-import { pinSubPath, resolveSubPath } from './sub-path.ts';
 
 const propagations: Readonly<Record<string, MountPropagation>> = {
   None: MountPropagation.PROPAGATION_PRIVATE,
@@ -26,8 +26,7 @@ export interface MountOptions {
   readonly clusterDomain: string;
   /** Content of the node's own /etc/hosts. */
   readonly nodeHosts: string;
-  /** The runtime mounts nothing, so nothing is mounted for it. */
-  readonly hollow?: boolean;
+  readonly bindSubPath: KubeletHost['bindSubPath'];
 }
 
 async function volumeMount(mount: VolumeMount, index: number, options: MountOptions): Promise<Mount> {
@@ -45,10 +44,9 @@ async function volumeMount(mount: VolumeMount, index: number, options: MountOpti
   let hostPath = volume.path;
   if (below !== '') {
     try {
-      const { paths, pod, container, hollow } = options;
-      hostPath = join(subPathsDirectory(paths, uidOf(pod)), mount.name, container.name, String(index));
-      if (hollow === true) hostPath = await resolveSubPath(volume.path, below);
-      else await pinSubPath(volume.path, below, hostPath);
+      const { paths, pod, container } = options;
+      const target = join(subPathsDirectory(paths, uidOf(pod)), mount.name, container.name, String(index));
+      hostPath = await options.bindSubPath(volume.path, below, target);
     } catch (error) {
       throw new Error(
         `failed to prepare subPath for volumeMount ${JSON.stringify(mount.name)} of container ${JSON.stringify(options.container.name)}`,

@@ -1,5 +1,5 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { type CgroupHost, qosTiers, setCgroup, tierName } from './cgroups.ts';
+import { type Cgroups, qosTiers, tierName } from './cgroups.ts';
 import { qosClass } from './qos.ts';
 import { cpuShare, milliCpuRequest } from './resources.ts';
 
@@ -9,12 +9,12 @@ import { cpuShare, milliCpuRequest } from './resources.ts';
  */
 export class QosTiers {
   readonly #cpus: number;
-  readonly #host: CgroupHost;
+  readonly #cgroups: Cgroups;
   readonly #written = new Map<string, number>();
 
-  constructor(cpus: number, host: CgroupHost) {
+  constructor(cpus: number, cgroups: Cgroups) {
     this.#cpus = cpus;
-    this.#host = host;
+    this.#cgroups = cgroups;
   }
 
   /** `pods`: those of this node that have not ended; not known yet when the kubelet starts, which must make these before any pod's. */
@@ -28,7 +28,7 @@ export class QosTiers {
     };
     for (const qos of qosTiers) {
       if (this.#written.get(qos) === milliCpus[qos]) continue;
-      await setCgroup(tierName(qos), cpuShare(milliCpus[qos]), this.#host);
+      await this.#cgroups.set(tierName(qos), cpuShare(milliCpus[qos]));
       this.#written.set(qos, milliCpus[qos]);
     }
   }

@@ -1,5 +1,5 @@
 import { mkdir } from 'node:fs/promises';
-import { shareMounts } from '../mount-table.ts';
+import type { KubeletHost } from '../host.ts';
 import { CsiDrivers } from './csi-drivers.ts';
 import { CsiNodeObject } from './csi-node.ts';
 import { CsiVolumes, type CsiVolumesOptions } from './csi-volumes.ts';
@@ -16,8 +16,8 @@ export interface Csi {
 }
 
 /** Storage drivers on this node, and their volumes. */
-export function createCsi(options: Omit<CsiVolumesOptions, 'drivers'>): Csi {
-  const { client, nodeName, paths, logger } = options;
+export function createCsi(options: Omit<CsiVolumesOptions, 'drivers'> & Pick<KubeletHost, 'shareMounts'>): Csi {
+  const { client, nodeName, paths, shareMounts, logger } = options;
   const node = new CsiNodeObject(client, nodeName);
   const drivers = new CsiDrivers(paths, node);
   const registry = new PluginRegistry(registryDirectory(paths), { CSIPlugin: drivers }, logger);

@@ -47,7 +47,7 @@ export class NodeRegistration {
   }
 
   /** Resolves once the Node exists and its first status is written. */
-  async start(): Promise<void> {
+  async start(signal?: AbortSignal): Promise<void> {
     for (;;) {
       try {
         await this.#register();
@@ -58,7 +58,7 @@ export class NodeRegistration {
       } catch (err) {
         // The API may be further away than this process: it will come.
         this.#options.logger.warn({ err, node: this.#options.nodeName }, 'cannot register the node; trying again');
-        await sleep(RETRY_MS);
+        await sleep(RETRY_MS, undefined, { signal });
       }
     }
     this.#schedule();

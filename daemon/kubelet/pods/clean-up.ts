@@ -1,5 +1,4 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { removePodCgroup } from '../container/cgroups.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { removeTree } from '../files.ts';
@@ -27,7 +26,7 @@ export async function removePod(context: KubeletContext, pod: Pod, runtime: PodR
   await releasePod(context, pod);
   for (const { status } of runtime.containers) await context.runtime.removeContainer(status.id);
   for (const { id } of runtime.sandboxes) await context.runtime.removePodSandbox(id);
-  await removePodCgroup(uid, context.cgroups);
+  await context.cgroups.removePod(uid);
   // The pod's directory goes last: it is what shows that the logs are this node's.
   await removeTree(podLogDirectory(context.paths, pod));
   await removeTree(podDirectory(context.paths, uid));

@@ -91,7 +91,7 @@ async function buildConfig(
     podIps: podIps,
     clusterDomain: context.clusterDns.domain,
     nodeHosts: pod.spec?.hostNetwork === true ? await nodeHosts() : '',
-    hollow: context.cgroups.hollow === true,
+    bindSubPath: context.bindSubPath,
   };
   const { targetContainerName } = container as EphemeralContainer;
   const target = targetContainerName === undefined ? undefined : newestContainer(runtime, targetContainerName);

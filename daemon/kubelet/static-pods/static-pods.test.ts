@@ -11,6 +11,7 @@ import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { startKubelet } from '../kubelet.ts';
+import { hollowHost } from '../testing/hollow-host.ts';
 import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { readManifest } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
@@ -94,8 +95,7 @@ t.test('a restart with manifests that cannot be read leaves their pods running',
       ...node,
       client: new FakeClient(),
       dataDir,
-      runtimeEndpoint: '',
-      runtime,
+      host: hollowHost(runtime),
       manifests,
       logger,
     });
@@ -140,8 +140,7 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
     nodeName: 'n1',
     nodeIp: '192.0.2.1',
     dataDir,
-    runtimeEndpoint: '',
-    runtime,
+    host: hollowHost(runtime),
     clusterDns: ['10.96.0.10'],
     clusterDomain: 'cluster.local',
     manifests: { directory, decode: decodePod, complete: completePod },

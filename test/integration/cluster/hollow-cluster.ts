@@ -7,6 +7,7 @@ import { createSharedInformers } from '../../../daemon/client/shared-informers.t
 import { startControllers } from '../../../daemon/controllers/controllers.ts';
 import { builtInResources } from '../../../daemon/controllers/served-resources.ts';
 import { startKubelet } from '../../../daemon/kubelet/kubelet.ts';
+import { hollowHost } from '../../../daemon/kubelet/testing/hollow-host.ts';
 import { HollowRuntime } from '../../../daemon/kubelet/testing/hollow-runtime.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startScheduler } from '../../../daemon/scheduler/scheduler.ts';
@@ -75,8 +76,7 @@ export function startHollowKubelets(
         nodeName,
         nodeIp: `192.0.2.${index + 1}`,
         dataDir: mkdtempSync(join(directory, `${nodeName}-`)),
-        runtimeEndpoint: '',
-        runtime: new HollowRuntime({ images: [...images] }),
+        host: hollowHost(new HollowRuntime({ images: [...images] })),
         clusterDns: ['10.96.0.10'],
         clusterDomain: 'cluster.local',
         logger,

@@ -1,13 +1,20 @@
 // Loaded into balsad with --import. After SIGUSR2, a timer and a listener throw where nothing catches it.
 import dgram from 'node:dgram';
+import { readFileSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
+
+/** If this file names a source below `daemon/`, only the timer throws, with a stack from that source. */
+const sourceFile = new URL(import.meta.url).searchParams.get('source');
 
 let armed = false;
 if (isMainThread)
   process.on('SIGUSR2', () => {
-    armed = true;
+    const source = readFileSync(sourceFile, 'utf8');
+    armed = source === '';
     setTimeout(() => {
-      throw new Error('nobody owns this timer');
+      const error = new Error(source === '' ? 'nobody owns this timer' : `thrown in ${source}`);
+      if (source !== '') error.stack = `${error}\n    at callback (/balsa/daemon/${source}:1:1)`;
+      throw error;
     });
   });
 

@@ -9,6 +9,7 @@ import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { loadOrCreatePki, type Pki } from '../../../daemon/cluster/pki/pki.ts';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { type Containerd, startContainerd } from '../../../daemon/kubelet/containerd.ts';
+import { linuxHost } from '../../../daemon/kubelet/host.ts';
 import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import { type Kubelet, startKubelet } from '../../../daemon/kubelet/kubelet.ts';
 import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
@@ -79,7 +80,7 @@ export class KubeletLab {
       nodeName: 'lab',
       nodeIp: '127.0.0.1',
       dataDir: this.dataDir,
-      runtimeEndpoint: this.containerd.endpoint,
+      host: linuxHost(this.containerd.endpoint),
       serving: {
         host: '127.0.0.1',
         port: 0,

@@ -1,0 +1,60 @@
+import { kubernetesVersion } from '../../lib/version.ts';
+import { systemInfo } from '../node/host-facts.ts';
+import { NodeLease } from '../node/node-lease.ts';
+import { NodeRegistration } from '../node/node-registration.ts';
+import type { Image } from '../runtime.ts';
+
+import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
+
+export interface NodeParts {
+  readonly registration: NodeRegistration;
+  readonly lease: NodeLease;
+  /** What the Node says of the kubelet's HTTPS server. */
+  readonly port: number;
+}
+
+/** The Node object and its Lease; rows further down start them. */
+export function createNodeParts(
+  needs: KubeletNeeds<'runtime' | 'pods' | 'server'>,
+  { options }: KubeletComponentContext,
+): NodeParts {
+  const { cri: runtime, version } = needs.runtime;
+  const { context, health, storage, resources } = needs.pods;
+  const { events, devices, hostIps } = context;
+  const { client, nodeName, logger } = options;
+  const port = needs.server?.port ?? 10250;
+  let images: readonly Image[] = [];
+  const registration = new NodeRegistration({
+    client,
+    nodeName,
+    labels: options.nodeLabels ?? {},
+    taints: options.taints ?? [],
+    events,
+    logger,
+    onNew: () => storage.renew(),
+    facts: async () => {
+      const problem = await health.check();
+      // A runtime that is down has not lost its images.
+      if (health.runtimeAnswers) images = await runtime.listImages().catch(() => images);
+      return {
+        addresses: [
+          ...hostIps.map((address) => ({ type: 'InternalIP', address })),
+          { type: 'Hostname', address: nodeName },
+        ],
+        port,
+        info: systemInfo(`${version.runtimeName}://${version.runtimeVersion}`, kubernetesVersion),
+        resources: {
+          ...resources,
+          capacity: { ...resources.capacity, ...devices.count('all') },
+          allocatable: context.allocatable(),
+        },
+        images,
+        pressures: health.pressures,
+        volumesInUse: await storage.volumes.inUse(),
+        problem,
+      };
+    },
+  });
+  const lease = new NodeLease(client, nodeName, () => registration.node?.metadata.uid, logger);
+  return { registration, lease, port };
+}

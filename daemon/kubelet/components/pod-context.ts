@@ -1,0 +1,115 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
+import type { Informer, SharedInformers } from '../../client/informer.ts';
+import { createSharedInformers } from '../../client/shared-informers.ts';
+import { BackOff } from '../back-off.ts';
+import type { KubeletContext } from '../context.ts';
+import type { Csi } from '../csi/csi.ts';
+import { createCsi } from '../csi/csi.ts';
+import { DeviceManager } from '../devices/device-manager.ts';
+import { createImageManager } from '../images/image-manager.ts';
+import { hostResources } from '../node/host-facts.ts';
+import { NodeHealth } from '../node/node-health.ts';
+import { PodWorkers } from '../pods/pod-workers.ts';
+import { ProbeManager } from '../probes/probe-manager.ts';
+import { isStatic } from '../static-pods/manifest.ts';
+import { StatusManager } from '../status/status-manager.ts';
+import { createImageVolumes } from '../volumes/image-volume.ts';
+import { recordingLocalPaths } from '../volumes/local-path-reclaim.ts';
+import { createObjectSources } from '../volumes/object-sources.ts';
+import { TokenManager } from '../volumes/service-account-token.ts';
+import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
+import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
+
+const crashBackoffMs = { initial: 10_000, max: 300_000 };
+const defaultMaxPods = 110;
+
+/** What the work on pods is done with. Nothing of it runs yet. */
+export interface PodParts {
+  readonly context: KubeletContext;
+  readonly workers: PodWorkers;
+  readonly health: NodeHealth;
+  readonly storage: Csi;
+  readonly resources: ReturnType<typeof hostResources>;
+  readonly informers: SharedInformers;
+  readonly podInformer: Informer<Pod>;
+}
+
+export function createPodParts(
+  { runtime: { cri: runtime, version, metrics, socket }, events }: KubeletNeeds<'runtime' | 'events'>,
+  { options, later, onStop, signal }: KubeletComponentContext,
+): PodParts {
+  const { client, nodeName, host, logger } = options;
+  const [node, podSources] = [later('node'), later('pod-sources')];
+  const paths = {
+    root: join(options.dataDir, 'kubelet'),
+    podLogs: options.podLogsDir ?? join(options.dataDir, 'logs/pods'),
+  };
+  // Its file system is measured before there is a pod.
+  mkdirSync(paths.root, { recursive: true });
+  const tokens = new TokenManager(client);
+  const sources = createObjectSources(client, tokens);
+  const informers = createSharedInformers(client, logger, { signal });
+  const podInformer = informers.informer(pods, { fieldSelector: `spec.nodeName=${nodeName}` });
+  const serviceInformer = informers.informer(services);
+  const resources = hostResources(options.dataDir, options.maxPods ?? defaultMaxPods);
+  const health = new NodeHealth(runtime, () => podSources().lifecycle.age());
+  const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
+  const probes = new ProbeManager({ runtime, events, hostIps, onChange: (uid) => workers.wake(uid) });
+  const storage = createCsi({
+    shareMounts: host.shareMounts,
+    client,
+    nodeName,
+    paths,
+    events,
+    logger,
+    reportNode: () => node().registration.refresh(),
+  });
+  const imageManager = createImageManager(runtime, sources, events, join(paths.root, 'image-pulls'));
+  const devices = new DeviceManager({
+    directory: join(paths.root, 'device-plugins'),
+    logger,
+    onChange: () => void node().registration.refresh(),
+  });
+  const context: KubeletContext = {
+    client,
+    runtime,
+    runtimeName: version.runtimeName,
+    events,
+    logger,
+    metrics,
+    paths,
+    config: sources,
+    devices,
+    volumes: createVolumeManager(paths, recordingLocalPaths(sources, options.dataDir), [
+      ...volumePlugins,
+      createImageVolumes({ images: imageManager, runtime, socket }),
+      storage.volumes,
+    ]),
+    images: imageManager,
+    probes,
+    status: new StatusManager(client, logger, (pod) => (isStatic(pod) ? podSources().staticPods?.mirrorOf(pod) : pod)),
+    crashes: new BackOff(crashBackoffMs.initial, crashBackoffMs.max, Date.now),
+    clusterDns: { servers: options.clusterDns, domain: options.clusterDomain },
+    hostIps,
+    node: { memoryBytes: resources.memoryBytes, cgroup2: host.cgroups.cgroup2 },
+    cgroups: host.cgroups,
+    bindSubPath: host.bindSubPath,
+    allowedSysctls: options.allowedUnsafeSysctls ?? [],
+    services: () => serviceInformer.lister.list(),
+    allocatable: () => ({ ...resources.allocatable, ...devices.count('healthy') }),
+    nodeObject: async (now) =>
+      now ? client.get(nodes, { name: nodeName }).catch(() => node().registration.node) : node().registration.node,
+    networkProblem: () => health.networkProblem,
+    pressures: () => health.pressures,
+    forgetTokens: (uid) => tokens.forget(uid),
+  };
+  const workers = new PodWorkers(context);
+  health.onNetworkReady = () => workers.wakeAll();
+  onStop(() => context.status.stop());
+  onStop(() => workers.stop());
+  onStop(() => probes.stop());
+  return { context, workers, health, storage, resources, informers, podInformer };
+}

@@ -1,0 +1,71 @@
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { PodLifecycleEvents } from '../pods/lifecycle-events.ts';
+import type { PodWorkers } from '../pods/pod-workers.ts';
+import { isMirror } from '../static-pods/manifest.ts';
+import { StaticPods } from '../static-pods/static-pods.ts';
+
+import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
+
+/** Where the kubelet learns of pods, besides the API: the runtime and the manifest directory. */
+export interface PodSources {
+  readonly lifecycle: PodLifecycleEvents;
+  readonly staticPods: StaticPods | undefined;
+  /** Set once the API's pods are known: until then no pod of the runtime counts as an orphan. */
+  isSynced: boolean;
+}
+
+export function createPodSources(
+  { pods: { context, workers, podInformer }, node: { registration } }: KubeletNeeds<'pods' | 'node'>,
+  { options }: KubeletComponentContext,
+): PodSources {
+  const { client, nodeName, logger } = options;
+  const { runtime, metrics } = context;
+  const lifecycle = new PodLifecycleEvents({ runtime, logger, metrics }, (pod) => {
+    if (workers.get(pod.uid) !== undefined) workers.wake(pod.uid);
+    else if (sources.isSynced && pod.states.size > 0 && !staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
+  });
+  const staticPods =
+    options.manifests === undefined
+      ? undefined
+      : new StaticPods({
+          ...options.manifests,
+          nodeName,
+          client,
+          workers,
+          status: context.status,
+          informer: podInformer,
+          node: () => registration.node,
+          logger,
+        });
+  const sources: PodSources = { lifecycle, staticPods, isSynced: false };
+  return sources;
+}
+
+/** Starts to take down what the runtime has and the API does not know: it was deleted while no kubelet ran. */
+export function adoptOrphans({ lifecycle, staticPods }: PodSources, workers: PodWorkers): void {
+  for (const pod of lifecycle.pods.values()) if (!staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
+}
+
+/** Hands the API's pods of this node to their workers. Resolves when they are known. */
+export async function watchApiPods(
+  { pods: { workers, informers, podInformer }, 'pod-sources': sources }: KubeletNeeds<'pods' | 'pod-sources'>,
+  { onStop }: KubeletComponentContext,
+): Promise<void> {
+  podInformer.addHandler({
+    onAdd: (pod: Pod) => {
+      if (!isMirror(pod)) workers.update(pod);
+    },
+    onUpdate: (pod: Pod, old: Pod) => {
+      if (isMirror(pod)) return;
+      // Deleted and created again between two events: another pod of the same name.
+      if (old.metadata?.uid !== pod.metadata?.uid) workers.remove(old);
+      workers.update(pod);
+    },
+    onDelete: (pod: Pod) => workers.remove(pod),
+  });
+  onStop(() => informers.stop());
+  await informers.start();
+  sources.staticPods?.mirror();
+  sources.isSynced = true;
+  adoptOrphans(sources, workers);
+}

@@ -1,0 +1,155 @@
+import { cpus } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createEventRecorder } from '../../client/event-recorder.ts';
+import { type ComponentContext, type ComponentTable, componentsOf } from '../../lib/components/component.ts';
+import { startPeriodicCheck } from '../../lib/periodic.ts';
+import { QosTiers } from '../container/qos-tiers.ts';
+import type { KubeletEvents } from '../events.ts';
+import { createKubeletEvents } from '../events.ts';
+import { Housekeeping } from '../housekeeping.ts';
+import type { KubeletOptions } from '../kubelet.ts';
+import type { KubeletServer } from '../server/server.ts';
+import { startKubeletServer } from '../server/server.ts';
+import { createNodeParts, type NodeParts } from './node.ts';
+import { createPodParts, type PodParts } from './pod-context.ts';
+import { adoptOrphans, createPodSources, type PodSources, watchApiPods } from './pod-sources.ts';
+import { openRuntime, type Runtime } from './runtime.ts';
+
+/** How long a kubelet that stops waits for its last events to be written. */
+const flushTimeoutMs = 1000;
+
+export interface KubeletEnv {
+  readonly options: KubeletOptions;
+}
+
+/** What rows give to the rows below. */
+export interface KubeletParts {
+  runtime: Runtime;
+  events: KubeletEvents;
+  pods: PodParts;
+  server: KubeletServer | undefined;
+  node: NodeParts;
+  'pod-sources': PodSources;
+  'qos-cgroups': QosTiers;
+}
+
+export type KubeletNeeds<Name extends keyof KubeletParts> = Pick<KubeletParts, Name>;
+export type KubeletComponentContext = KubeletEnv & ComponentContext<KubeletParts>;
+
+const row = componentsOf<KubeletParts, KubeletEnv>();
+
+/** The parts of the kubelet. They share much state, so the node restarts them together. */
+export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
+  runtime: row({ start: openRuntime }),
+  events: row({
+    start(_, { options: { client, nodeName, logger }, onStop }) {
+      const recorder = createEventRecorder(client, { component: 'kubelet', host: nodeName, logger });
+      onStop(() => Promise.race([recorder.flush(), sleep(flushTimeoutMs, undefined, { ref: false })]));
+      return createKubeletEvents(recorder, nodeName);
+    },
+  }),
+  pods: row({ needs: ['runtime', 'events'], start: createPodParts }),
+  server: row({
+    needs: ['pods'],
+    start: ({ pods: { context, workers } }, { options: { serving, nodeName, logger } }) =>
+      serving === undefined ? undefined : startKubeletServer({ context, workers, serving, nodeName, logger }),
+  }),
+  node: row({ needs: ['runtime', 'pods', 'server'], start: createNodeParts }),
+  'pod-sources': row({ needs: ['pods', 'node'], start: createPodSources }),
+  'qos-cgroups': row({
+    async start(_, { options }) {
+      const tiers = new QosTiers(cpus().length, options.host.cgroups);
+      await tiers.update();
+      return tiers;
+    },
+  }),
+  'lifecycle-events': row({
+    needs: ['pod-sources'],
+    async start({ 'pod-sources': { lifecycle } }) {
+      await lifecycle.start();
+      return lifecycle;
+    },
+  }),
+  // They need no API, and may have to run for there to be one.
+  'static-pods': row({
+    needs: ['pod-sources'],
+    async start({ 'pod-sources': { staticPods } }) {
+      await staticPods?.start();
+      return staticPods;
+    },
+  }),
+  registration: row({
+    needs: ['node'],
+    async start({ node: { registration } }, { signal }) {
+      await registration.start(signal);
+      return registration;
+    },
+  }),
+  csi: row({
+    needs: ['pods'],
+    async start({ pods: { storage } }) {
+      await storage.start();
+      return storage;
+    },
+  }),
+  'secret-memory': row({
+    needs: ['pods'],
+    start: ({ pods }, { options, logger }) =>
+      options.host
+        .mountMemory(pods.context.paths)
+        .catch((err: unknown) => logger.error({ err }, 'secrets of pods will be on disk')),
+  }),
+  devices: row({
+    needs: ['pods'],
+    async start(
+      {
+        pods: {
+          context: { devices },
+        },
+      },
+      { logger },
+    ) {
+      // Such as a path too long for a socket: a node without device plug-ins is a node all the same.
+      await devices.start().catch((err: unknown) => logger.error({ err }, 'device plug-ins cannot register'));
+      return devices;
+    },
+  }),
+  lease: row({
+    needs: ['node'],
+    start({ node: { lease } }) {
+      lease.start();
+      return lease;
+    },
+  }),
+  'api-pods': row({ needs: ['pods', 'pod-sources'], start: watchApiPods }),
+  housekeeping: row({
+    needs: ['runtime', 'pods', 'node', 'pod-sources', 'qos-cgroups'],
+    start({ runtime, pods, node, 'pod-sources': sources, 'qos-cgroups': tiers }, { options: { nodeName, dataDir } }) {
+      const { context, workers, health, storage } = pods;
+      const housekeeping = new Housekeeping({
+        context,
+        workers,
+        lifecycle: sources.lifecycle,
+        health,
+        tiers,
+        nodeName,
+        containerdSocket: runtime.isContainerd ? runtime.socket : undefined,
+        dataDir,
+        refreshNode: () => void node.registration.refresh(),
+        adoptOrphans: () => adoptOrphans(sources, workers),
+        releaseVolumes: () => storage.volumes.releaseUnused(),
+      });
+      housekeeping.start();
+      return housekeeping;
+    },
+  }),
+  // After the host's clock was set, the tokens in pods' volumes may have expired.
+  'clock-changes': row({
+    needs: ['pods'],
+    start: ({ pods }) =>
+      startPeriodicCheck(Number.POSITIVE_INFINITY, async () => {
+        pods.workers.renewVolumes();
+        return true;
+      }),
+  }),
+};

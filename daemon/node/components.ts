@@ -1,0 +1,234 @@
+import type { ApiServer } from '../api/api-server.ts';
+import { isApiError } from '../apimachinery/api-error.ts';
+import type { SharedInformers } from '../client/informer.ts';
+import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
+import type { NodeRemoval } from '../cluster/control/node-removal.ts';
+import type { startMembershipCheck } from '../cluster/join/membership-check.ts';
+import type { Membership } from '../cluster/join/membership-file.ts';
+import type { RotationFollower } from '../cluster/pki/rotation.ts';
+import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
+import type { Startup } from '../cluster/startup.ts';
+import type { Config } from '../config/config.ts';
+import { servesIngress } from '../ingress/ingress.ts';
+import type { Containerd } from '../kubelet/containerd.ts';
+import type { Component, ComponentContext, ComponentStatus, ComponentTable } from '../lib/components/component.ts';
+import type { Logger } from '../lib/logger.ts';
+import * as agent from './agent.ts';
+import * as access from './agent-access.ts';
+import * as leader from './leader.ts';
+import * as api from './server-api.ts';
+import * as control from './server-control.ts';
+import * as store from './server-store.ts';
+
+/** What every component of a node is given. */
+export interface NodeEnv {
+  readonly config: Config;
+  readonly membership: Membership | undefined;
+  readonly startup: Startup;
+  /** The URLs of the cluster's API servers; kept up to date in place. */
+  readonly servers: string[];
+  /** Returns a logger with another `component` than the row's name. */
+  readonly log: (component: string) => Logger;
+  readonly node: {
+    isLeader: boolean;
+    /** Set while the API server runs. */
+    removal: NodeRemoval | undefined;
+    readonly components: () => readonly ComponentStatus[];
+    readonly failedServerComponents: () => string | undefined;
+  };
+}
+
+/** What rows give to the rows below. */
+export interface NodeParts {
+  containerd: Containerd | undefined;
+  certificates: store.Certificates;
+  'secrets-encryption': SecretsKeys;
+  store: store.ServerStore;
+  snapshots: RunningSchedule;
+  'early-control': control.EarlyControl;
+  'membership-check': ReturnType<typeof startMembershipCheck>;
+  api: ApiServer;
+  'certificate-changes': RotationFollower;
+  leader: leader.Leader;
+  informers: SharedInformers;
+  'agent-certificates': access.AgentPki;
+  access: access.AgentAccess;
+  addresses: string[];
+  proxy: agent.Proxy;
+}
+
+export type NodeNeeds<Name extends keyof NodeParts> = Pick<NodeParts, Name>;
+export type NodeContext = NodeEnv & ComponentContext<NodeParts>;
+
+const isServer = ({ config }: NodeEnv): boolean => config.role.includes('server');
+const isAgent = ({ config }: NodeEnv): boolean => config.role.includes('agent');
+
+const places = {
+  server: isServer,
+  /** The server whose store leads. */
+  leader: (env: NodeEnv): boolean => isServer(env) && env.node.isLeader,
+  /** Every node that runs pods. */
+  agent: isAgent,
+  'agent-only': (env: NodeEnv): boolean => !isServer(env),
+};
+
+type Row<Value, Needs extends keyof NodeParts> = Omit<Component<NodeParts, NodeEnv, Value, Needs>, 'enabled'> & {
+  readonly when?: (config: Config) => boolean;
+};
+
+/** A row, and where it runs. A node does not wait for the leader's components. */
+function on<Value, Needs extends keyof NodeParts = never>(
+  place: keyof typeof places,
+  { when, ...row }: Row<Value, Needs>,
+): Component<NodeParts, NodeEnv, Value> & { readonly place: keyof typeof places } {
+  const enabled = (env: NodeEnv): boolean => places[place](env) && (when?.(env.config) ?? true);
+  return { ...row, place, enabled, ...(place === 'leader' ? { mode: 'background' } : {}) };
+}
+
+const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
+
+/** Everything that starts and stops on a node, in the order of the start. */
+export const nodeComponents = {
+  // It needs a second to come up, and does so beside the store and the API.
+  containerd: on('agent', {
+    when: (config) => config.containerRuntimeEndpoint === '',
+    mode: 'parallel',
+    sources: ['kubelet/containerd.ts'],
+    start: agent.startOwnContainerd,
+  }),
+
+  certificates: on('server', { start: store.openCertificates }),
+  'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
+  store: on('server', { needs: ['certificates'], start: store.startStore }),
+  snapshots: on('server', {
+    needs: ['store'],
+    sources: ['cluster/backup/snapshot-schedule.ts'],
+    start: control.startSnapshots,
+  }),
+  'early-control': on('server', {
+    needs: ['certificates', 'secrets-encryption', 'store', 'snapshots'],
+    start: control.startEarlyControl,
+  }),
+  'membership-check': on('server', { needs: ['certificates', 'store'], start: store.checkServerMembership }),
+  quorum: on('server', { needs: ['store', 'membership-check', 'secrets-encryption'], start: store.joinQuorum }),
+  api: on('server', {
+    needs: ['certificates', 'store', 'secrets-encryption'],
+    // The state that all requests share. The API server's own table restarts its other parts.
+    sources: ['api/watchcache/', 'api/flowcontrol/', 'api/customresources/custom-resources.ts'],
+    ignores: isApiError,
+    start: api.startApi,
+    children: (server) => server.components(),
+  }),
+  'api-address': on('server', {
+    when: (config) => config.apiAddress !== undefined,
+    needs: ['store', 'api'],
+    sources: ['cluster/api-address.ts'],
+    start: api.startApiAddress,
+  }),
+  'server-list': on('server', { needs: ['certificates', 'api'], start: api.followServerList }),
+  'certificate-changes': on('server', { needs: ['certificates', 'api'], start: api.followCertificateChanges }),
+  'cluster-defaults': on('server', { needs: ['store', 'api'], start: api.applyClusterDefaults }),
+
+  leader: on('leader', { needs: ['store', 'api'], start: leader.becomeLeader }),
+  'leader-leases': on('leader', { needs: ['leader'], start: leader.startLeaderLeases }),
+  scheduler: on('leader', { needs: ['leader'], sources: ['scheduler/'], start: leader.startLeaderScheduler }),
+  informers: on('leader', { needs: ['leader'], start: leader.createControllerInformers }),
+  'server-labels': on('leader', { needs: ['store', 'leader', 'informers'], start: leader.startServerLabels }),
+  controllers: on('leader', {
+    needs: ['certificates', 'api', 'leader', 'informers'],
+    sources: ['controllers/'],
+    start: leader.startLeaderControllers,
+  }),
+  'ingress-status': on('leader', {
+    when: servesIngress,
+    needs: ['leader'],
+    sources: ['ingress/ingress-status.ts'],
+    start: leader.startLeaderIngressStatus,
+  }),
+  'load-balancer': on('leader', {
+    when: hasPool,
+    needs: ['leader', 'informers'],
+    sources: ['loadbalancer/load-balancer-controller.ts'],
+    start: leader.startLoadBalancer,
+  }),
+  // Below the leader's components, so that a server that stops hands over the lead first.
+  leadership: on('server', { needs: ['store'], start: leader.followLeadership }),
+
+  'control-access': on('server', { needs: ['store', 'api'], start: control.provideApi }),
+  // These two started early, without the API. They stop here, before it.
+  'snapshot-schedule': on('server', {
+    needs: ['snapshots'],
+    start({ snapshots }) {
+      snapshots.look();
+      return snapshots;
+    },
+  }),
+  control: on('server', {
+    needs: ['early-control'],
+    sources: ['cluster/control/'],
+    ignores: isApiError,
+    async start({ 'early-control': server }) {
+      await server.open();
+      return server;
+    },
+  }),
+  join: on('server', {
+    needs: ['certificates', 'secrets-encryption', 'store', 'api', 'certificate-changes'],
+    sources: ['cluster/join/join-server.ts'],
+    start: control.startJoin,
+  }),
+
+  'agent-certificates': on('agent-only', { start: access.openAgentCertificates }),
+  'agent-membership-check': on('agent-only', { needs: ['agent-certificates'], start: access.checkAgentMembership }),
+  access: on('agent', {
+    needs: ['certificates', 'api', 'agent-certificates'],
+    start: (needs, context) => (isServer(context) ? access.localAccess : access.remoteAccess)(needs, context),
+  }),
+  'agent-server-list': on('agent-only', {
+    needs: ['agent-certificates', 'access'],
+    start: access.followServersRemotely,
+  }),
+  'api-relay': on('agent', { needs: ['access'], sources: ['cluster/join/api-relay.ts'], start: access.startApiRelay }),
+
+  addresses: on('agent', { start: (_, { config }) => agent.nodeIpsOf(config) }),
+  kubelet: on('agent', {
+    needs: ['access', 'addresses', 'containerd'],
+    sources: ['kubelet/'],
+    start: agent.startNodeKubelet,
+    health: (kubelet) => kubelet.problem(),
+  }),
+  network: on('agent', { mode: 'parallel', needs: ['access'], sources: ['network/'], start: agent.startPodNetwork }),
+  'network-policy': on('agent', {
+    mode: 'parallel',
+    needs: ['access'],
+    sources: ['network/policy/'],
+    start: agent.startPolicyEnforcement,
+  }),
+  proxy: on('agent', {
+    mode: 'parallel',
+    needs: ['access', 'addresses'],
+    sources: ['proxy/'],
+    start: agent.startServiceProxy,
+  }),
+  dns: on('agent', {
+    mode: 'parallel',
+    needs: ['access'],
+    sources: ['dns/', 'netlink/service-address.ts'],
+    start: agent.startClusterDns,
+  }),
+  'network-record': on('agent', { needs: ['proxy'], start: agent.recordNetwork }),
+  announcer: on('agent', {
+    when: hasPool,
+    needs: ['access', 'addresses', 'proxy'],
+    sources: ['loadbalancer/'],
+    start: agent.startAddressAnnouncer,
+  }),
+  ingress: on('agent', {
+    when: servesIngress,
+    mode: 'parallel',
+    needs: ['access'],
+    sources: ['ingress/'],
+    start: agent.startIngressProxy,
+  }),
+  node: on('agent', { needs: ['access'], start: agent.waitUntilReady }),
+} satisfies ComponentTable<NodeParts, NodeEnv>;

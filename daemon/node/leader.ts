@@ -1,0 +1,124 @@
+import { join } from 'node:path';
+import { raiseFence } from '../api/registry/fence.ts';
+import type { Identity } from '../apimachinery/identity.ts';
+import { nodes } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { SharedInformers } from '../client/informer.ts';
+import { createSharedInformers } from '../client/shared-informers.ts';
+import { labelServers } from '../cluster/control-plane-label.ts';
+import { showLeader } from '../cluster/leader-lease.ts';
+import { startControllers } from '../controllers/controllers.ts';
+import { builtInResources } from '../controllers/served-resources.ts';
+import { startIngressStatus } from '../ingress/ingress-status.ts';
+import type { Stoppable } from '../lib/components/component.ts';
+import { startLoadBalancerController } from '../loadbalancer/load-balancer-controller.ts';
+import { startScheduler } from '../scheduler/scheduler.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { administrator, serviceAccount, systemUser } from './identities.ts';
+
+export interface Leader {
+  /** Its writes fail once another server leads. */
+  clientFor(identity: Identity): ApiClient;
+}
+
+/** Switches the leader's components on and off as this member of the store gains and loses the lead. */
+export function followLeadership(
+  { store: { running } }: NodeNeeds<'store'>,
+  { node, logger, reconcile, onStop }: NodeContext,
+): void {
+  const follow = (isLeader: boolean): void => {
+    if (node.isLeader && !isLeader) logger.info('no longer leading: stopping the scheduler and the controllers');
+    node.isLeader = isLeader;
+    reconcile();
+  };
+  onStop(running.store.onLeadership(follow));
+  // The cluster need not wait until this server has closed its clients' connections.
+  onStop(() => running.handOver().catch((err: unknown) => logger.warn({ err }, 'cannot transfer the leadership')));
+  follow(running.store.isLeader());
+}
+
+export async function becomeLeader(
+  { store, api }: NodeNeeds<'store' | 'api'>,
+  { logger }: NodeContext,
+): Promise<Leader> {
+  logger.info('leading: starting the scheduler and the controllers');
+  // From here on, the previous leader can write nothing.
+  const fence = await raiseFence(store.running.store);
+  return { clientFor: (identity) => api.clientFor(identity, fence) };
+}
+
+export function startLeaderLeases({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {
+  return showLeader(leader.clientFor(administrator), config.nodeName, logger);
+}
+
+export function startLeaderScheduler(
+  { leader }: NodeNeeds<'leader'>,
+  { logger, signal, onStop }: NodeContext,
+): Promise<Stoppable> {
+  const client = leader.clientFor(systemUser('kube-scheduler'));
+  const informers = createSharedInformers(client, logger, { signal });
+  onStop(() => informers.stop());
+  return startScheduler({ client, informers, logger });
+}
+
+/** Shared by the controllers. A start that waits for them, as for an unreadable object, is given up when they stop. */
+export function createControllerInformers(
+  { leader }: NodeNeeds<'leader'>,
+  { logger, signal }: NodeContext,
+): SharedInformers {
+  return createSharedInformers(leader.clientFor(systemUser('kube-controller-manager')), logger, { signal });
+}
+
+export function startServerLabels(
+  { store, leader, informers }: NodeNeeds<'store' | 'leader' | 'informers'>,
+  { logger }: NodeContext,
+): Stoppable {
+  return labelServers({
+    client: leader.clientFor(administrator),
+    nodes: informers.informer(nodes),
+    serverNames: async () => (await store.running.store.members()).map(({ name }) => name),
+    logger,
+  });
+}
+
+export function startLeaderControllers(
+  { certificates: { pki }, api, leader, informers }: NodeNeeds<'certificates' | 'api' | 'leader' | 'informers'>,
+  { config, logger, restart, onStop }: NodeContext,
+): Promise<Stoppable> {
+  // They publish and sign with the CA as it is now.
+  const rootCa = pki.authorities.ca.cert;
+  onStop(
+    pki.renewals(() => {
+      if (pki.authorities.ca.cert !== rootCa) restart();
+    }),
+  );
+  return startControllers({
+    clientFor: (controller) => leader.clientFor(serviceAccount(controller)),
+    informers,
+    rootCa,
+    signingCa: pki.authorities.ca,
+    signToken: api.signToken,
+    localPathDirectory: join(config.dataDir, 'local-path'),
+    resources: () => [...builtInResources, ...api.customResources()],
+    clusterPodCidr: config.podCidr,
+    nodeCidrMaskSize: config.nodeCidrMaskSize,
+    nodeMonitorGraceMs: config.nodeMonitorGracePeriod,
+    nodeMonitorPeriodMs: config.nodeMonitorPeriod,
+    nodeStartupGraceMs: config.nodeStartupGracePeriod,
+    evictionLimits: config,
+    terminatedPodThreshold: config.terminatedPodGcThreshold,
+    logger,
+  });
+}
+
+export function startLeaderIngressStatus({ leader }: NodeNeeds<'leader'>, { logger }: NodeContext): Promise<Stoppable> {
+  return startIngressStatus({ client: leader.clientFor(serviceAccount('balsa-ingress')), logger });
+}
+
+export function startLoadBalancer(
+  { leader, informers }: NodeNeeds<'leader' | 'informers'>,
+  { config, logger }: NodeContext,
+): Promise<Stoppable> {
+  const client = leader.clientFor(serviceAccount('service-controller'));
+  return startLoadBalancerController({ client, informers, pool: config.loadBalancerPool, logger });
+}

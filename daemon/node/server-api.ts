@@ -1,0 +1,158 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { type ApiServer, type ApiServerOptions, startApiServer } from '../api/api-server.ts';
+import { startStep } from '../api/bootstrap/start-step.ts';
+import { writeKubeconfig } from '../client/kubeconfig.ts';
+import { createSharedInformers } from '../client/shared-informers.ts';
+import { holdApiAddress } from '../cluster/api-address.ts';
+import { revokeFormerServers } from '../cluster/backup/former-servers.ts';
+import { changeMembership } from '../cluster/join/membership-file.ts';
+import { followServers } from '../cluster/join/server-list.ts';
+import { applyNewClusterDefaults } from '../cluster/new-cluster.ts';
+import type { LivePki } from '../cluster/pki/live-pki.ts';
+import { writeSecretFile } from '../cluster/pki/pki.ts';
+import { RotationFollower } from '../cluster/pki/rotation.ts';
+import type { Config } from '../config/config.ts';
+import type { Stoppable } from '../lib/components/component.ts';
+import { httpsUrl } from '../lib/host-port.ts';
+import { isDiskFull } from '../lib/replace-file.ts';
+import { encryptedStore } from '../store/encryption/encrypted-store.ts';
+import type { KeyPair } from '../transport/tls/certificate.ts';
+import { live } from '../transport/tls/live.ts';
+import { accessOf } from './api-access.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { administrator } from './identities.ts';
+
+export const clientTlsOf = (pki: LivePki, pair: KeyPair): { cert: string; key: string; ca: string } =>
+  live({ cert: () => pair.cert, key: () => pair.key, ca: () => pki.authorities.ca.cert });
+
+export const adminKubeconfigPath = (config: Config): string => join(config.dataDir, 'admin.kubeconfig');
+
+export async function startApi(
+  needs: NodeNeeds<'certificates' | 'store' | 'secrets-encryption'>,
+  { config, node, logger, log, signal }: NodeContext,
+): Promise<ApiServer> {
+  const { pki, removedNodes, lastAddress } = needs.certificates;
+  const {
+    running: { store },
+    isOnlyServer,
+  } = needs.store;
+  const { renewals } = pki;
+  const { ca } = pki.authorities;
+  const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
+  const api = await startApiServer({
+    store: encryptedStore(store, needs['secrets-encryption'], log('secrets-encryption')),
+    listen: { host: config.bindAddress, port: config.apiPort },
+    advertiseAddress: config.nodeIp,
+    tls: live<ApiServerOptions['tls']>({
+      cert: () => pki.leaves.apiserver.cert,
+      key: () => pki.leaves.apiserver.key,
+      clientCa: () => ca.cert,
+      requestHeaderCa: () => pki.authorities['front-proxy-ca'].cert,
+      renewals: () => renewals,
+      isRevoked: () => removedNodes.isRevoked,
+    }),
+    tlsMinVersion: config.tlsMinVersion,
+    serviceAccount: {
+      signingKey: pki.serviceAccount.privateKey,
+      verificationKeys: [pki.serviceAccount.publicKey],
+      issuer,
+    },
+    kubeletClient: clientTlsOf(pki, pki.leaves['apiserver-kubelet-client']),
+    proxyClient: pki.leaves['front-proxy-client'],
+    serviceCidr: config.serviceCidr,
+    nodePortRange: config.nodePortRange,
+    clusterDomain: config.clusterDomain,
+    access: accessOf(config),
+    maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
+    maxStoredBytes: config.maxStoredBytes,
+    enableAdmissionPlugins: config.enableAdmissionPlugins,
+    requestTimeoutMs: config.requestTimeout,
+    shutdownDelayMs: config.shutdownDelayDuration,
+    ...(config.encryptionProviderConfig === '' ? {} : { encryptionConfig: config.encryptionProviderConfig }),
+    ...(config.auditPolicyFile === ''
+      ? {}
+      : {
+          audit: {
+            policyFile: config.auditPolicyFile,
+            logPath: config.auditLogPath || join(config.dataDir, 'audit.log'),
+          },
+        }),
+    failedComponents: node.failedServerComponents,
+    signal,
+    logger,
+  });
+  // Among several servers the old address may be another's by now: there its lease is left to expire.
+  if (isOnlyServer && lastAddress !== undefined && lastAddress !== config.nodeIp) await api.forgetServer(lastAddress);
+  return api;
+}
+
+/** Holds `--api-address` while this server leads. */
+export function startApiAddress(
+  { store, api }: NodeNeeds<'store' | 'api'>,
+  { config, logger }: NodeContext,
+): Stoppable {
+  return holdApiAddress({
+    address: config.apiAddress!,
+    nodeIps: [config.nodeIp],
+    store: store.running.store,
+    disconnect: (from) => api.disconnect(from),
+    logger,
+  });
+}
+
+/** Follows the cluster's list of API servers, and keeps `admin.kubeconfig` true to it. */
+export function followServerList(
+  { certificates: { pki }, api }: NodeNeeds<'certificates' | 'api'>,
+  { config, servers, logger, onStop }: NodeContext,
+): Stoppable {
+  const server = httpsUrl(config.nodeIp, config.apiPort);
+  const shared = config.apiAddress === undefined ? undefined : httpsUrl(config.apiAddress, config.apiPort);
+  const writeAdminKubeconfig = (): void => {
+    const each = [...new Set([server, ...servers])];
+    const all = each.length > 1 || shared !== undefined ? { servers: each } : {};
+    const context = { server: shared ?? server, ...all, ca: pki.authorities.ca.cert, ...pki.leaves.admin };
+    try {
+      writeSecretFile(adminKubeconfigPath(config), writeKubeconfig('balsa', 'kubernetes-admin', context));
+    } catch (err) {
+      // The node must start, to evict the pod that has filled the disk.
+      if (!isDiskFull(err) || !existsSync(adminKubeconfigPath(config))) throw err;
+      logger.warn({ err }, 'the disk is full: admin.kubeconfig is out of date until balsad restarts');
+    }
+  };
+  writeAdminKubeconfig();
+  onStop(pki.renewals(writeAdminKubeconfig));
+  return followServers({
+    client: api.clientFor(administrator),
+    servers,
+    onChange(apiServers) {
+      writeAdminKubeconfig();
+      changeMembership(config.dataDir, { apiServers });
+    },
+    logger,
+  });
+}
+
+/** Follows what the cluster says about certificates: the nodes that were removed, and the steps of a CA rotation. */
+export async function followCertificateChanges(
+  { certificates: { pki, removedNodes }, api }: NodeNeeds<'certificates' | 'api'>,
+  { config: { nodeName, dataDir }, logger, signal, onStop }: NodeContext,
+): Promise<RotationFollower> {
+  const client = api.clientFor(administrator);
+  const informers = createSharedInformers(client, logger, { signal });
+  onStop(() => informers.stop());
+  removedNodes.follow(informers);
+  const rotation = new RotationFollower();
+  rotation.follow({ informers, client, nodeName, dataDir, pki, logger });
+  await informers.start();
+  return rotation;
+}
+
+/** What is owed once, after a cluster was made, restored or reset. */
+export async function applyClusterDefaults(
+  { store: { running }, api }: NodeNeeds<'store' | 'api'>,
+  { logger }: NodeContext,
+): Promise<void> {
+  for (const step of [applyNewClusterDefaults, revokeFormerServers])
+    await startStep(() => step(running.store, api.clientFor(administrator)), logger);
+}

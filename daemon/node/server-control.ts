@@ -1,0 +1,74 @@
+import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
+import { startSnapshotSchedule } from '../cluster/backup/snapshot-schedule.ts';
+import type { ControlServerOptions } from '../cluster/control/control-server.ts';
+import { openControlEarly } from '../cluster/control/early-control.ts';
+import { startJoinServer } from '../cluster/join/join-server.ts';
+import type { Stoppable } from '../lib/components/component.ts';
+import { version } from '../lib/version.ts';
+import { live } from '../transport/tls/live.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { administrator } from './identities.ts';
+import { clientTlsOf } from './server-api.ts';
+
+export type EarlyControl = ReturnType<typeof openControlEarly>;
+
+export function startSnapshots({ store }: NodeNeeds<'store'>, { config, node, logger }: NodeContext): RunningSchedule {
+  return startSnapshotSchedule({ client: () => node.removal?.client, store: store.running, config, logger });
+}
+
+export function startEarlyControl(
+  needs: NodeNeeds<'certificates' | 'secrets-encryption' | 'store' | 'snapshots'>,
+  { config, node, log }: NodeContext,
+): EarlyControl {
+  const { pki, removedNodes } = needs.certificates;
+  return openControlEarly({
+    config,
+    snapshots: needs.snapshots,
+    listen: { host: config.bindAddress, port: config.controlPort },
+    tls: live<ControlServerOptions['tls']>({
+      cert: () => pki.leaves.control.cert,
+      key: () => pki.leaves.control.key,
+      clientCa: () => pki.authorities.ca.cert,
+      renewals: () => pki.renewals,
+    }),
+    api: { host: '127.0.0.1', port: config.apiPort, tls: clientTlsOf(pki, pki.leaves.admin) },
+    store: needs.store.running,
+    isRevoked: removedNodes.isRevoked,
+    removal: () => node.removal,
+    components: node.components,
+    secretsKeys: needs['secrets-encryption'],
+    joinAddress: `${config.nodeIp}:${config.joinPort}`,
+    version,
+    logger: log('control'),
+  });
+}
+
+/** Gives the API to the control server and the snapshot schedule, which start without it. */
+export function provideApi({ store, api }: NodeNeeds<'store' | 'api'>, { config, node, onStop }: NodeContext): void {
+  node.removal = {
+    client: api.clientFor(administrator),
+    store: store.running,
+    forgetServer: (address) => api.forgetServer(address),
+    ownName: config.nodeName,
+  };
+  onStop(() => {
+    node.removal = undefined;
+  });
+}
+
+export function startJoin(
+  needs: NodeNeeds<'certificates' | 'secrets-encryption' | 'store' | 'api' | 'certificate-changes'>,
+  { config, logger }: NodeContext,
+): Promise<Stoppable> {
+  return startJoinServer({
+    listen: { host: config.bindAddress, port: config.joinPort },
+    config,
+    pki: needs.certificates.pki,
+    removedNodes: needs.certificates.removedNodes,
+    rotation: needs['certificate-changes'],
+    secretsKeys: needs['secrets-encryption'],
+    client: needs.api.clientFor(administrator),
+    store: needs.store.running,
+    logger,
+  });
+}
