@@ -6,6 +6,7 @@ import { doNotRestart, LeftClusterError, rejoinAdvice } from './cluster/left-clu
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
 import { addConfigOptions, type Config, ConfigError, loadConfig } from './config/config.ts';
+import { errorMessage } from './lib/errors.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
@@ -124,7 +125,7 @@ async function run(): Promise<void> {
     manager.stopping();
     logger.info({ signal }, 'stopping; pods go on running');
     setTimeout(() => {
-      logger.error({ seconds: stopTimeoutMs / 1000 }, 'could not stop in order');
+      logger.error({ seconds: stopTimeoutMs / 1000 }, 'the shutdown timed out');
       process.exit(1);
     }, stopTimeoutMs).unref();
     Promise.resolve(node.stop()).then(
@@ -158,7 +159,7 @@ function failWith(error: unknown): never {
   if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : 2);
   if (error instanceof ConfigError) fail(`${error.message}\nhint: balsad --help lists every option`);
   if (error instanceof LeftClusterError) fail(error.message, doNotRestart);
-  fail(error instanceof Error ? error.message : String(error));
+  fail(errorMessage(error));
 }
 
 run().catch(failWith);

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { pino } from 'pino';
 import t from 'tap';
 import { startTestingServer } from '../api/testing/server.ts';
@@ -24,18 +23,11 @@ import {
 } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
+import { eventually as poll } from '../lib/testing/eventually.ts';
 import { startControllers } from './controllers.ts';
 import { objectKey } from './object-key.ts';
 
-/** Waits for a state that the controllers bring about; fails the test when it does not come. */
-async function eventually<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
-  for (let i = 0; i < 800; i++) {
-    const found = await look();
-    if (found !== undefined && found !== false) return found;
-    await delay(25);
-  }
-  throw new Error(`never seen: ${what}`);
-}
+const eventually = (what: string, check: () => Promise<unknown>) => poll(what, check, 60_000, 25);
 
 async function isGone(call: Promise<unknown>): Promise<boolean> {
   try {

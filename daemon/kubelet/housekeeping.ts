@@ -85,11 +85,11 @@ export class Housekeeping {
       userOf: (directory) => this.#userOf(directory),
     });
     const chores: readonly Chore[] = [
-      { name: 'remains of pods', everyMs: 2000, run: () => this.#removeRemains() },
+      { name: 'pod directories', everyMs: 2000, run: () => this.#removeRemains() },
       { name: 'orphaned pods', everyMs: 20_000, run: async () => this.#options.adoptOrphans() },
-      { name: 'shares of the CPU', everyMs: 10_000, run: () => this.#shareCpu() },
+      { name: 'CPU shares', everyMs: 10_000, run: () => this.#shareCpu() },
       { name: 'logs', everyMs: 10_000, run: () => rotateLogs(context.runtime) },
-      { name: 'links to logs', everyMs: 60_000, run: () => removeDeadLogLinks(context.paths) },
+      { name: 'log links', everyMs: 60_000, run: () => removeDeadLogLinks(context.paths) },
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
       { name: 'local volumes', everyMs: 5000, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
@@ -155,7 +155,7 @@ export class Housekeeping {
         // Said once: it may take until a storage driver is back.
         context.logger[this.#stuck.has(uid) ? 'debug' : 'warn'](
           { err, uid },
-          'cannot remove what is left of a pod; trying again',
+          'cannot clean up a deleted pod; retrying',
         );
         this.#stuck.add(uid);
       }

@@ -2,6 +2,7 @@ import type { AccessOptions } from '../api/access.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import { readKubeconfig } from '../client/kubeconfig.ts';
 import { type Config, ConfigError } from '../config/config.ts';
+import { errorMessage } from '../lib/errors.ts';
 
 /** What the configuration says of who may use the API. Throws ConfigError when a part of it is missing. */
 export function accessOf(config: Config): AccessOptions {
@@ -9,7 +10,7 @@ export function accessOf(config: Config): AccessOptions {
     try {
       return readKubeconfig(path);
     } catch (error) {
-      throw new ConfigError(`${flag}: ${(error as Error).message}`);
+      throw new ConfigError(`${flag}: ${errorMessage(error)}`);
     }
   };
   if (config.oidcIssuerUrl !== '' && (config.oidcClientId === '' || !config.oidcIssuerUrl.startsWith('https://'))) {

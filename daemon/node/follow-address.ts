@@ -49,7 +49,7 @@ export async function startFollowingAddress({
   };
   const restart = async (): Promise<void> => {
     const timer = setTimeout(
-      () => onFatal(new Error('could not stop in order to take the new address')),
+      () => onFatal(new Error('the shutdown for the change of address timed out')),
       stopTimeoutMs,
     );
     await stopRunning().finally(() => clearTimeout(timer));

@@ -38,6 +38,7 @@ import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { StoreError } from '../../store/store.ts';
@@ -99,7 +100,7 @@ function toServiceError(error: unknown, logger: Logger): Partial<ServiceError> {
   if (error instanceof GrpcError || error instanceof StoreError)
     return { code: status.FAILED_PRECONDITION, details: error.message.replace(/^etcdserver: /, '') };
   logger.error({ err: error }, 'a control call failed');
-  return { code: status.INTERNAL, details: error instanceof Error ? error.message : String(error) };
+  return { code: status.INTERNAL, details: errorMessage(error) };
 }
 
 const changeMembers = 'change the members of the store';
@@ -285,7 +286,7 @@ export async function startControlServer(
   const authorities: AuthoritiesServer = {
     rotate: (call) =>
       streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>((_, request, signal) => {
-        requireAdministrator(callerOf(call), 'replace the authorities');
+        requireAdministrator(callerOf(call), 'rotate the CAs');
         return rotateAuthorities(removal().client, store, request, signal);
       })(call),
   };
