@@ -76,7 +76,7 @@ await step(
 );
 await step(
   'bundle',
-  ['daemon', 'ctl', 'proto', 'scripts/build.mjs', 'scripts/bundle.mjs', 'package-lock.json'],
+  ['daemon', 'ctl', 'proto', 'scripts/build.mjs', 'scripts/bundle.mjs', 'package.json', 'package-lock.json'],
   ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
   bundles,
 );
