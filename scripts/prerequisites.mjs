@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-/** @typedef {'build' | 'run' | 'package' | 'test'} Purpose */
+/** @typedef {'build' | 'run' | 'package' | 'quick-test' | 'test' | 'lint' | 'lint-c++'} Purpose */
 /** @typedef {{ what: string, debian: string, purpose: Purpose, present: () => boolean }} Prerequisite */
 
 const cniDirectories = ['/usr/lib/cni', '/opt/cni/bin', '/usr/libexec/cni', '/usr/local/lib/cni'];
@@ -102,12 +102,14 @@ const prerequisites = [
   program('haproxy', 'haproxy', 'run'),
   program('mount', 'mount', 'run'),
   program('dpkg-shlibdeps', 'dpkg-dev', 'package'),
+  program('curl', 'curl', 'quick-test'),
+  program('git', 'git', 'quick-test'),
+  program('openssl', 'openssl', 'quick-test'),
+  program('pgrep', 'procps', 'quick-test'),
+  program('shellcheck', 'shellcheck', 'lint'),
+  program('clang-format', 'clang-format', 'lint-c++'),
+  program('clang-tidy', 'clang-tidy', 'lint-c++'),
   program('ccache', 'ccache', 'test'),
-  program('curl', 'curl', 'test'),
-  program('git', 'git', 'test'),
-  program('openssl', 'openssl', 'test'),
-  program('pgrep', 'procps', 'test'),
-  program('shellcheck', 'shellcheck', 'test'),
   program('systemd-notify', 'systemd', 'test'),
   program('etcd', 'etcd-server', 'test'),
   program('etcdctl', 'etcd-client', 'test'),

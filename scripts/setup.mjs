@@ -55,7 +55,7 @@ function whenChanged(stamp, files, step) {
   writeFileSync(path, digest);
 }
 
-function installNpmPackages() {
+export function installNpmPackages() {
   const isCheckout = existsSync(join(root, 'package-lock.json'));
   const marker = join(root, 'node_modules/.package-lock.json');
   const install = () => {
@@ -112,13 +112,15 @@ function unpackOldKubectl() {
   fail('apt has no kubectl: neither kubernetes-client nor kubectl could be downloaded');
 }
 
-/** `purposes`: 'build', 'run', 'test'; or 'bundles' for the JavaScript alone. */
+/** `purposes`: 'build', 'run', 'quick-test' (for `npm test`), 'test' (for every test); or 'bundles' for the JavaScript alone. */
 export function setup(purposes) {
   const [major] = process.versions.node.split('.').map(Number);
   if (major < 20) fail(`Node ${process.versions.node} is too old: 20 or newer is needed`);
-  installDebianPackages(purposes.includes('test') ? [...purposes, 'package'] : purposes);
+  installDebianPackages(
+    purposes.includes('test') ? [...purposes, 'package', 'quick-test', 'lint', 'lint-c++'] : purposes,
+  );
   installNpmPackages();
-  if (purposes.includes('test')) {
+  if (purposes.includes('test') || purposes.includes('quick-test')) {
     buildTestRunner();
     unpackOldKubectl();
   }

@@ -1,0 +1,72 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { projectFiles, projectRoot } from '../lib/project-files.ts';
+import { installDebianPackages } from '../setup.mjs';
+import { layerProblems } from './layers.ts';
+
+/** Returns what is wrong in the project at `root`. */
+type Check = (root: string) => string[];
+
+const biome = join(projectRoot, 'node_modules/.bin/biome');
+
+/** Returns what a program printed if it failed, and nothing otherwise. */
+function run(root: string, program: string, args: readonly string[]): string[] {
+  const { status, error, stdout, stderr } = spawnSync(program, args, {
+    cwd: root,
+    encoding: 'utf8',
+    maxBuffer: 1 << 28,
+  });
+  if (error !== undefined) return [`${program} did not run: ${error.message}`];
+  return status === 0 ? [] : [`${stdout}${stderr}`.trimEnd()];
+}
+
+/** Returns the project's files but those that are older than the check of their kind. */
+function newFiles(root: string): string[] {
+  const old = new Set(readFileSync(new URL('unchecked-files.txt', import.meta.url), 'utf8').split('\n'));
+  return projectFiles(root).filter((file) => !old.has(file));
+}
+
+function checkShellScripts(root: string): string[] {
+  const hasShellShebang = (file: string): boolean =>
+    /^#!.*\b(ba|da|k)?sh\b/.test(readFileSync(join(root, file), 'latin1'));
+  const scripts = newFiles(root).filter((file) => /\.(ba)?sh$/.test(file) || hasShellShebang(file));
+  if (scripts.length === 0) return [];
+  installDebianPackages(['lint']);
+  return run(root, 'shellcheck', ['--external-sources', ...scripts]);
+}
+
+/** As in binding.gyp. */
+const cppFlags = [
+  '-xc++',
+  '-std=c++20',
+  '-fno-rtti',
+  '-Inative',
+  `-isystem${join(projectRoot, 'node_modules/node-addon-api')}`,
+  `-isystem${join(dirname(process.execPath), '../include/node')}`,
+  '-DNAPI_VERSION=9',
+  '-DNAPI_DISABLE_CPP_EXCEPTIONS',
+];
+
+function checkCpp(root: string): string[] {
+  const files = newFiles(root).filter((file) => /\.(c|cc|cpp|cxx|h|hh|hpp)$/.test(file));
+  if (files.length === 0) return [];
+  installDebianPackages(['build', 'lint-c++']);
+  // Each header is checked by itself, so that nothing is reported about the old ones that a new file includes.
+  const tidy = (file: string): string[] =>
+    run(root, 'clang-tidy', ['--quiet', file, '--', ...(file.endsWith('.c') ? ['-xc'] : cppFlags)]);
+  return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...files.flatMap(tidy)];
+}
+
+export const checks: Readonly<Record<string, Check>> = {
+  biome: (root) => run(root, biome, ['check']),
+  // Not in biome.json, where every check of one file would read the whole project. Imports of types do not count.
+  cycles: (root) => run(root, biome, ['lint', '--only=suspicious/noImportCycles', '--error-on-warnings']),
+  layers: (root) => layerProblems(root, projectFiles(root)),
+  scripts: (root) =>
+    newFiles(root)
+      .filter((file) => /^scripts\/.*\.[cm]?js$/.test(file))
+      .map((file) => `${file}: write new scripts in TypeScript`),
+  shell: checkShellScripts,
+  cpp: checkCpp,
+};

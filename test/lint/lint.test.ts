@@ -1,0 +1,86 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { projectRoot } from '../../scripts/lib/project-files.ts';
+import { checks } from '../../scripts/lint/checks.ts';
+
+t.setTimeout(600_000);
+
+/** Returns what a check says about a project of `files` with our configuration, and no git. */
+function problems(check: string, files: Record<string, string>): string {
+  const root = mkdtempSync(join(tmpdir(), 'balsa-lint-'));
+  try {
+    for (const name of ['biome.json', '.gitignore', '.clang-format', '.clang-tidy'])
+      writeFileSync(join(root, name), readFileSync(join(projectRoot, name)));
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(root, name)), { recursive: true });
+      writeFileSync(join(root, name), text);
+    }
+    return checks[check]!(root).join('\n');
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+}
+
+t.test('imports point down only', async (t) => {
+  const found = problems('layers', {
+    'ctl/a.ts': "import '../daemon/lib/a.ts';",
+    'daemon/lib/a.ts': '',
+    'daemon/api/a.ts': "import '../lib/a.ts';",
+    'daemon/api/testing/fake.ts': "import '../../dns/a.ts';",
+    'daemon/client/type.ts': "import type { A } from '../api/a.ts';",
+    'daemon/dns/a.ts': "import '../lib/a.ts';",
+    'daemon/dns/a.test.ts': "import '../api/testing/fake.ts';",
+    'daemon/kubelet/dns/own.ts': '',
+    'daemon/kubelet/good.ts': "import './dns/own.ts';",
+    'daemon/kubelet/lazy.ts': "await import('../dns/a.ts');",
+    'daemon/node/good.ts': "import '../api/a.ts'; import '../dns/a.ts';",
+    'daemon/node/ctl.ts': "export * from '../../ctl/a.ts';",
+    'daemon/node/fake.ts': "import '../api/testing/fake.ts';",
+    'daemon/plugins/a.ts': '',
+    'sdk/a.ts': '',
+  });
+  t.strictSame(found.replace(/: .*/g, '').split('\n').sort(), [
+    'daemon/client/type.ts imports daemon/api/a.ts',
+    'daemon/kubelet/lazy.ts imports daemon/dns/a.ts',
+    'daemon/node/ctl.ts imports ctl/a.ts',
+    'daemon/node/fake.ts imports daemon/api/testing/fake.ts',
+    'daemon/plugins is in no layer',
+    'sdk is in no layer',
+  ]);
+});
+
+t.test('a cycle fails, unless one of its imports is of types', async (t) => {
+  const cycle = (back: string) => ({
+    'daemon/lib/a.ts': "import { B } from './b.ts';\nexport class A extends B {}\n",
+    'daemon/lib/b.ts': `${back} { A } from './a.ts';\nexport class B {\n  a?: A;\n}\n`,
+  });
+  t.match(problems('cycles', cycle('import')), /daemon\/lib\/a\.ts.*noImportCycles/);
+  t.equal(problems('cycles', cycle('import type')), '');
+});
+
+t.test('new C++ is formatted and tidy; old C++ is left alone', async (t) => {
+  const bad = 'int  Read() {\n  int* p = 0;\n  return *p;\n}\n';
+  const found = problems('cpp', { 'native/store/new.cc': bad });
+  t.match(found, /new\.cc:1:.*clang-format-violations/);
+  t.match(found, /new\.cc:3:.*NullDereference/);
+  const files = {
+    'native/store/wire.h': `#pragma once\ninline int*  Nothing() { return 0; }\n`,
+    'native/store/lessor.cc': bad,
+    'native/store/new.h': '#pragma once\n\n#include "store/wire.h"\n\nint* Find();\n',
+    'native/store/new.cc': '#include "store/new.h"\n\nint* Find() { return Nothing(); }\n',
+  };
+  t.equal(problems('cpp', files), '');
+});
+
+t.test('shell scripts are found by their shebang or their extension', async (t) => {
+  const found = problems('shell', { 'deploy/a': '#!/usr/bin/env bash\nls $1\n', 'b.sh': 'ls $1\n' });
+  t.match(found, /In deploy\/a line 2/);
+  t.match(found, /In b\.sh line 1/);
+});
+
+t.test('new scripts are TypeScript', async (t) => {
+  const files = { 'scripts/build.mjs': '', 'scripts/new.mjs': '', 'scripts/new.ts': '' };
+  t.equal(problems('scripts', files), 'scripts/new.mjs: write new scripts in TypeScript');
+});
