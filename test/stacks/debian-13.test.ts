@@ -35,8 +35,10 @@ await t.test('the package that is built there runs a Deployment on another Debia
   t.equal((await node!.balsactl('status')).code, 0);
 });
 
-await t.test('npm test passes', async (t) => {
-  const output = await system.sh('cd /srv/balsa && npm test | tee /srv/test.log');
-  const problems = output.split('\n').filter((line) => !line.startsWith('  ok  '));
-  t.match(problems.join('\n'), /^\d+ passed, 0 failed$/m);
-});
+// First with no more than `npm test` installs for itself.
+for (const command of ['npm test', 'npm test -- slow'])
+  await t.test(`${command} passes`, async (t) => {
+    const output = await system.sh(`cd /srv/balsa && ${command} | tee -a /srv/test.log`);
+    const problems = output.split('\n').filter((line) => !line.startsWith('  ok  '));
+    t.match(problems.join('\n'), /^\d+ passed, 0 failed$/m);
+  });

@@ -1,0 +1,28 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import t from 'tap';
+import { precompile } from './precompile.ts';
+
+t.test('compiled modules still know where their sources are', async (t) => {
+  const root = join(
+    t.testdir({
+      'a project': {
+        'package.json': '{ "type": "module" }',
+        'main.ts': "import { facts } from './lib/facts.ts'; console.log(JSON.stringify(facts));",
+        lib: {
+          'data.json': '42',
+          'facts.ts': `import data from './data.json' with { type: 'json' };
+            type Facts = unknown[];
+            export const facts: Facts = [data, import.meta.url, import.meta.dirname, new Error().stack];`,
+        },
+      },
+    }),
+    'a project',
+  );
+  const compiled = await precompile(root, ['main.ts'], join(root, 'out'));
+  const output = execFileSync(process.execPath, ['--enable-source-maps', compiled('main.ts')], { encoding: 'utf8' });
+  const [data, url, directory, stack] = JSON.parse(output);
+  t.strictSame([data, url, directory], [42, pathToFileURL(join(root, 'lib/facts.ts')).href, join(root, 'lib')]);
+  t.match(stack, /project\/lib\/facts\.ts:3:/);
+});

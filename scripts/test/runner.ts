@@ -1,0 +1,100 @@
+import { createHash } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { projectFiles, projectRoot } from '../lib/project-files.ts';
+import { precompile } from './precompile.ts';
+import type { Run } from './suites.ts';
+import { type Outcome, runTestProcess } from './test-process.ts';
+
+type FileResult = Outcome & { readonly file: string };
+
+interface RunResult {
+  readonly name: string;
+  readonly duration: string;
+  readonly files: readonly FileResult[];
+}
+
+const timeoutMs = Number(process.env['TAP_TIMEOUT'] ?? 120) * 1000;
+/** Of each failed file in the summary, so that one long diff does not push the others out of a log's tail. */
+const summaryLines = 100;
+
+const since = (start: number): string => `${((performance.now() - start) / 1000).toFixed(1)} s`;
+
+/** The seed of property tests: the same tree is tested the same way everywhere, and every change tries other inputs. */
+function seedOfSources(): number {
+  const hash = createHash('sha256');
+  for (const file of projectFiles())
+    if (/^(daemon|ctl|test|native|scripts)\/.*\.(ts|mjs|cc|h)$/.test(file))
+      hash.update(readFileSync(join(projectRoot, file)));
+  return hash.digest().readInt32BE();
+}
+
+/** Returns Node's arguments for each file of `run`. */
+async function nodeArguments(run: Run): Promise<(file: string) => string[]> {
+  const seed = '--import=./scripts/property-seed.mjs';
+  if (run.precompiled) {
+    mkdirSync(join(projectRoot, 'build'), { recursive: true });
+    const outdir = mkdtempSync(join(projectRoot, 'build/tests-'));
+    process.on('exit', () => rmSync(outdir, { recursive: true, force: true }));
+    try {
+      const compiled = await precompile(projectRoot, run.files, outdir);
+      return (file) => ['--enable-source-maps', seed, compiled(file)];
+    } catch (error) {
+      // Through tsx, only the tests that import the broken file fail.
+      console.log(`${run.name} runs through tsx, as it does not compile: ${String(error)}`);
+    }
+  }
+  return (file) => ['--import=tsx', seed, file];
+}
+
+async function execute(run: Run): Promise<RunResult> {
+  console.log(`== ${run.name}`);
+  const start = performance.now();
+  // Debian's kubectl stands in where there is no newer one.
+  const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
+  const env = { ...process.env, PATH: [...(run.path?.() ?? []), process.env['PATH'], oldKubectl].join(delimiter) };
+  const common = { node: run.path ? 'node' : process.execPath, cwd: projectRoot, env, timeoutMs };
+  const argumentsOf = await nodeArguments(run);
+  const queue = run.files.values();
+  const files: FileResult[] = [];
+  const work = async (): Promise<void> => {
+    for (const file of queue) {
+      const fileStart = performance.now();
+      const outcome = await runTestProcess({ ...common, args: argumentsOf(file), lowPriority: run.background });
+      const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)})`;
+      console.log([line, ...outcome.details].join('\n'));
+      files.push({ file, ...outcome });
+    }
+  };
+  await Promise.all(Array.from({ length: run.jobs ?? 1 }, work));
+  return { name: run.name, duration: since(start), files };
+}
+
+/** Runs tests, and ends with each suite's duration, the failures again, and `N passed, N failed`. Returns the exit code. */
+export async function runTests(runs: readonly Run[]): Promise<number> {
+  process.env['BALSA_TEST_SEED'] ??= String(seedOfSources());
+  const seed = `BALSA_TEST_SEED=${process.env['BALSA_TEST_SEED']}`;
+  console.log(`property tests draw from ${seed}`);
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+  const started: Promise<RunResult>[] = [];
+  for (const run of runs) {
+    const result = execute(run);
+    started.push(result);
+    if (!run.background) await result;
+  }
+  const results = await Promise.all(started);
+
+  // .ci/run moves all from this line on to the end of its own output.
+  console.log('== summary');
+  for (const { name, duration, files } of results)
+    console.log(`${name.padEnd(20)} ${duration.padStart(8)}  ${files.length} file${files.length === 1 ? '' : 's'}`);
+  for (const { name, files } of results)
+    for (const { file, details } of files.filter(({ failed }) => failed > 0)) {
+      console.log([`FAILED ${file} (${name}, ${seed})`, ...details.slice(0, summaryLines)].join('\n'));
+      if (details.length > summaryLines) console.log(`(${details.length - summaryLines} more lines above)`);
+    }
+  const sum = (count: 'passed' | 'failed'): number =>
+    results.flatMap(({ files }) => files).reduce((total, file) => total + file[count], 0);
+  console.log(`${sum('passed')} passed, ${sum('failed')} failed`);
+  return sum('failed') === 0 && sum('passed') > 0 ? 0 : 1;
+}

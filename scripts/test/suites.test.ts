@@ -1,0 +1,36 @@
+import t from 'tap';
+import { projectFiles } from '../lib/project-files.ts';
+import { needsAllPrograms, planRuns } from './suites.ts';
+
+const files = projectFiles();
+const filesOf = (...wanted: string[]) => planRuns(wanted, files).flatMap((run) => (run.path ? [] : run.files));
+
+t.test('CI runs every test file once, but those of other systems', async (t) => {
+  t.strictSame(
+    [...filesOf(), ...filesOf('slow', 'ci-stacks')].sort(),
+    files.filter((file) => file.endsWith('.test.ts') && !/^test\/stacks\/(?!upgrade\.)/.test(file)),
+  );
+});
+
+t.test('npm test has the tour and the short simulation, and needs few programs', async (t) => {
+  t.strictSame(
+    filesOf().filter((file) => /^test\/(?!docs\/)/.test(file)),
+    ['test/simulation/short.test.ts', 'test/integration/tour.test.ts'],
+  );
+  t.notOk(planRuns([], files).some(needsAllPrograms));
+  t.ok(planRuns(['test/integration/etcdctl.test.ts'], files).some(needsAllPrograms));
+});
+
+t.test('suites and files can be named together', async (t) => {
+  const [tour, own] = ['test/integration/tour.test.ts', 'scripts/test/suites.test.ts'];
+  t.strictSame(filesOf('tour', tour, own), [tour, own]);
+  t.strictSame(
+    filesOf('integration').sort(),
+    files.filter((file) => /^test\/integration\/.*\.test\.ts$/.test(file)),
+  );
+});
+
+t.test('nothing is left out silently', async (t) => {
+  t.throws(() => planRuns([], [...files, 'test/new/a.test.ts']), /in no suite: test\/new\/a\.test\.ts/);
+  t.throws(() => planRuns(['unti'], files), /no such file or suite: unti; the suites are unit, /);
+});

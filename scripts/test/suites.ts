@@ -1,0 +1,81 @@
+import { join } from 'node:path';
+import { condaEnvironment } from '../lib/conda.ts';
+
+/** Test files, and how to run them. */
+export interface Run {
+  readonly name: string;
+  readonly files: readonly string[];
+  /** How many files run at once. Default: one, as tests that start nodes need. */
+  readonly jobs?: number;
+  /** Runs at low priority beside the suites that follow: for tests that only compute, beside tests that mostly wait. */
+  readonly background?: boolean;
+  /** Compiles the sources once for all files, instead of loading them through tsx in each. */
+  readonly precompiled?: boolean;
+  /** Directories that go before PATH; the first `node` on it runs the tests. */
+  readonly path?: () => readonly string[];
+}
+
+type Suite = Omit<Run, 'files'> & {
+  /** A file belongs to the first suite that matches it. */
+  readonly match: RegExp;
+  /** Other names that select it. `quick` is what `npm test` runs; .ci/run adds `slow` and `ci-stacks`. */
+  readonly groups: readonly string[];
+};
+
+const suites: readonly Suite[] = [
+  { name: 'unit', match: /^(daemon|ctl|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
+  { name: 'docs', match: /^test\/docs\//, groups: ['quick'] },
+  { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
+  { name: 'tour', match: /^test\/integration\/tour\./, groups: ['quick', 'integration'] },
+  { name: 'lint', match: /^test\/lint\//, groups: ['slow'] },
+  { name: 'long-simulation', match: /^test\/simulation\//, groups: ['slow', 'simulation'], jobs: 2 },
+  { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
+  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'] },
+  { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
+  // Hours in all: `npm run test:stacks` runs them one by one.
+  { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
+];
+
+/** A short run on the Node that the archive ships. */
+export const node24: Run & Pick<Suite, 'groups'> = {
+  name: 'node-24',
+  files: ['test/integration/large-writes.test.ts'],
+  groups: ['ci-stacks'],
+  path: () => [join(condaEnvironment(['nodejs=24']), 'bin')],
+};
+
+const suiteOf = (file: string): Suite | undefined => suites.find(({ match }) => match.test(file));
+const isTest = (file: string): boolean => file.endsWith('.test.ts');
+
+/** Whether the tests of `run` need more of the host than those of `npm test` do. */
+export const needsAllPrograms = ({ files, path }: Run): boolean =>
+  path !== undefined || files.some((file) => !suiteOf(file)?.groups.includes('quick'));
+
+/**
+ * Returns what to run for the arguments of `npm test`: names of suites, of groups and of files. `files` are the project's.
+ * Throws on an unknown name, and on a test file that no suite would run.
+ */
+export function planRuns(wanted: readonly string[], files: readonly string[]): Run[] {
+  const tests = files.filter(isTest);
+  const known = [...suites.map((suite) => ({ ...suite, files: tests.filter((f) => suiteOf(f) === suite) })), node24];
+  const names = new Set(known.flatMap(({ name, groups }) => [name, ...groups]));
+  const selected = wanted.length === 0 ? ['quick'] : wanted.filter((word) => names.has(word));
+  const named = [...new Set(wanted.filter((word) => !names.has(word)))];
+
+  const unknown = named.filter((file) => !files.includes(file));
+  if (unknown.length > 0)
+    throw new Error(`no such file or suite: ${unknown.join(', ')}; the suites are ${[...names].join(', ')}`);
+  const strays = tests.filter((file) => suiteOf(file) === undefined);
+  if (selected.length > 0 && strays.length > 0)
+    throw new Error(`in no suite: ${strays.join(', ')}; move the file, or add a row to scripts/test/suites.ts`);
+
+  const runs: Run[] = known.filter(({ name, groups }) => [name, ...groups].some((word) => selected.includes(word)));
+  const extra = named.filter((file) => !runs.some((run) => run.files.includes(file)));
+  for (const suite of new Set(extra.map(suiteOf)))
+    runs.push({
+      name: suite?.name ?? 'other files',
+      files: extra.filter((file) => suiteOf(file) === suite),
+      precompiled: suite?.precompiled,
+    });
+  return runs.filter((run) => run.files.length > 0);
+}
