@@ -26,6 +26,8 @@ export const memoryBudget = {
   protobuf: Math.min(heapBytes / 24, 128 * mebibyte),
   /** Buffers of responses that clients have not taken yet. They are outside the heap, which stands for the machine's size here. */
   responses: heapBytes / 8,
+  /** Large request bodies, by their length. Decoded, a body of many tiny elements takes over twenty times that. */
+  bodies: heapBytes / 64,
 } as const;
 
 /** `64Mi`, `1.5Mi`: as `--max-stored-bytes` takes it. */

@@ -12,6 +12,7 @@ import { type Attributes, type AuthorizerChain, type Decision, forbiddenError } 
 import { readByteText } from '../codec/byte-text.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { clientWentAway, type Exchange } from '../http/exchange.ts';
+import { budgetBody } from '../http/large-body.ts';
 import type { ResourceHandler } from '../http/resource-handler.ts';
 import { commonHeaders, sendError, sendText } from '../http/response.ts';
 import { takeBearerProtocol } from '../http/websocket.ts';
@@ -26,6 +27,15 @@ const readOnlyVerbs: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'hea
 
 function timedOut(): ApiError {
   return timeout('request did not complete within the allotted timeout', 0) as ApiError;
+}
+
+/** Node never ends the body of an HTTP/1.1 request that has been answered: its reader would keep a seat for ever. */
+function dropUnfinishedBody(exchange: Exchange): void {
+  const request = exchange.http1?.request;
+  if (request === undefined) return;
+  exchange.onClose(() => {
+    if (!request.complete) request.destroy();
+  });
 }
 
 /** A request that is not about a resource. */
@@ -76,6 +86,7 @@ export class HandlerChain {
         if (exchange.status !== 0) return;
         observeTermination(info, 504, isServed);
         sendError(exchange, timedOut());
+        dropUnfinishedBody(exchange);
       }, this.#timeoutOf(info));
       await this.#serve(exchange, info, warnings, (caller) => {
         audited = this.#options.audit?.begin(exchange, info, caller);
@@ -130,6 +141,7 @@ export class HandlerChain {
         : await impersonate(caller, credentials, authorizer);
     if (identity !== caller) audited?.impersonates(identity);
     const leave = isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
+    const bodyHandled = readOnlyVerbs.has(info.verb) ? undefined : budgetBody(exchange, identity.name);
     try {
       const attributes = attributesOf(identity, info);
       const preparing = authorizer.prepare(attributes);
@@ -144,6 +156,7 @@ export class HandlerChain {
       if (resource !== undefined) await resources.handle({ exchange, info, request: resource, identity, warnings });
       else await paths({ exchange, info, identity });
     } finally {
+      bodyHandled?.();
       leave?.();
     }
   }
