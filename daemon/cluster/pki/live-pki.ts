@@ -65,7 +65,19 @@ export async function openPki(
   logger: Logger,
   issuingTime: (now: Date) => Date = (now) => now,
 ): Promise<LivePki> {
-  const load = (now: Date): Promise<Pki> => loadOrCreatePki(config, now, issuingTime(now));
+  /** Why the last load could not write these certificates. */
+  const unsaved = new Map<string, unknown>();
+  const load = async (now: Date, current?: Pki): Promise<Pki> => {
+    unsaved.clear();
+    const onDiskFull = (name: string, error: unknown): void => void unsaved.set(name, error);
+    const pki = await loadOrCreatePki(config, now, issuingTime(now), { current, onDiskFull });
+    if (unsaved.size > 0)
+      logger.warn(
+        { err: [...unsaved.values()][0], certificates: [...unsaved.keys()] },
+        'the disk is full: renewed certificates cannot be saved; valid ones are in use, and the renewal will be retried',
+      );
+    return pki;
+  };
   const directory = join(config.dataDir, 'pki');
   const found = authorityRows.map(({ name }) => ({ name, cert: readPair(directory, name)?.cert }));
   let current = await load(new Date());
@@ -78,7 +90,7 @@ export async function openPki(
   const news = new RenewalNews(logger);
   const renewOnce = async (now: Date): Promise<void> => {
     const before = current;
-    current = await load(now);
+    current = await load(now, before);
     const names = Object.keys(current.leaves) as (keyof Pki['leaves'])[];
     const renewed = names.filter((name) => current.leaves[name].cert !== before.leaves[name].cert);
     const authorities = Object.keys(current.authorities) as (keyof Pki['authorities'])[];
@@ -96,7 +108,7 @@ export async function openPki(
   const looking = startPeriodicCheck(lookEveryMs(config.certificateLifetime), async () => {
     try {
       await renew(new Date());
-      return true;
+      return unsaved.size === 0;
     } catch (error) {
       logger.error({ err: error }, 'certificates could not be renewed');
       return false;

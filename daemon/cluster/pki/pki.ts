@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import { requirePlausibleTime } from '../../lib/plausible-clock.ts';
 import { isDiskFull, replaceFile, writeNewFile } from '../../lib/replace-file.ts';
+import { isValidAt } from '../../transport/tls/bundle.ts';
 import { backdateMs, createAuthority, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
 import { type AuthorityName, authorityRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
@@ -96,9 +97,6 @@ function parse(file: string, pem: string): X509Certificate {
 const holderOf = (row: LeafRow, config: Config): { readonly node?: string } =>
   row.name === 'admin' ? {} : { node: config.nodeName };
 
-const isValidAt = ({ validFrom, validTo }: X509Certificate, now: Date): boolean =>
-  Date.parse(validFrom) <= now.getTime() && now.getTime() < Date.parse(validTo);
-
 /** Whether a leaf still has the right issuer and names. */
 function stillFits(certificate: X509Certificate, authority: KeyPair, row: LeafRow, config: Config): boolean {
   if (!certificate.verify(new X509Certificate(authority.cert).publicKey)) return false;
@@ -109,11 +107,34 @@ function stillFits(certificate: X509Certificate, authority: KeyPair, row: LeafRo
   return (row.names?.(config) ?? []).every(covers);
 }
 
+export interface RenewalOptions {
+  /** The certificates in use. One that a full disk kept out of its file stays in use while it is valid. */
+  readonly current?: Pki | undefined;
+  /** A certificate could not be written. The next load tries again. */
+  readonly onDiskFull?: (name: AuthorityName | LeafName, error: unknown) => void;
+}
+
 /**
  * The certificates of this node from `<dataDir>/pki`: what is missing, about to expire, or no longer fits the
  * configuration is made, and dated from `issuedAt`; the keys of CAs and tokens are made once and never replaced here.
+ * On a full disk a certificate that is still valid stays, and any other is replaced in memory only.
  */
-export async function loadOrCreatePki(config: Config, now: Date = new Date(), issuedAt: Date = now): Promise<Pki> {
+export async function loadOrCreatePki(
+  config: Config,
+  now: Date = new Date(),
+  issuedAt: Date = now,
+  { current, onDiskFull }: RenewalOptions = {},
+): Promise<Pki> {
+  const isSaved = (name: AuthorityName | LeafName, write: () => void): boolean => {
+    try {
+      write();
+      return true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      onDiskFull?.(name, error);
+      return false;
+    }
+  };
   const directory = join(config.dataDir, 'pki');
   requirePlausibleTime(now);
   const kept = readSigningKey(directory);
@@ -132,17 +153,23 @@ export async function loadOrCreatePki(config: Config, now: Date = new Date(), is
     }
     const file = filesOf(directory, name).cert;
     parse(file, pair.cert);
-    authorities[name] = await renewedCa(pair, commonName, file, now);
-    if (authorities[name] !== pair) writeSecretFile(file, authorities[name].cert);
+    const renewed = await renewedCa(pair, commonName, file, now);
+    const isUsable = (ca: KeyPair | undefined): boolean =>
+      ca?.key === renewed.key && isValidAt(new X509Certificate(ca.cert), now);
+    authorities[name] =
+      renewed === pair || isSaved(name, () => writeSecretFile(file, renewed.cert))
+        ? renewed
+        : ([pair, current?.authorities[name]].find(isUsable) ?? renewed);
   }
   const leaves = {} as Record<LeafName, KeyPair>;
   for (const row of leafRows as readonly (LeafRow & { name: LeafName })[]) {
     const authority = authorities[row.authority];
     const kept = readPair(directory, row.name);
-    const certificate = kept && parse(filesOf(directory, row.name).cert, kept.cert);
-    const usable =
-      certificate !== undefined && isValidAt(certificate, now) && stillFits(certificate, authority, row, config);
-    if (kept !== undefined && usable && !isDue(certificate, now)) {
+    const isUsable = (leaf: KeyPair | undefined): boolean => {
+      const certificate = leaf && parse(filesOf(directory, row.name).cert, leaf.cert);
+      return certificate !== undefined && isValidAt(certificate, now) && stillFits(certificate, authority, row, config);
+    };
+    if (kept !== undefined && isUsable(kept) && !isDue(new X509Certificate(kept.cert), now)) {
       leaves[row.name] = kept;
       continue;
     }
@@ -155,14 +182,9 @@ export async function loadOrCreatePki(config: Config, now: Date = new Date(), is
       ...holderOf(row, config),
     };
     const pair = await issue(authority, request, issuedAt);
-    try {
-      writePair(directory, row.name, pair);
-      leaves[row.name] = pair;
-    } catch (error) {
-      // A renewal can wait for room on the disk; the next periodic check repeats it.
-      if (kept === undefined || !usable || !isDiskFull(error)) throw error;
-      leaves[row.name] = kept;
-    }
+    leaves[row.name] = isSaved(row.name, () => writePair(directory, row.name, pair))
+      ? pair
+      : ([kept, current?.leaves[row.name]].find(isUsable) ?? pair);
   }
   const serviceAccount = await signingKey;
   if (kept === undefined) {
