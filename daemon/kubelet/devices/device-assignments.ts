@@ -1,4 +1,5 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
+import { isDiskFull, replaceFile } from '../../lib/replace-file.ts';
 
 /** Devices that a container was given, and what the plug-in said it needs to reach them. */
 export interface Assignment {
@@ -36,22 +37,23 @@ export class DeviceAssignments {
     return new Set(this.#all.filter((one) => one.resource === resource).flatMap(({ deviceIds }) => deviceIds));
   }
 
-  /** Resolves once it is on disk: only then may the container start. */
-  async add(assignment: Assignment): Promise<void> {
-    this.#all = [...this.#all, assignment];
-    await this.#save();
+  /** Throws, and assigns nothing, unless it is on disk: only then may the container start. */
+  add(assignment: Assignment): void {
+    const all = [...this.#all, assignment];
+    replaceFile(this.#file, JSON.stringify(all));
+    this.#all = all;
   }
 
   /** Frees the devices of all pods but these. */
-  async keepOnly(podUids: ReadonlySet<string>): Promise<void> {
+  keepOnly(podUids: ReadonlySet<string>): void {
     const left = this.#all.filter(({ podUid }) => podUids.has(podUid));
     if (left.length === this.#all.length) return;
     this.#all = left;
-    await this.#save();
-  }
-
-  async #save(): Promise<void> {
-    await writeFile(`${this.#file}.new`, JSON.stringify(this.#all));
-    await rename(`${this.#file}.new`, this.#file);
+    try {
+      replaceFile(this.#file, JSON.stringify(left));
+    } catch (error) {
+      // The caller goes on to free disk space. What stays in the file is freed again after a restart.
+      if (!isDiskFull(error)) throw error;
+    }
   }
 }

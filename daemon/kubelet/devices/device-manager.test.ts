@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { credentials, Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
@@ -14,6 +14,8 @@ import {
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { until } from '../../lib/testing/eventually.ts';
+import { DeviceAssignments } from './device-assignments.ts';
 import { DeviceManager } from './device-manager.ts';
 
 const logger = createLogger('test', 'silent');
@@ -138,4 +140,36 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
   t.equal((await after.allocate(pod('fourth', [one]), one))[0]?.envs['GPUS'], 'd');
   back.stop();
   after.stop();
+});
+
+t.test('a manager that could not listen tries again', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-devices-'));
+  const socket = join(directory, 'kubelet.sock');
+  const manager = new DeviceManager({ directory, logger, onChange: () => {} });
+  const plugin = new FakePlugin(directory);
+  t.teardown(() => {
+    plugin.stop();
+    manager.stop();
+    rmSync(directory, { recursive: true });
+  });
+  mkdirSync(socket);
+  await t.rejects(manager.start(), /EADDRINUSE/);
+  rmSync(socket, { recursive: true });
+  await until(() => statSync(socket, { throwIfNoEntry: false })?.isSocket());
+  await plugin.start({ a: 'Healthy' });
+  t.equal(await until(() => manager.count('healthy')[resource] === '1'), true);
+});
+
+t.test('on a full disk devices are freed, and none is assigned', async (t) => {
+  const file = join(t.testdir(), 'assignments.json');
+  const assignments = new DeviceAssignments(file);
+  const assignment = (podUid: string) => ({ podUid, container: 'c', resource, deviceIds: [podUid], access: '' });
+  const failNextWrite = () => symlinkSync('/dev/full', `${file}.new`);
+  assignments.add(assignment('a'));
+  failNextWrite();
+  t.throws(() => assignments.add(assignment('b')), { code: 'ENOSPC' });
+  t.same([...assignments.taken(resource)], ['a']);
+  failNextWrite();
+  assignments.keepOnly(new Set());
+  t.same([...assignments.taken(resource)], []);
 });

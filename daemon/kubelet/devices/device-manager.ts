@@ -10,6 +10,7 @@ import {
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import { backoffMs } from '../../lib/backoff.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
@@ -19,6 +20,7 @@ import { DevicePlugin, GRACE_MS } from './device-plugin.ts';
 const VERSION = 'v1beta1';
 const SOCKET = 'kubelet.sock';
 const CHECKPOINT = 'assignments.json';
+const listenBackoff = { initialMs: 250, maxMs: 60_000 };
 
 export interface DeviceManagerOptions {
   /** Where plug-ins look for the kubelet's socket, and put their own. */
@@ -38,7 +40,9 @@ export class DeviceManager {
   readonly #options: DeviceManagerOptions;
   readonly #assignments: DeviceAssignments;
   readonly #plugins = new Map<string, DevicePlugin>();
-  readonly #server = new Server();
+  #server: Server | undefined;
+  #retry: NodeJS.Timeout | undefined;
+  #isStopped = false;
   /** One container after the other: two must not find the same device free. */
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -47,13 +51,39 @@ export class DeviceManager {
     this.#assignments = new DeviceAssignments(join(options.directory, CHECKPOINT));
   }
 
+  /** Rejects when it cannot listen, as on a disk without free inodes, and keeps trying until it is stopped. */
   async start(): Promise<void> {
+    try {
+      await this.#listen();
+    } catch (error) {
+      this.#listenLater(0);
+      throw error;
+    }
+  }
+
+  #listenLater(failures: number): void {
+    if (this.#isStopped) return;
+    const { logger } = this.#options;
+    const retry = async (): Promise<void> => {
+      try {
+        await this.#listen();
+        if (!this.#isStopped) logger.info('device plug-ins can register');
+      } catch (error) {
+        logger.debug({ err: error }, 'device plug-ins still cannot register');
+        this.#listenLater(failures + 1);
+      }
+    };
+    this.#retry = setTimeout(retry, backoffMs(failures, listenBackoff)).unref();
+  }
+
+  async #listen(): Promise<void> {
     const { directory } = this.#options;
     await mkdir(directory, { recursive: true, mode: 0o750 });
     await this.#assignments.load();
     // Plug-ins see their sockets go, and register again.
-    for (const name of await readdir(directory))
-      if (name !== CHECKPOINT) await rm(join(directory, name), { force: true });
+    for (const entry of await readdir(directory, { withFileTypes: true }))
+      if (entry.name !== CHECKPOINT && !entry.isDirectory()) await rm(join(directory, entry.name), { force: true });
+    if (this.#isStopped) return;
     const registration: RegistrationServer = {
       register: ({ request }, answer) => {
         try {
@@ -64,16 +94,22 @@ export class DeviceManager {
         }
       },
     };
-    this.#server.addService(RegistrationService, registration);
+    // A gRPC server remembers that an address has failed, so each attempt has its own.
+    this.#server?.forceShutdown();
+    const server = new Server();
+    this.#server = server;
+    server.addService(RegistrationService, registration);
     await new Promise<void>((resolve, reject) =>
-      this.#server.bindAsync(`unix://${join(directory, SOCKET)}`, ServerCredentials.createInsecure(), (error) =>
+      server.bindAsync(`unix://${join(directory, SOCKET)}`, ServerCredentials.createInsecure(), (error) =>
         error === null ? resolve() : reject(error),
       ),
     );
   }
 
   stop(): void {
-    this.#server.forceShutdown();
+    this.#isStopped = true;
+    clearTimeout(this.#retry);
+    this.#server?.forceShutdown();
     for (const plugin of this.#plugins.values()) plugin.close();
   }
 
@@ -142,7 +178,7 @@ export class DeviceManager {
     const preferred = reusable.filter((id) => available.includes(id));
     const deviceIds = await plugin.choose(available, preferred, count);
     const access = await plugin.allocate(deviceIds);
-    await this.#assignments.add({
+    this.#assignments.add({
       podUid: uidOf(pod),
       container: name,
       resource,
