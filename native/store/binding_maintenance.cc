@@ -168,6 +168,7 @@ napi_value FinishInstall(napi_env env, napi_callback_info info) {
     });
   });
   handle->writer.reset();
+  handle->store.reset();
   return promise;
 }
 
@@ -177,6 +178,7 @@ napi_value AbortInstall(napi_env env, napi_callback_info info) {
   if (handle != nullptr && handle->writer) {
     handle->store->PostMaintenance([writer = handle->writer] { writer->Abort(); });
     handle->writer.reset();
+    handle->store.reset();
   }
   return Undefined(env);
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -335,6 +335,25 @@ t.test('log, meta, snapshot and checkpoint by their promises', async (test) => {
   test.equal(again.getMeta('members/a')?.toString(), 'x');
   again.close();
 });
+
+for (const ending of ['finish', 'abort', 'finish, not awaited'])
+  t.test(`an installation that has ended does not keep a closed store open: ${ending}`, async (test) => {
+    const [source, path] = [openFor(test), directoryOf(test)];
+    apply(source, 'put', putRequest(bytes('k'), bytes('v')));
+    const store = openStore(path);
+    const [snapshot, install] = [source.snapshot(), store.installSnapshot()];
+    for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read())
+      await install.write(piece);
+    snapshot.close();
+    const ended = ending === 'abort' ? install.abort() : install.finish({ term: 4, vote: 0n, commit: 0 });
+    if (ending === 'finish') await ended;
+    store.close();
+    await ended;
+    const descriptors = readdirSync('/proc/self/fd').map((fd) => `/proc/self/fd/${fd}`);
+    test.same(descriptors.filter((link) => existsSync(link) && readlinkSync(link).startsWith(path)).length, 0);
+    // Until here the garbage collector cannot let go of the store in its place.
+    install.abort();
+  });
 
 t.test('the version of the records moves on with each change of them, and with nothing else', async (test) => {
   const store = openFor(test);
