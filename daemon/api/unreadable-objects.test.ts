@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
+import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import { controllerRows } from '../controllers/controller-table.ts';
 import { startControllers } from '../controllers/controllers.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
+import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';
 import { MemoryStore } from '../store/testing/memory-store.ts';
@@ -35,6 +37,22 @@ async function serve(store: Store, encryptionConfig?: string) {
   const http = new TestingHttp(server);
   return { server, http, client: server.api.clientFor(admin), stop: () => http.close().then(server.stop) };
 }
+
+t.test("a Secret that one of Balsa's own keys encrypts asks for the key file", async (t) => {
+  const [store, dataDir] = [new MemoryStore(), t.testdir()];
+  const keysIn = (dataDir: string) => new SecretsKeys({ dataDir, encryptionProviderConfig: '' });
+  const keys = keysIn(dataDir);
+  keys.createFirst();
+  const before = await serve(encryptedStore(store, keys, logger));
+  await before.http.post(`${inDefault}/secrets`, { metadata: { name: 'a' } });
+  await before.stop();
+
+  const lost = await serve(encryptedStore(store, keysIn(join(dataDir, 'empty')), logger));
+  const { message } = (await lost.http.get(`${inDefault}/secrets/a`)).body;
+  await lost.stop();
+  t.match(message, `bring back pki/secrets-keys.json with the key "${keys.set.active}"`);
+  t.notMatch(message, /encryption configuration/);
+});
 
 t.test('a Secret whose key is missing is an error until the key is back or it is deleted', async (t) => {
   const [store, keys] = [new MemoryStore(), encrypting(t, 'secrets')];

@@ -4,6 +4,18 @@ import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { qualifiedResource } from '../status-errors.ts';
 
+/** The keys that Balsa makes for a cluster's Secrets (cluster/secrets-encryption/key-set.ts). */
+const ownKeyName = /^balsa-\d{1,9}-[0-9a-f]{8}$/;
+
+/** Where the missing key belongs. A server reads its own key file only when it starts. */
+function keyRemedy(provider: string | undefined, keyName = ''): string {
+  if (provider === undefined) return 'restore its key in the encryption configuration';
+  const key = `key ${JSON.stringify(keyName)}`;
+  return ownKeyName.test(keyName)
+    ? `bring back pki/secrets-keys.json with the ${key} (copy it from another server and restart balsad, or restore a snapshot)`
+    : `restore the ${provider} ${key} in the encryption configuration`;
+}
+
 /** An object that is stored and cannot be decrypted or decoded. It exists: nobody may take it for absent. */
 export class UnreadableObject {
   readonly row: ResourceRow;
@@ -21,9 +33,8 @@ export class UnreadableObject {
     const start = value.toString('latin1', 0, 256);
     this.isEncrypted = start.startsWith('k8s:enc:');
     const [, provider, keyName] = /^k8s:enc:(\w+):v\d+:([\x20-\x39\x3b-\x7e]+):/.exec(start) ?? [];
-    const which = provider === undefined ? 'its key' : `the ${provider} key ${JSON.stringify(keyName)}`;
     this.reason = this.isEncrypted
-      ? `cannot be decrypted; restore ${which} in the encryption configuration, or delete the object by name`
+      ? `cannot be decrypted; ${keyRemedy(provider, keyName)}, or delete the object by name`
       : 'cannot be decoded; restore a snapshot, or delete the object by name';
   }
 
