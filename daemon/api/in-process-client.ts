@@ -224,7 +224,7 @@ export class InProcessClient implements ApiClient {
     options: DeleteOptions = {},
   ): Promise<void> {
     const row = this.#row(resource);
-    this.#authorize('deletecollection', resource, list.namespace, '');
+    this.#authorizeList('deletecollection', resource, list);
     await this.#call(() =>
       this.#api.registry.deleteCollection(
         { ...list, selection: selectionOf(row, list) },
@@ -298,9 +298,10 @@ export class InProcessClient implements ApiClient {
 
   #authorizeList(verb: string, resource: Resource, options: ListOptions): void {
     const { group, version } = resource;
-    const { namespace = '', fieldSelector } = options;
+    const { fieldSelector, labelSelector } = options;
+    const namespace = resource.namespaced ? (options.namespace ?? '') : '';
     const wanted = { group, version, resource: resource.resource, subresource: '', namespace, name: '' };
-    this.#require(verb, selecting(verb, wanted, fieldSelector));
+    this.#require(verb, selecting(verb, wanted, fieldSelector, labelSelector));
   }
 
   #require(verb: string, resource: NonNullable<Attributes['resource']>): void {
