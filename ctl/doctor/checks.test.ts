@@ -1,7 +1,7 @@
 import t from 'tap';
 import { printFindings } from '../commands/doctor.ts';
 import { checks, examine } from './checks.ts';
-import { type HostFacts, pluginNames, programNames } from './host-facts.ts';
+import { type HostFacts, pluginNames, programNames, systemdBusProblem } from './host-facts.ts';
 
 const ca = { file: 'ca.crt', validFrom: new Date('2026-01-01'), validTo: new Date('2036-01-01'), isOwn: true };
 const healthy: HostFacts = {
@@ -12,6 +12,7 @@ const healthy: HostFacts = {
   memoryBytes: 4 * 1024 ** 3,
   probes: { nftables: undefined, veth: undefined, bridge: undefined, vxlan: undefined, overlay: undefined },
   cgroups: { version: 2, controllers: new Set(['cpuset', 'cpu', 'io', 'memory', 'pids']) },
+  systemdBus: { problem: undefined },
   hasDefaultRoute: true,
   now: new Date('2027-01-01'),
   clockSynchronized: true,
@@ -116,6 +117,15 @@ for (const [name, change, check, verdict, says] of cases)
     t.equal(noticed.length, 1);
     t.notMatch(noticed[0]?.advice, /apt|--clean/);
   });
+
+t.test('D-Bus is needed only where systemd manages the cgroups', async (t) => {
+  const finding = (systemdBus: HostFacts['systemdBus']) =>
+    examine({ ...healthy, systemdBus }).find(({ check }) => check === 'D-Bus');
+  t.match(finding(undefined), { verdict: 'ok', found: /not needed/ });
+  process.env['DBUS_SYSTEM_BUS_ADDRESS'] = `unix:path=${t.testdir()}/no-bus`;
+  t.teardown(() => delete process.env['DBUS_SYSTEM_BUS_ADDRESS']);
+  t.match(finding({ problem: await systemdBusProblem() }), { verdict: 'failure', advice: /install dbus/ });
+});
 
 t.test('a daemon that runs here may hold its ports', async (t) => {
   const ports = [{ option: 'apiPort', port: 6443, problem: 'EADDRINUSE' }];

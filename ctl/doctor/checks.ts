@@ -70,6 +70,15 @@ function judgeCgroups({ cgroups }: HostFacts): Judgement {
       );
 }
 
+function judgeSystemdBus({ systemdBus }: HostFacts): Judgement {
+  if (systemdBus === undefined) return ok('not needed: balsad manages cgroups without systemd here');
+  if (systemdBus.problem === undefined) return ok('systemd answers');
+  return failure(
+    `systemd does not answer, so pods get no cgroups: ${systemdBus.problem}`,
+    'install dbus with your package manager, then: systemctl start dbus',
+  );
+}
+
 function judgePorts(facts: HostFacts): Judgement {
   const taken = facts.ports.filter((port) => port.problem !== undefined);
   if (taken.length === 0) return ok(`${facts.ports.map((row) => row.port).join(', ')} are free`);
@@ -160,6 +169,7 @@ export const checks: readonly Check[] = [
     },
   },
   { name: 'cgroups', judge: judgeCgroups },
+  { name: 'D-Bus', judge: judgeSystemdBus },
   kernelCheck('overlay', 'overlayfs on the data directory', 'failure', 'load it: modprobe overlay; or move --data-dir'),
   kernelCheck('veth', 'making veth pairs', 'failure', 'load it: modprobe veth'),
   kernelCheck('nftables', 'making tables', 'failure', 'load it: modprobe nf_tables; install nftables'),

@@ -16,6 +16,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
+import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { loadAddon } from '../../daemon/lib/native-addon.ts';
 import { gatherNodeFacts, type NodeFacts } from './node-facts.ts';
 
@@ -40,6 +41,8 @@ export interface HostFacts {
   /** By making one in namespaces of its own, thrown away at once: `nftables`, `veth`, `bridge`, `vxlan`, `overlay`. */
   readonly probes: Readonly<Record<string, ProbeResult>>;
   readonly cgroups: { readonly version: 1 | 2 | undefined; readonly controllers: ReadonlySet<string> };
+  /** Whether systemd answers on D-Bus. Undefined where it does not manage the cgroups, and balsad does not ask it. */
+  readonly systemdBus: { readonly problem: ProbeResult } | undefined;
   readonly hasDefaultRoute: boolean;
   readonly now: Date;
   readonly clockSynchronized: boolean | undefined;
@@ -97,15 +100,28 @@ const overlayProbe = (directory: string): readonly string[] => {
   return ['sh', '-c', script, 'sh', directory];
 };
 
-async function probe(command: readonly string[]): Promise<ProbeResult> {
+async function problemOf(program: string, args: readonly string[]): Promise<ProbeResult> {
   try {
-    await run('unshare', ['--net', '--mount', ...command], { timeout: 10_000, encoding: 'utf8' });
+    await run(program, args, { timeout: 10_000, encoding: 'utf8' });
     return undefined;
   } catch (error) {
     const { stderr, message } = error as { stderr?: string; message: string };
     return (stderr?.trim() || message).split('\n')[0] ?? 'failed';
   }
 }
+
+const probe = (command: readonly string[]): Promise<ProbeResult> =>
+  problemOf('unshare', ['--net', '--mount', ...command]);
+
+/** Reaches systemd as the kubelet does for the slices of pods: with busctl, over the system bus. */
+export const systemdBusProblem = (): Promise<ProbeResult> =>
+  problemOf('busctl', [
+    'call',
+    'org.freedesktop.systemd1',
+    '/org/freedesktop/systemd1',
+    'org.freedesktop.DBus.Peer',
+    'Ping',
+  ]);
 
 function readText(path: string): string {
   try {
@@ -212,6 +228,7 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
     memoryBytes: totalmem(),
     probes: Object.fromEntries(probes),
     cgroups: cgroupFacts(),
+    systemdBus: usesSystemdCgroups() ? { problem: await systemdBusProblem() } : undefined,
     hasDefaultRoute: /^\S+\t00000000\t/m.test(readText('/proc/net/route')),
     now: new Date(),
     clockSynchronized: await clockSynchronized(),
