@@ -8,12 +8,14 @@ import {
   serviceaccounts,
 } from '../../daemon/apimachinery/types/resources.ts';
 import { clients, each, printHead, Rows, startBenchServer } from './api/bench-server.ts';
+import { printNote } from './common/markdown.ts';
+import { sized } from './common/size.ts';
 
 /**
  * What size costs: memory and lists of 100,000 pods, writes while those lists go on, a permission check among 10,000 role
  * bindings, discovery with 100 custom resources. `BALSA_BENCH_PODS` for another number of pods.
  */
-const podCount = Number(process.env['BALSA_BENCH_PODS'] ?? 100_000);
+const podCount = Number(process.env['BALSA_BENCH_PODS'] ?? sized(100_000, 200));
 const bench = await startBenchServer();
 const { client } = bench;
 const rows = new Rows();
@@ -47,7 +49,7 @@ await each(
   256,
 );
 const filled = (performance.now() - began) / 1000;
-console.log(
+printNote(
   `${podCount.toLocaleString('en')} pods created in ${filled.toFixed(0)} s: ${mebibytes()} MiB resident (${before} before; goal: under 1,536)`,
 );
 
@@ -82,11 +84,11 @@ for (const [index, [name, accept]] of Object.entries(accepts).entries()) {
   const written = await bench.run({ ...writes, body: body(`during-${index}`), perSecond });
   const listed = await lists;
   await rows.print(`writes, ${name}`, '', written);
-  if (listed !== undefined) await rows.print(`    the ${name}`, '', listed);
+  if (listed !== undefined) await rows.print(`the ${name}`, '', listed);
 }
-console.log(`${mebibytes()} MiB resident`);
+printNote(`${mebibytes()} MiB resident`);
 
-const bindings = 10_000;
+const bindings = sized(10_000, 20);
 await client.create(clusterroles, {
   metadata: { name: 'bench-reader' },
   rules: [{ apiGroups: [''], resources: ['configmaps'], verbs: ['get', 'list'] }],
@@ -105,7 +107,7 @@ rows.begin();
 const get = { protocol: 'http/1.1', method: 'GET', path: '/api/v1/namespaces/written/configmaps/read' } as const;
 await rows.print(`one of ${bindings.toLocaleString('en')} role bindings`, '', await bench.run({ ...get, ...reader }));
 
-const definitions = 100;
+const definitions = sized(100, 10);
 await each(definitions, (index) =>
   client.create(customresourcedefinitions, {
     metadata: { name: `things${index}.bench${index % 10}.example.com` },
@@ -134,7 +136,7 @@ await each(definitions, (index) =>
     },
   }),
 );
-printHead(`with ${definitions} custom resource definitions`);
+printHead(`with ${definitions} CRDs`);
 for (const path of ['/apis', '/apis/bench1.example.com/v1', '/openapi/v3']) {
   rows.begin();
   await rows.print(path, '', await bench.run({ protocol: 'http/1.1', method: 'GET', path }));

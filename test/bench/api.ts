@@ -10,7 +10,9 @@ import {
   startBenchServer,
 } from './api/bench-server.ts';
 import { printFloor } from './api/floor.ts';
-import { measureOriginal } from './api/original.ts';
+import { itemCount, measureUpstream } from './api/upstream.ts';
+import { figure, printNote } from './common/markdown.ts';
+import { sized } from './common/size.ts';
 
 /**
  * Requests per second of the API server at 32 clients, over each protocol, with the load generator in another process on
@@ -23,8 +25,8 @@ const bench = await startBenchServer();
 const { client } = bench;
 
 // Writes give objects labels and managers: those that are listed stay as they are, and so 1 KiB.
-await fillConfigMaps(client, 'lists', 3000);
-await fillConfigMaps(client, 'written', 3000);
+await fillConfigMaps(client, 'lists', itemCount);
+await fillConfigMaps(client, 'written', itemCount);
 await fillConfigMaps(client, 'watched', 0);
 await fillConfigMaps(client, 'created', 0);
 
@@ -33,7 +35,7 @@ const configMap = (name: string, more: object = {}) =>
   JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, ...more }, data: kibibyte });
 const labels = '{"metadata":{"labels":{"n":"{n}"}}}';
 /** So many that a run does not come to their end. */
-const deletable = 160_000;
+const deletable = sized(160_000, 3000);
 
 interface Row {
   readonly name: string;
@@ -47,7 +49,7 @@ interface Row {
 const patch = (type: string, body: string): Row['load'] => ({
   method: 'PATCH',
   path: item,
-  wrap: 3000,
+  wrap: itemCount,
   contentType: `application/${type}`,
   body,
 });
@@ -66,7 +68,7 @@ const rows: readonly Row[] = [
   },
   {
     name: 'update',
-    load: { method: 'PUT', path: item, wrap: 3000, body: configMap('item-{w}', { labels: { n: '{n}' } }) },
+    load: { method: 'PUT', path: item, wrap: itemCount, body: configMap('item-{w}', { labels: { n: '{n}' } }) },
   },
   { name: 'patch (merge)', goal: '5,000', load: patch('merge-patch+json', labels) },
   { name: 'patch (strategic)', goal: '5,000', load: patch('strategic-merge-patch+json', labels) },
@@ -88,7 +90,11 @@ const rows: readonly Row[] = [
     load: { method: 'DELETE', path: '/api/v1/namespaces/deleted-{p}/configmaps/item-{n}', wrap: deletable },
     empties: 'deleted-{p}',
   },
-  { name: 'list 3,000 x 1 KiB', goal: '150', load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps' } },
+  {
+    name: `list ${figure(itemCount)} x 1 KiB`,
+    goal: '150',
+    load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps' },
+  },
 ];
 
 const measurements = rows
@@ -105,11 +111,10 @@ const measurements = rows
     }),
   )
   .filter(({ title }) => isWanted(title));
-const originals = await measureOriginal(bench, measurements);
+const upstreamRates = await measureUpstream(bench, measurements);
 
-console.log(`${clients} clients, ${bench.seconds} s each`);
-console.log(
-  'at half the rate: times that the disk took over 32 ms, collections of the whole heap, time that the host took away',
+printNote(
+  `${clients} clients, ${bench.seconds} s each. "slow sync" (fsyncs over 32 ms), "full GC" and "stolen ms" (CPU steal time) belong to "half p99".`,
 );
 await printFloor(bench);
 printHead('request');
@@ -133,16 +138,17 @@ for (const { title, goal, load, empties } of measurements) {
         stolenMs: after.stolenMs - before.stolenMs,
       };
     },
-    original: originals.get(title),
+    upstream: upstreamRates.get(title),
   });
 }
 
 await printFloor(bench);
 
-for (const watchers of [100, 5000]) {
+printHead('watch');
+for (const watchers of sized([100, 5000], [100])) {
   const title = `watch, ${watchers.toLocaleString('en')} watchers, events`;
   if (!isWanted(title)) continue;
-  const changes = 300_000 / watchers;
+  const changes = sized(300_000, 1000) / watchers;
   const namespace = `watched-${watchers}`;
   await client.create(namespaces, { metadata: { name: namespace }, spec: {} });
   let began = 0;
@@ -169,6 +175,6 @@ for (const watchers of [100, 5000]) {
 }
 
 const { rss, heapUsed } = process.memoryUsage();
-console.log(`server process: ${Math.round(rss / 2 ** 20)} MiB resident, ${Math.round(heapUsed / 2 ** 20)} MiB heap`);
+printNote(`Server process: ${Math.round(rss / 2 ** 20)} MiB resident, ${Math.round(heapUsed / 2 ** 20)} MiB heap`);
 await bench.stop();
 process.exit(0);

@@ -1,7 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeCommand, type NativeStore, openStore } from '../../daemon/store/embedded/native.ts';
+import { CompactionRequest } from '../../proto/generated/etcd/messages.ts';
+import { figure, printHeader, printRow } from './common/markdown.ts';
+import { residentMebibytes } from './common/processes.ts';
+import { sized } from './common/size.ts';
 
 /** What the native store itself can do, on one thread and without Raft, gRPC or a network: the ceiling for everything above it. */
 
@@ -18,10 +22,10 @@ const putOf = (key: Buffer, value: Buffer) =>
 const keyOf = (i: number) =>
   Buffer.from(`/registry/pods/namespace-${String(i % 100).padStart(3, '0')}/pod-${String(i).padStart(8, '0')}`);
 const seconds = (from: bigint) => Number(process.hrtime.bigint() - from) / 1e9;
-const residentMiB = () => Number(/VmRSS:\s+(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]) / 1024;
+const residentMiB = () => residentMebibytes(process.pid);
 
 function report(what: string, amount: number, unit: string): void {
-  process.stdout.write(`${what.padEnd(58)} ${amount.toFixed(amount < 10 ? 2 : 0).padStart(10)} ${unit}\n`);
+  printRow([what, `${figure(amount)} ${unit}`]);
 }
 
 class Bench {
@@ -62,7 +66,7 @@ function rate(work: () => void, batch = 1): number {
   do {
     work();
     done += batch;
-  } while (seconds(from) < 1);
+  } while (seconds(from) < sized(1, 0.01));
   return done / seconds(from);
 }
 
@@ -70,7 +74,7 @@ async function puts(): Promise<void> {
   const value = Buffer.alloc(1024, 'v');
   for (const size of [1, 32, 100]) {
     const bench = new Bench('always');
-    const rounds = Math.ceil(5000 / size);
+    const rounds = Math.ceil(sized(5000, 100) / size);
     const from = process.hrtime.bigint();
     for (let i = 0; i < rounds; i++) {
       await bench.write(Array.from({ length: size }, (_, j) => putOf(keyOf(i * size + j), value)));
@@ -160,7 +164,7 @@ async function watches(): Promise<void> {
       onCancel: () => {},
     };
     for (let i = 0; i < count; i++) hub.watch({ key: Buffer.from('k'), rangeEnd: Buffer.from('l') }, sink);
-    const changes = count === 100 ? 5000 : 200;
+    const changes = sized(count === 100 ? 5000 : 200, 10);
     target = changes * count;
     const all = new Promise<void>((resolve) => {
       arrived = resolve;
@@ -182,18 +186,20 @@ async function memory(): Promise<void> {
   const before = residentMiB();
   const bench = new Bench('never');
   report('resident memory of an empty store, above Node', residentMiB() - before, 'MiB');
-  for (let i = 0; i < 1_000_000; i += 1000) {
+  const keyCount = sized(1_000_000, 10_000);
+  for (let i = 0; i < keyCount; i += 1000) {
     await bench.write(Array.from({ length: 1000 }, (_, j) => putOf(keyOf(i + j), Buffer.alloc(64))));
   }
   const stats = bench.store.stats();
-  report('key index of 1,000,000 keys of 44 bytes', stats.indexBytes / 2 ** 20, 'MiB');
+  report(`key index of ${figure(keyCount)} keys of 44 bytes`, stats.indexBytes / 2 ** 20, 'MiB');
   report('resident memory with them', residentMiB(), 'MiB');
   bench.store.close();
   const from = process.hrtime.bigint();
   const again = openStore(bench.path);
   report('opening it again', seconds(from) * 1000, 'ms');
   const index = again.state().appliedIndex + 1;
-  const compact = { index, term: 1, type: 0, data: encodeCommand('compaction', Buffer.from([0x08, 0x81, 0x89, 0x3d])) };
+  const request = CompactionRequest.encode({ revision: BigInt(keyCount + 1), physical: false }).finish();
+  const compact = { index, term: 1, type: 0, data: encodeCommand('compaction', request) };
   await again.appendLog([compact]);
   const begin = process.hrtime.bigint();
   again.apply([compact], { raftTerm: 1 });
@@ -203,6 +209,7 @@ async function memory(): Promise<void> {
   rmSync(bench.path, { recursive: true, force: true });
 }
 
+printHeader(['native store', 'measured']);
 await puts();
 await reads();
 await watches();

@@ -1,5 +1,9 @@
-import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
 import { createTestNode, eventually } from '../integration/cluster/test-node.ts';
+import { figure, printHeader, printNote, printRow } from './common/markdown.ts';
+import { residentMebibytes, versionOf } from './common/processes.ts';
+import { sized } from './common/size.ts';
 
 /**
  * A whole node: cold start to Ready, idle memory, and the time from `kubectl apply` of 30 replicas to all Ready, beside what
@@ -8,46 +12,36 @@ import { createTestNode, eventually } from '../integration/cluster/test-node.ts'
 const cleanUps: (() => Promise<void>)[] = [];
 const node = createTestNode({ teardown: (handler) => cleanUps.push(handler) });
 
-const mebibytes = (pid: number): number =>
-  Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1024;
+const replicas = sized(30, 2);
 
 const manifest = `
 apiVersion: apps/v1
 kind: Deployment
-metadata: { name: thirty }
+metadata: { name: bench }
 spec:
-  replicas: 30
-  selector: { matchLabels: { app: thirty } }
+  replicas: ${replicas}
+  selector: { matchLabels: { app: bench } }
   template:
-    metadata: { labels: { app: thirty } }
+    metadata: { labels: { app: bench } }
     spec:
       terminationGracePeriodSeconds: 0
       containers: [{ name: main, image: 'balsa.local/demo:v1' }]
 `;
 
-const socketOf = async (): Promise<string> =>
-  (
-    await node.namespace.exec([
-      'sh',
-      '-c',
-      `find ${node.runDir} /run/balsa-* -name containerd.sock 2>/dev/null | head -1`,
-    ])
-  ).trim();
-
-/** 60 bare containers (30 pause, 30 demo) started by containerd and runc alone, two at a time: the floor under our number. */
+/** Seconds that containerd and runc alone take to start a pause and a demo container for each replica, two at a time. */
 async function containerdAlone(): Promise<number> {
-  const socket = await socketOf();
+  const socket = join(containerdStateDir(node.dataDir, node.runDir), 'containerd.sock');
   const began = performance.now();
   let next = 0;
   const worker = async (): Promise<void> => {
-    for (let index = next++; index < 60; index = next++) {
+    for (let index = next++; index < 2 * replicas; index = next++) {
       const image = index % 2 === 0 ? 'balsa.local/pause:1' : 'balsa.local/demo:v1';
       await node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', 'run', '--detach', image, `bench-${index}`]);
     }
   };
   await Promise.all([worker(), worker()]);
   const seconds = (performance.now() - began) / 1000;
-  for (let index = 0; index < 60; index++)
+  for (let index = 0; index < 2 * replicas; index++)
     await node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', 'tasks', 'rm', '--force', `bench-${index}`]);
   return seconds;
 }
@@ -56,23 +50,27 @@ try {
   const first = await node.start();
   await node.stop();
   const second = await node.start();
-  console.log(`cold start to Ready: first ${first.toFixed(1)} s, again ${second.toFixed(1)} s (goal 3 s)`);
-  await new Promise((resolve) => setTimeout(resolve, 15_000));
-  console.log(`idle resident memory of balsad: ${mebibytes(node.pid).toFixed(0)} MiB (goal under 200 MiB)`);
+  await new Promise((resolve) => setTimeout(resolve, sized(15_000, 0)));
+  const idle = residentMebibytes(node.pid);
   const alone = await containerdAlone();
   const began = performance.now();
   await node.kubectl(['apply', '-f', '-'], { input: manifest });
   await eventually(
-    '30 ready',
+    'all replicas are Ready',
     async () =>
-      (await node.kubectl(['get', 'deployment', 'thirty', '-o', 'jsonpath={.status.readyReplicas}'])) === '30',
+      (await node.kubectl(['get', 'deployment', 'bench', '-o', 'jsonpath={.status.readyReplicas}'])) ===
+      String(replicas),
     180_000,
   );
   const seconds = (performance.now() - began) / 1000;
-  console.log(
-    `30 replicas, apply to all Ready: ${seconds.toFixed(1)} s (goal under 12 s); containerd and runc alone, 60 bare containers: ${alone.toFixed(1)} s; ratio ${(seconds / alone).toFixed(2)}`,
-  );
-  console.log(`memory with 30 pods: ${mebibytes(node.pid).toFixed(0)} MiB`);
+  printNote(`containerd ${versionOf('containerd')}, runc ${versionOf('runc')}.`);
+  printHeader(['one node', 'measured']);
+  printRow(['first start to Ready', `${first.toFixed(1)} s`]);
+  printRow(['restart to Ready', `${second.toFixed(1)} s`]);
+  printRow(['resident memory of balsad, idle', `${figure(idle)} MiB`]);
+  printRow([`resident memory of balsad with ${replicas} pods`, `${figure(residentMebibytes(node.pid))} MiB`]);
+  printRow([`${replicas} replicas, from \`kubectl apply\` to all Ready`, `${seconds.toFixed(1)} s`]);
+  printRow([`${2 * replicas} containers with containerd and runc alone`, `${alone.toFixed(1)} s`]);
 } finally {
   for (const cleanUp of cleanUps) await cleanUp();
 }

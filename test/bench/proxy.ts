@@ -1,5 +1,6 @@
 // What Services cost: to write them to the kernel, to change one, and to connect through one when there are many. The peer is kube-proxy's
 // way: its chains, by iptables-restore (our own iptables backend), with the legacy and the nf_tables kernel side.
+
 import { pino } from 'pino';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { IptablesBackend } from '../../daemon/proxy/iptables/iptables-backend.ts';
@@ -9,12 +10,15 @@ import type { RuleBackend, ServicePortRule, ServiceRules } from '../../daemon/pr
 import { type ServiceFixture, serviceOf, sliceOf } from '../integration/network-lab/fixtures.ts';
 import { Lab, nodeIp, podCidr } from '../integration/network-lab/lab.ts';
 import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { figure, printHeader, printRow } from './common/markdown.ts';
+import { sized } from './common/size.ts';
 
 enterPrivateNetwork(import.meta.url);
 
 const endpointsPerService = 3;
-const secondsOfConnecting = 3;
-const changes = 20;
+const secondsOfConnecting = sized(3, 1);
+const changes = sized(20, 2);
+const serviceCounts = sized([100, 1000, 5000], [10]);
 const logger = pino({ level: 'silent' });
 const topology = { nodeName: 'node0', zone: '', nodeIps: [nodeIp] };
 
@@ -56,14 +60,23 @@ const backends: [string, () => RuleBackend][] = [
   ['iptables-nft', () => new IptablesBackend({ ...options, variant: 'nft' })],
 ];
 const direct = await lab.pods[0]!.rate(Lab.podIp(1), 8080, secondsOfConnecting);
-console.log(`connections without a Service: ${Math.round(direct.perSecond)}/s, median ${direct.median.toFixed(2)} ms`);
-console.log(
-  ['backend', 'Services', 'write all (ms)', 'change one (ms)', 'connections/s', 'median (ms)', 'p99 (ms)', 'failed']
-    .map((heading) => heading.padStart(16))
-    .join(''),
-);
+printHeader([
+  'backend',
+  'Services',
+  'write all, ms',
+  'change one, ms',
+  'connections per second',
+  'connection p99, ms',
+  'failed',
+]);
+const connectionCells = ({ perSecond, high, failed }: typeof direct): string[] => [
+  figure(perSecond),
+  high === undefined ? '' : figure(high),
+  String(failed),
+];
+printRow(['directly to a pod', '', '', '', ...connectionCells(direct)]);
 for (const [name, create] of backends) {
-  for (const count of [100, 1000, 10_000]) {
+  for (const count of serviceCounts) {
     const backend = create();
     const rules = { ports: services(count) };
     const all = await milliseconds(() => backend.sync(rules));
@@ -72,17 +85,7 @@ for (const [name, create] of backends) {
       ones.push(await milliseconds(() => backend.sync(changed(rules, round))));
     const lastIp = [...rules.ports.values()].at(-1)!.clusterIp;
     const rate = await lab.pods[0]!.rate(lastIp, 80, secondsOfConnecting);
-    const row = [
-      name,
-      count,
-      all.toFixed(1),
-      median(ones).toFixed(1),
-      Math.round(rate.perSecond),
-      rate.median?.toFixed(2),
-      rate.high?.toFixed(2),
-      rate.failed,
-    ];
-    console.log(row.map((cell) => String(cell).padStart(16)).join(''));
+    printRow([name, figure(count), figure(all), figure(median(ones)), ...connectionCells(rate)]);
     await backend.cleanup();
   }
 }

@@ -2,8 +2,9 @@
  * Pods bound per second on hollow nodes. `plain`, `spread` and `affinity` go through the in-memory API client: what the
  * scheduler itself costs. `api` goes through the API server in the process, over a store in memory.
  *
- *     node --import=tsx test/bench/scheduler.ts [nodes] [pods] [plain|spread|affinity|api]
+ *     npm run bench -- scheduler [--cluster-size 1000] [--pods 10000] [--kind plain|spread|affinity|api]
  */
+import { parseArgs } from 'node:util';
 import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import type { Node, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
@@ -18,6 +19,8 @@ import { createSharedInformers } from '../../daemon/client/shared-informers.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { startScheduler } from '../../daemon/scheduler/scheduler.ts';
+import { figure, printHeader, printRow } from './common/markdown.ts';
+import { sized } from './common/size.ts';
 
 type Kind = 'plain' | 'spread' | 'affinity';
 
@@ -88,7 +91,8 @@ async function measureThroughApi(nodeCount: number, podCount: number): Promise<v
   await admin.create(namespaces, { metadata: { name: 'bench' }, spec: {} });
   await admin.create(serviceaccounts, { metadata: { name: 'default', namespace: 'bench' } });
   for (let i = 0; i < nodeCount; i++) {
-    await admin.create(nodes, hollowNode(i));
+    // Admission taints a new node as not ready, and no node controller runs here to lift that.
+    await admin.update(nodes, { ...(await admin.create(nodes, hollowNode(i))), spec: {} });
   }
   for (let i = 0; i < podCount; i++) {
     await admin.create(pods, pendingPod(i, 'plain'));
@@ -114,13 +118,19 @@ async function measureThroughApi(nodeCount: number, podCount: number): Promise<v
 
 function report(kind: string, nodeCount: number, podCount: number, before: number, after = performance.now()): void {
   const seconds = (after - before) / 1000;
-  const rate = Math.round(podCount / seconds);
-  process.stdout.write(
-    `${kind.padEnd(8)} ${nodeCount} nodes, ${podCount} pods: ${seconds.toFixed(2)} s, ${rate} pods/s\n`,
-  );
+  printRow([kind, figure(nodeCount), figure(podCount), figure(seconds), figure(podCount / seconds)]);
 }
 
-const [nodeCount = '1000', podCount = '10000', only] = process.argv.slice(2);
+// Not strict: the options of other benchmarks in the same run come here too.
+const { values } = parseArgs({
+  strict: false,
+  options: { 'cluster-size': { type: 'string' }, pods: { type: 'string' }, kind: { type: 'string' } },
+});
+const { 'cluster-size': nodeCount = sized(1000, 10), pods: podCount = sized(10_000, 50), kind: only } = values;
+setTimeout(() => {
+  throw new Error('not all pods were bound within five minutes');
+}, 300_000).unref();
+printHeader(['kind', 'nodes', 'pods', 'seconds', 'pods bound per second']);
 for (const kind of ['plain', 'spread', 'affinity'] as const) {
   if (only === undefined || only === kind) {
     await measure(Number(nodeCount), Number(podCount), kind);

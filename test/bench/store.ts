@@ -1,15 +1,18 @@
 // The embedded store against Debian's etcd, in the same run, under the same load: `npm run bench -- store [--only put,fanout]
 // [--nodes 1,3] [--clients 64] [--profile directory]`.
+
 import { parseArgs } from 'node:util';
 import { GrpcSession } from '../../daemon/transport/grpc/client.ts';
 import { LeaseGrantRequest, WatchRequest } from '../../proto/generated/etcd/messages.ts';
+import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
+import { residentMebibytes, versionOf } from './common/processes.ts';
+import { sized } from './common/size.ts';
 import {
   type Cluster,
   cleanUp,
   kill,
   leaderOf,
   processorTime,
-  residentMebibytes,
   startBalsa,
   startEtcd,
   statusOf,
@@ -18,10 +21,16 @@ import { GrpcLoad } from './store/load.ts';
 import { createOf, putOf, putPath, putsOf, rangeOf, rangePath, txnPath } from './store/requests.ts';
 
 const connections = 8;
-const duration = Number(process.env['BENCH_MS'] ?? 4000);
-/** A server that has just started compiles what it runs first: that is not what is measured. So it is used for a while, and then each way. */
-const firstWarmUp = 4 * duration;
-const warmUp = duration;
+const duration = sized(1500, 100);
+/** Untimed puts after a start, while Node compiles the hot code. */
+const startWarmUp = sized(8000, 100);
+/** Timed rounds of each call, after one untimed round. */
+const rounds = sized(3, 1);
+const keyCount = sized(20_000, 1000);
+const memoryKeys = sized(1_000_000, 10_000);
+const catchUpMebibytes = sized(1024, 8);
+const manyWatchers = sized(10_000, 200);
+const elections = sized(5, 1);
 
 const { values: options } = parseArgs({
   options: {
@@ -44,11 +53,11 @@ interface Line {
   /** What `--only` knows it by. */
   readonly id: string;
   readonly name: string;
-  /** Whether a small figure is a good one; the ratio is above 1 where Balsa is ahead, either way. */
-  readonly less?: boolean;
   readonly sizes: readonly number[];
   /** On a cluster of its own, which it may break. */
   readonly alone?: boolean;
+  /** Measured in rounds: see `measureInRounds`. */
+  readonly inRounds?: boolean;
   measure(cluster: Cluster): Promise<Figure>;
 }
 
@@ -57,7 +66,6 @@ function calls(id: string, name: string, path: string, request: (index: number) 
   const measure = async (cluster: Cluster): Promise<Figure> => {
     const { address } = await leaderOf(cluster.members);
     const load = new GrpcLoad(address, connections);
-    await load.count(clients, warmUp, path, request);
     const before = processorTime(cluster);
     const started = performance.now();
     const count = await load.count(clients, duration, path, request);
@@ -66,7 +74,7 @@ function calls(id: string, name: string, path: string, request: (index: number) 
     load.close();
     return { value: count / seconds, processor };
   };
-  return { id, name, sizes: [1, 3], measure };
+  return { id, name, sizes: [1, 3], inRounds: true, measure };
 }
 
 /** How many events a `WatchResponse` has: its fields of number 11. */
@@ -143,9 +151,9 @@ async function fanOut(cluster: Cluster, watchers: number): Promise<Figure> {
       allArrived = resolve;
       write();
     });
-  await writeFor(warmUp);
-  const [before, eventsBefore, started] = [processorTime(cluster), events, performance.now()];
   await writeFor(duration);
+  const [before, eventsBefore, started] = [processorTime(cluster), events, performance.now()];
+  await writeFor(2 * duration);
   const count = events - eventsBefore;
   const value = (count / (performance.now() - started)) * 1000;
   const processor = (processorTime(cluster) - before) / count;
@@ -155,17 +163,17 @@ async function fanOut(cluster: Cluster, watchers: number): Promise<Figure> {
   return { value, processor };
 }
 
-/** Resident MiB that a million keys of 100 bytes add to a member. */
+/** Resident MiB that `memoryKeys` keys of 100 bytes add to a member. */
 async function memoryOfKeys(cluster: Cluster): Promise<Figure> {
   const member = await leaderOf(cluster.members);
   const load = new GrpcLoad(member.address, connections);
-  const before = residentMebibytes(member);
+  const before = residentMebibytes(member.process.pid!);
   const perTxn = 100;
   let next = 0;
   const value = Buffer.alloc(100, 'v');
   const fill = async () => {
     const connection = load.connection();
-    while (next < 1_000_000) {
+    while (next < memoryKeys) {
       const first = next;
       next += perTxn;
       const keys = Array.from({ length: perTxn }, (_, key) => `/registry/pods/default/pod-${first + key}`);
@@ -174,14 +182,14 @@ async function memoryOfKeys(cluster: Cluster): Promise<Figure> {
   };
   await Promise.all(Array.from({ length: 16 }, fill));
   load.close();
-  return { value: residentMebibytes(member) - before };
+  return { value: residentMebibytes(member.process.pid!) - before };
 }
 
-/** Milliseconds from `kill -9` of the leader until another member leads: the median of five. */
+/** Milliseconds from `kill -9` of the leader until another member leads: the median of `elections`. */
 async function election(cluster: Cluster, start: () => Promise<Cluster>): Promise<Figure> {
   const times: number[] = [];
   let current = cluster;
-  for (let round = 0; round < 5; round++) {
+  for (let round = 0; round < elections; round++) {
     if (round > 0) current = await start();
     const leader = await leaderOf(current.members);
     // Everybody has heard of the leader, and nothing is left to be done.
@@ -192,10 +200,10 @@ async function election(cluster: Cluster, start: () => Promise<Cluster>): Promis
     times.push(performance.now() - started);
     await Promise.all(current.members.map((member) => kill(member, 'SIGKILL')));
   }
-  return { value: times.sort((a, b) => a - b)[2]! };
+  return { value: times.sort((a, b) => a - b)[elections >> 1]! };
 }
 
-/** Seconds from the start of a new, empty member until it has 1 GiB of state. */
+/** Seconds from the start of a new, empty member until it has `catchUpMebibytes` of state. */
 async function catchUp(cluster: Cluster): Promise<Figure> {
   const leader = await leaderOf(cluster.members);
   const size = 64 * 1024;
@@ -203,7 +211,7 @@ async function catchUp(cluster: Cluster): Promise<Figure> {
   const fill = async () => {
     // Messages this large need a client that heeds the server's window.
     const session = new GrpcSession({ url: `http://${leader.address}`, tls: undefined, headers: {} });
-    while (next < 2 ** 30 / size) {
+    while (next < (catchUpMebibytes * 2 ** 20) / size) {
       const first = next;
       next += 8;
       const keys = Array.from({ length: 8 }, (_, key) => `/bulk/${first + key}`);
@@ -226,28 +234,42 @@ const grant = LeaseGrantRequest.encode({ TTL: 600n, ID: 0n }).finish();
 const thousand = rangeOf('/bench/', { rangeEnd: Buffer.from('/bench0'), limit: 1000n });
 const run = process.hrtime.bigint();
 const lines: readonly Line[] = [
-  calls('put', 'put /s', putPath, (index) => putOf(`/bench/${index % 20_000}`)),
-  calls('get', 'linearizable get /s', rangePath, (index) => rangeOf(`/bench/${index % 1000}`)),
-  calls('serializable', 'serializable get /s', rangePath, (index) =>
+  calls('put', 'puts per second', putPath, (index) => putOf(`/bench/${index % keyCount}`)),
+  calls('get', 'linearizable gets per second', rangePath, (index) => rangeOf(`/bench/${index % 1000}`)),
+  calls('serializable', 'serializable gets per second', rangePath, (index) =>
     rangeOf(`/bench/${index % 1000}`, { serializable: true }),
   ),
-  calls('txn', 'create in a txn /s', txnPath, (index) => createOf(`/created/${run}/${performance.now()}/${index}`)),
-  calls('lease', 'lease grant /s', '/etcdserverpb.Lease/LeaseGrant', () => grant),
-  calls('range', 'range of 1,000 /s', rangePath, () => thousand),
+  calls('txn', 'creating transactions per second', txnPath, (index) =>
+    createOf(`/created/${run}/${performance.now()}/${index}`),
+  ),
+  calls('lease', 'lease grants per second', '/etcdserverpb.Lease/LeaseGrant', () => grant),
+  calls('range', 'ranges of 1,000 keys per second', rangePath, () => thousand),
   {
     id: 'fanout',
-    name: 'events /s to 100 watchers',
+    name: 'events per second to 100 watchers',
     sizes: [1, 3],
     measure: (cluster) => fanOut(cluster, 100),
   },
   {
     id: 'fanout10000',
-    name: 'events /s to 10,000 watchers',
+    name: `events per second to ${figure(manyWatchers)} watchers`,
     sizes: [1, 3],
-    measure: (cluster) => fanOut(cluster, 10_000),
+    measure: (cluster) => fanOut(cluster, manyWatchers),
   },
-  { id: 'memory', name: 'MiB for a million keys', less: true, sizes: [1], alone: true, measure: memoryOfKeys },
-  { id: 'catchup', name: 'seconds to catch up 1 GiB', less: true, sizes: [1], alone: true, measure: catchUp },
+  {
+    id: 'memory',
+    name: `resident MiB for ${figure(memoryKeys)} keys of 100 bytes`,
+    sizes: [1],
+    alone: true,
+    measure: memoryOfKeys,
+  },
+  {
+    id: 'catchup',
+    name: `seconds until a new member has ${catchUpMebibytes} MiB`,
+    sizes: [1],
+    alone: true,
+    measure: catchUp,
+  },
 ];
 
 const electionId = 'elect';
@@ -270,26 +292,42 @@ async function stop(cluster: Cluster): Promise<void> {
   );
 }
 
+/**
+ * Returns the median round of each line. The rounds go through all lines in turn, so a few seconds in which other work takes the
+ * machine spoil one round of several lines, and no line's median.
+ */
+async function measureInRounds(cluster: Cluster, due: readonly Line[]): Promise<Map<string, Figure>> {
+  const samples = new Map(due.map((line): [Line, Figure[]] => [line, []]));
+  for (const line of due) await line.measure(cluster);
+  for (let round = 0; round < rounds; round++)
+    for (const [line, taken] of samples) taken.push(await line.measure(cluster));
+  const medians = new Map<string, Figure>();
+  for (const [{ name }, taken] of samples) {
+    taken.sort((a, b) => a.value - b.value);
+    if (taken.at(-1)!.value > 2 * taken[0]!.value)
+      console.error(`bench: unsteady rounds, ${name}: ${taken.map(({ value }) => figure(value)).join('; ')}`);
+    medians.set(name, taken[rounds >> 1]!);
+  }
+  return medians;
+}
+
 async function measure(start: Start, size: number): Promise<Map<string, Figure>> {
   const figures = new Map<string, Figure>();
   const due = lines.filter((line) => line.sizes.includes(size) && isWanted(line.id));
   const together = due.filter((line) => !line.alone);
   if (together.length > 0) {
     const cluster = await start(size);
-    // The range and the gets find what the puts have written.
-    if (!isWanted('put')) {
-      const load = new GrpcLoad((await leaderOf(cluster.members)).address, 1);
-      // A transaction has to fit one frame of HTTP/2.
-      for (let first = 0; first < 20_000; first += 50) {
-        const keys = Array.from({ length: 50 }, (_, key) => `/bench/${first + key}`);
-        await load.call(load.connection(), txnPath, putsOf(keys, Buffer.alloc(256, 'v')));
-      }
-      load.close();
-    }
     const load = new GrpcLoad((await leaderOf(cluster.members)).address, connections);
-    await load.count(clients, firstWarmUp, putPath, (index) => putOf(`/bench/${index % 20_000}`));
+    // Both stores start with the same keys. A transaction has to fit one HTTP/2 frame.
+    for (let first = 0; first < keyCount; first += 50) {
+      const keys = Array.from({ length: 50 }, (_, key) => `/bench/${first + key}`);
+      await load.call(load.connection(), txnPath, putsOf(keys, Buffer.alloc(256, 'v')));
+    }
+    await load.count(clients, startWarmUp, putPath, (index) => putOf(`/bench/${index % keyCount}`));
     load.close();
-    for (const line of together) figures.set(line.name, await line.measure(cluster));
+    const inRounds = together.filter((line) => line.inRounds);
+    for (const [name, median] of await measureInRounds(cluster, inRounds)) figures.set(name, median);
+    for (const line of together) if (!line.inRounds) figures.set(line.name, await line.measure(cluster));
     await stop(cluster);
   }
   for (const line of due.filter((each) => each.alone)) {
@@ -298,31 +336,25 @@ async function measure(start: Start, size: number): Promise<Map<string, Figure>>
     await stop(cluster);
   }
   if (size === 3 && isWanted(electionId)) {
-    figures.set('ms to elect after kill -9', await election(await start(3), () => start(3)));
+    figures.set('ms to elect a leader after `kill -9`', await election(await start(3), () => start(3)));
   }
   return figures;
 }
 
-const isLess = (name: string) => !name.endsWith('/s') && !name.includes('/s to');
-const number = (value: number) => value.toFixed(value < 100 ? 1 : 0).padStart(10);
+printNote(`etcd ${versionOf('etcd')}; ${clients} clients over ${connections} connections.`);
 
 try {
   for (const size of options.nodes.split(',').map(Number)) {
     const [balsa, etcd] = [await measure(systems[0]!, size), await measure(systems[1]!, size)];
     if (balsa.size === 0) continue;
-    console.log(`\n${size} member${size === 1 ? '' : 's'}, ${clients} clients over ${connections} connections`);
-    console.log(
-      `${''.padEnd(30)}${['balsa', 'etcd 3.4', 'ratio', 'balsa us', 'etcd us', 'ratio'].map((each) => each.padStart(10)).join('')}`,
-    );
+    const members = size === 1 ? '1 member' : `${size} members`;
+    printHeader([members, 'Balsa', 'etcd', 'ratio', 'Balsa, CPU µs', 'etcd, CPU µs']);
     for (const [name, ours] of balsa) {
       const theirs = etcd.get(name)!;
-      const ratio = isLess(name) ? theirs.value / ours.value : ours.value / theirs.value;
-      const cells = [number(ours.value), number(theirs.value), ratio.toFixed(2).padStart(10)];
-      if (ours.processor !== undefined && theirs.processor !== undefined) {
-        const saved = (theirs.processor / ours.processor).toFixed(2).padStart(10);
-        cells.push(number(ours.processor), number(theirs.processor), saved);
-      }
-      console.log(name.padEnd(30) + cells.join(''));
+      // Above 1 where Balsa is ahead: rates should be high, times and memory low.
+      const lead = name.includes('per second') ? ratio(ours.value, theirs.value) : ratio(theirs.value, ours.value);
+      const cpu = [ours, theirs].map(({ processor }) => (processor === undefined ? '' : figure(processor)));
+      printRow([name, figure(ours.value), figure(theirs.value), lead, ...cpu]);
     }
   }
 } finally {

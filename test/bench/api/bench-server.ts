@@ -11,6 +11,8 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
 import { MemoryStore } from '../../../daemon/store/testing/memory-store.ts';
+import { printHeader, printRow } from '../common/markdown.ts';
+import { sized } from '../common/size.ts';
 import type { LoadResult, LoadTask } from './load.ts';
 
 /** What a row of a bench varies; the address and the certificates are the server's. */
@@ -46,7 +48,7 @@ export interface BenchServer {
 }
 
 export async function startBenchServer(): Promise<BenchServer> {
-  const seconds = Number(process.env['BALSA_BENCH_SECONDS'] ?? 4);
+  const seconds = Number(process.env['BALSA_BENCH_SECONDS'] ?? sized(4, 0.2));
   const directory = mkdtempSync(join(tmpdir(), 'balsa-bench-'));
   const embedded =
     process.env['BALSA_BENCH_STORE'] === 'memory'
@@ -141,13 +143,12 @@ const columns = [
   'cpu us',
   'stall ms',
   'errors',
-
-  'original',
+  'kube-apiserver',
   'ratio',
 ];
 
 export function printHead(first: string): void {
-  console.log(first.padEnd(44) + columns.map((column) => column.padStart(10)).join(''));
+  printHeader([first, ...columns]);
 }
 
 /** Milliseconds between two looks at how late the API's thread is. */
@@ -169,7 +170,7 @@ export class Rows {
 
   /**
    * `count`: what the rate and the processor time are for, when that is not requests. `half`: measured with the same at half
-   * the rate, for the latency that clients have of a server with something to spare. `original`: the rate of kube-apiserver.
+   * the rate, for the latency that clients have of a server with something to spare. `upstream`: the rate of kube-apiserver.
    */
   async print(
     name: string,
@@ -179,9 +180,9 @@ export class Rows {
       count = result.count,
       seconds = result.seconds,
       half,
-      original,
+      upstream,
     }: {
-      readonly original?: number | undefined;
+      readonly upstream?: number | undefined;
       readonly count?: number;
       readonly seconds?: number;
       readonly half?: () => Promise<LoadResult & Disturbances>;
@@ -202,10 +203,10 @@ export class Rows {
       stall.toFixed(0),
       String(result.errors + (atHalf?.errors ?? 0)),
 
-      ...(original === undefined
-        ? []
-        : [Math.round(original).toLocaleString('en'), (count / seconds / original).toFixed(1)]),
+      ...(upstream === undefined
+        ? ['', '']
+        : [Math.round(upstream).toLocaleString('en'), (count / seconds / upstream).toFixed(1)]),
     ];
-    console.log(name.padEnd(44) + cells.map((cell) => cell.padStart(10)).join(''));
+    printRow([name, ...cells]);
   }
 }

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { printNote } from '../common/markdown.ts';
 import type { BenchServer } from './bench-server.ts';
 
 /** In a thread of its own: V8 would compile Node's code for two servers at once, and worse for both. */
@@ -17,5 +18,5 @@ export async function printFloor(bench: BenchServer): Promise<void> {
   const { count, seconds } = await bench.run({ protocol: 'http/1.1', method: 'GET', path: '/', port });
   await worker.terminate();
   const rate = Math.round(count / seconds).toLocaleString('en');
-  console.log(`Node's HTTPS server with nothing behind it: ${rate} per s (about 22,000 where the goals were set)`);
+  printNote(`Node's HTTPS server with nothing behind it: ${rate} per s.`);
 }

@@ -3,6 +3,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { Http2Connection } from '../../../daemon/transport/http2/connection.ts';
 import { encodeHeaders } from '../../../daemon/transport/http2/hpack.ts';
 import { ignoring } from '../../../daemon/transport/http2/stream.ts';
+import { sized } from '../common/size.ts';
 
 /**
  * The load generator of the API bench, in a process of its own: it takes a task from its parent, keeps so many requests
@@ -49,9 +50,9 @@ export interface LoadResult {
  * Milliseconds of load before anything counts. A server runs for months, but its code is compiled in its first thousands of requests of
  * a kind: for some seconds it then manages two thirds of what it does later.
  */
-const warmUp = 5000;
+const warmUp = sized(5000, 0);
 /** The same before a load of a set rate: the server knows these requests by then, only this process is new. */
-const pacedWarmUp = 1000;
+const pacedWarmUp = sized(1000, 0);
 
 let next = 0;
 /** Answers count from this time on. */

@@ -12,6 +12,7 @@ import {
   StatusRequest,
   StatusResponse,
 } from '../../../proto/generated/etcd/messages.ts';
+import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { GrpcLoad } from './load.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -88,7 +89,7 @@ export async function startBalsa(size: number, profileTo?: string): Promise<Clus
   const profiling = profileTo === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileTo}`];
   const start = (port: number, ...more: string[]): Member => ({
     address: `127.0.0.1:${port}`,
-    process: run(process.execPath, [...profiling, file, newDirectory(), String(port), ...more]),
+    process: run(process.execPath, [...nodeOptions, ...profiling, file, newDirectory(), String(port), ...more]),
   });
   const ports = await freePorts(size * 2);
   const peers = ports.slice(size);
@@ -172,11 +173,6 @@ export function processorTime(cluster: Cluster): number {
   }
   // A tick is a hundredth of a second.
   return ticks * 10_000;
-}
-
-export function residentMebibytes({ process: child }: Member): number {
-  const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
-  return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024;
 }
 
 export async function kill(member: Member, signal: NodeJS.Signals): Promise<void> {

@@ -1,0 +1,98 @@
+// The API as a user's program sees it: client-go with a service account token, against a whole control plane of Balsa and of Kubernetes.
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { programPath } from '../differential/programs.ts';
+import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { apiUrl, ControlPlane, nodeAddress, startBalsa, startKubernetes } from './api-client/control-planes.ts';
+import { buildGoClient, type ClientResult } from './api-client/go-client.ts';
+import { apiserverEtcd } from './common/apiserver-etcd.ts';
+import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
+import { versionOf } from './common/processes.ts';
+import { sized } from './common/size.ts';
+
+// Downloads come first: the private network has no way out.
+const client = buildGoClient();
+const peer = `Kubernetes ${versionOf(programPath('kube-apiserver'))} on etcd ${versionOf(apiserverEtcd())}`;
+enterPrivateNetwork(import.meta.url);
+execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
+
+const namespace = 'bench';
+const objects = sized(1000, 20);
+const workers = 32;
+const warmUpMs = sized(2000, 100);
+const durationMs = sized(3000, 500);
+const settleMs = sized(3000, 0);
+const encodings = { protobuf: 'application/vnd.kubernetes.protobuf', JSON: 'application/json' } as const;
+
+interface Measured {
+  /** By the row's title. */
+  readonly requests: ReadonlyMap<string, ClientResult>;
+  readonly idleMiB: number;
+  readonly loadedMiB: number;
+}
+
+/** Creates a service account that may use the ConfigMaps of one namespace, and returns the client's flags for it. */
+async function createAccount(plane: ControlPlane): Promise<Record<string, string>> {
+  await plane.waitFor('get --raw /readyz');
+  await plane.kubectl(`create namespace ${namespace}`);
+  // Controllers create these two, which shows that they are running.
+  await plane.waitFor(`-n ${namespace} get serviceaccount/default configmap/kube-root-ca.crt`);
+  await plane.kubectl(`-n ${namespace} create role client --verb=get,list,create,patch --resource=configmaps`);
+  await plane.kubectl(`-n ${namespace} create rolebinding client --role=client --serviceaccount=${namespace}:default`);
+  await plane.waitFor(`-n ${namespace} auth can-i create configmaps --as=system:serviceaccount:${namespace}:default`);
+  const ca = await plane.kubectl('config view --raw --flatten -o jsonpath={..certificate-authority-data}');
+  return {
+    server: apiUrl,
+    namespace,
+    'ca-file': plane.file('client-ca.crt', Buffer.from(ca, 'base64')),
+    'token-file': plane.file('client-token', await plane.kubectl(`-n ${namespace} create token default`)),
+  };
+}
+
+async function measure(start: (plane: ControlPlane) => Promise<void>): Promise<Measured> {
+  const plane = new ControlPlane(mkdtempSync(join(tmpdir(), 'balsa-bench-')));
+  try {
+    await start(plane);
+    const flags = { ...(await createAccount(plane)), objects, workers };
+    await delay(settleMs);
+    const idleMiB = plane.residentMebibytes();
+    await client.run({ ...flags, verb: 'fill' });
+
+    const requests = new Map<string, ClientResult>();
+    const times = { 'warm-up': `${warmUpMs}ms`, duration: `${durationMs}ms` };
+    const run = async (verb: string): Promise<void> => {
+      for (const [name, type] of Object.entries(encodings))
+        requests.set(`${verb}, ${name}`, await client.run({ ...flags, ...times, verb, 'content-type': type }));
+    };
+    for (const verb of ['get', 'list', 'patch']) await run(verb);
+    // Up to here both sides hold the same objects; the faster one creates more.
+    const loadedMiB = plane.residentMebibytes();
+    await run('create');
+    return { requests, idleMiB, loadedMiB };
+  } catch (error) {
+    console.error(plane.logs());
+    throw error;
+  } finally {
+    await plane.stop();
+    rmSync(plane.directory, { recursive: true });
+  }
+}
+
+const balsa = await measure(startBalsa);
+const kubernetes = await measure(startKubernetes);
+
+printNote(
+  `${peer}; client-go ${client.version}; ${workers} requests in flight; ${figure(objects)} ConfigMaps of 1 KiB in each list.`,
+);
+printHeader(['request', 'Balsa, per second', 'Kubernetes, per second', 'ratio', 'Balsa, p99 ms', 'Kubernetes, p99 ms']);
+for (const [title, ours] of balsa.requests) {
+  const theirs = kubernetes.requests.get(title)!;
+  const rates = [figure(ours.perSecond), figure(theirs.perSecond), ratio(ours.perSecond, theirs.perSecond)];
+  printRow([title, ...rates, figure(ours.p99Ms), figure(theirs.p99Ms)]);
+}
+printHeader(['resident memory of the control plane', 'Balsa, MiB', 'Kubernetes, MiB']);
+printRow(['idle', figure(balsa.idleMiB), figure(kubernetes.idleMiB)]);
+printRow(['after the gets, lists and patches', figure(balsa.loadedMiB), figure(kubernetes.loadedMiB)]);

@@ -1,0 +1,121 @@
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import {
+  clientCertificate,
+  newAuthority,
+  newKey,
+  servingCertificate,
+} from '../../../daemon/api/testing/certificates.ts';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { programPath } from '../../differential/programs.ts';
+import { builtPrograms } from '../../integration/cluster/test-node.ts';
+import { apiserverEtcd } from '../common/apiserver-etcd.ts';
+import { residentMebibytes, type ServerProcess, startServer } from '../common/processes.ts';
+
+/** Both control planes refuse to advertise 127.0.0.1, so the benchmark puts this address on its loopback interface. */
+export const nodeAddress = '192.0.2.1';
+export const apiUrl = 'https://127.0.0.1:6443';
+
+/** The processes of one control plane, with their files in `directory`. */
+export class ControlPlane {
+  readonly directory: string;
+  /** The administrator's. */
+  readonly kubeconfig: string;
+  readonly #processes: ServerProcess[] = [];
+
+  constructor(directory: string) {
+    this.directory = directory;
+    this.kubeconfig = join(directory, 'admin.kubeconfig');
+  }
+
+  /** Writes a file and returns its path. */
+  file(name: string, content: string | Buffer): string {
+    writeFileSync(join(this.directory, name), content, { mode: 0o600 });
+    return join(this.directory, name);
+  }
+
+  async start(program: string, args: readonly string[]): Promise<void> {
+    this.#processes.push(await startServer(program, args, this.directory));
+  }
+
+  /** Runs kubectl as the administrator. `command` is split at spaces. */
+  async kubectl(command: string): Promise<string> {
+    const args = [`--kubeconfig=${this.kubeconfig}`, `--cache-dir=${this.directory}/kubectl`, ...command.split(' ')];
+    return (await promisify(execFile)(programPath('kubectl'), args)).stdout;
+  }
+
+  /** Repeats a kubectl command until it succeeds. */
+  async waitFor(command: string): Promise<void> {
+    await eventually(`kubectl ${command}`, () => this.kubectl(command), 180_000);
+  }
+
+  /** Throws if one of the processes has ended. */
+  residentMebibytes(): number {
+    return this.#processes.reduce((sum, { pid }) => sum + residentMebibytes(pid), 0);
+  }
+
+  logs(): string {
+    return this.#processes.map((server) => server.tail()).join('\n');
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#processes.map((server) => server.stop()));
+  }
+}
+
+/** The built balsad as a server without the agent role: store, API, scheduler and controllers. */
+export async function startBalsa(plane: ControlPlane): Promise<void> {
+  const [node = '', ...args] = builtPrograms.balsad;
+  await plane.start(node, [
+    ...args,
+    '--role=server',
+    '--node-name=bench',
+    `--node-ip=${nodeAddress}`,
+    `--data-dir=${plane.directory}`,
+    `--run-dir=${plane.directory}/run`,
+  ]);
+}
+
+/** etcd, kube-apiserver, kube-controller-manager and kube-scheduler, with their default feature gates and limits. */
+export async function startKubernetes(plane: ControlPlane): Promise<void> {
+  const ca = newAuthority('bench-ca');
+  const serving = servingCertificate(ca, 'IP:127.0.0.1');
+  const admin = clientCertificate(ca, 'admin', ['system:masters']);
+  const caFile = plane.file('ca.crt', ca.cert);
+  const accountKey = plane.file('service-account.key', newKey());
+  const user = { 'client-certificate-data': btoa(admin.cert), 'client-key-data': btoa(admin.key) };
+  const kubeconfig = {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name: 'bench', cluster: { server: apiUrl, 'certificate-authority-data': btoa(ca.cert) } }],
+    users: [{ name: 'admin', user }],
+    contexts: [{ name: 'bench', context: { cluster: 'bench', user: 'admin' } }],
+    'current-context': 'bench',
+  };
+  writeFileSync(plane.kubeconfig, JSON.stringify(kubeconfig));
+
+  await plane.start(apiserverEtcd(), [`--data-dir=${plane.directory}/etcd`]);
+  await plane.start(programPath('kube-apiserver'), [
+    '--etcd-servers=http://127.0.0.1:2379',
+    `--advertise-address=${nodeAddress}`,
+    `--tls-cert-file=${plane.file('serving.crt', serving.cert)}`,
+    `--tls-private-key-file=${plane.file('serving.key', serving.key)}`,
+    `--client-ca-file=${caFile}`,
+    `--service-account-key-file=${accountKey}`,
+    `--service-account-signing-key-file=${accountKey}`,
+    '--service-account-issuer=https://kubernetes.default.svc.cluster.local',
+    '--service-cluster-ip-range=10.96.0.0/12',
+    '--authorization-mode=Node,RBAC',
+  ]);
+  await plane.waitFor('get --raw /readyz');
+  const component = [`--kubeconfig=${plane.kubeconfig}`, '--secure-port=0', '--leader-elect=false'];
+  await plane.start(programPath('kube-scheduler'), component);
+  await plane.start(programPath('kube-controller-manager'), [
+    ...component,
+    `--root-ca-file=${caFile}`,
+    `--service-account-private-key-file=${accountKey}`,
+    `--flex-volume-plugin-dir=${plane.directory}/flex`,
+  ]);
+}

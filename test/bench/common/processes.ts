@@ -1,0 +1,41 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+
+export function residentMebibytes(pid: number): number {
+  const kibibytes = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+  if (kibibytes === undefined) throw new Error(`process ${pid} has ended`);
+  return Number(kibibytes) / 1024;
+}
+
+/** Returns the first version number that `program --version` prints. */
+export function versionOf(program: string): string {
+  return /\d+\.\d+\.\d+/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'unknown';
+}
+
+export interface ServerProcess {
+  readonly pid: number;
+  /** The end of its log. */
+  tail(): string;
+  stop(): Promise<void>;
+}
+
+/** Runs a server until it is stopped or this process ends, with its log in `directory`. */
+export async function startServer(program: string, args: readonly string[], directory: string): Promise<ServerProcess> {
+  const logPath = join(directory, `${basename(program)}.log`);
+  const log = openSync(logPath, 'w');
+  const child = spawn(program, args, { stdio: ['ignore', log, log] });
+  closeSync(log);
+  await once(child, 'spawn');
+  const ended = once(child, 'exit');
+  process.once('exit', () => child.kill('SIGKILL'));
+  return {
+    pid: child.pid!,
+    tail: () => `--- ${basename(program)} ---\n${readFileSync(logPath, 'utf8').slice(-1500)}`,
+    async stop() {
+      child.kill('SIGKILL');
+      await ended;
+    },
+  };
+}
