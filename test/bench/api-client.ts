@@ -22,9 +22,12 @@ execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
 const namespace = 'bench';
 const objects = sized(1000, 20);
 const workers = 32;
+/** With more, one list would take much of the measured time, and the slower side's rate would be a matter of chance. */
+const listWorkers = 4;
 const warmUpMs = sized(2000, 100);
 const durationMs = sized(3000, 500);
-const settleMs = sized(3000, 0);
+/** For the controllers to finish starting. */
+const settleMs = sized(8000, 0);
 const encodings = { protobuf: 'application/vnd.kubernetes.protobuf', JSON: 'application/json' } as const;
 
 interface Measured {
@@ -64,8 +67,9 @@ async function measure(start: (plane: ControlPlane) => Promise<void>): Promise<M
     const requests = new Map<string, ClientResult>();
     const times = { 'warm-up': `${warmUpMs}ms`, duration: `${durationMs}ms` };
     const run = async (verb: string): Promise<void> => {
+      const load = { ...flags, ...times, verb, workers: verb === 'list' ? listWorkers : workers };
       for (const [name, type] of Object.entries(encodings))
-        requests.set(`${verb}, ${name}`, await client.run({ ...flags, ...times, verb, 'content-type': type }));
+        requests.set(`${verb}, ${name}`, await client.run({ ...load, 'content-type': type }));
     };
     for (const verb of ['get', 'list', 'patch']) await run(verb);
     // Up to here both sides hold the same objects; the faster one creates more.
@@ -85,7 +89,7 @@ const balsa = await measure(startBalsa);
 const kubernetes = await measure(startKubernetes);
 
 printNote(
-  `${peer}; client-go ${client.version}; ${workers} requests in flight; ${figure(objects)} ConfigMaps of 1 KiB in each list.`,
+  `${peer}; client-go ${client.version}; ${workers} requests in flight, or ${listWorkers} lists of ${figure(objects)} ConfigMaps; objects of 1 KiB.`,
 );
 printHeader(['request', 'Balsa, per second', 'Kubernetes, per second', 'ratio', 'Balsa, p99 ms', 'Kubernetes, p99 ms']);
 for (const [title, ours] of balsa.requests) {
