@@ -1,0 +1,62 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { parseAuditPolicy } from '../../daemon/api/audit/policy.ts';
+import { parseEncryptionConfiguration } from '../../daemon/api/encryption/configuration.ts';
+import { TestingHttp } from '../../daemon/api/testing/http.ts';
+import { startTestingServer } from '../../daemon/api/testing/server.ts';
+import { readDocuments } from '../../daemon/apimachinery/yaml-reader.ts';
+import { pages, projectFiles, root, type Snippet } from './pages.ts';
+
+const examples: Snippet[] = [
+  ...pages.flatMap(({ blocks }) =>
+    blocks.filter(({ language, text }) => /^ya?ml$/.test(language) || text.startsWith('apiVersion:')),
+  ),
+  ...projectFiles('docs/examples').map((at) => ({ at, text: readFileSync(join(root, at), 'utf8') })),
+];
+
+/** Kinds that are files for balsad rather than objects of the API, with their parsers. */
+const configurationFiles: Record<string, (text: string, at: string) => unknown> = {
+  Policy: (text, at) =>
+    parseAuditPolicy(text, at, (warning) => {
+      throw new Error(warning);
+    }),
+  EncryptionConfiguration: parseEncryptionConfiguration,
+};
+
+const server = await startTestingServer();
+const http = new TestingHttp(server);
+t.teardown(async () => {
+  await http.close();
+  await server.stop();
+});
+
+/** Why the API refuses to create an object in a dry run; undefined when it accepts it. */
+async function refusal(object: { apiVersion: string; kind: string }): Promise<string | undefined> {
+  const base = object.apiVersion === 'v1' ? '/api/v1' : `/apis/${object.apiVersion}`;
+  const resources: { name: string; kind: string; namespaced: boolean }[] = (await http.get(base)).body?.resources ?? [];
+  const resource = resources.find(({ name, kind }) => kind === object.kind && !name.includes('/'));
+  if (resource === undefined) return `${object.apiVersion} has no kind ${object.kind}`;
+  const collection = `${base}${resource.namespaced ? '/namespaces/default' : ''}/${resource.name}`;
+  const { code, body } = await http.post(`${collection}?dryRun=All&fieldValidation=Strict`, object);
+  return code === 201 ? undefined : body.message;
+}
+
+await t.test('an unknown kind and an unknown field are refused', async (t) => {
+  t.equal(await refusal({ apiVersion: 'v1', kind: 'Map' }), 'v1 has no kind Map');
+  const misspelled = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, date: {} };
+  t.match(await refusal(misspelled), /unknown field "date"/);
+});
+
+await t.test('every YAML example parses, and balsad accepts those that have a kind', async (t) => {
+  t.ok(examples.some(({ at }) => at.startsWith('docs/guide/')));
+  for (const { at, text } of examples)
+    for (const { value, repeated } of readDocuments(text, at)) {
+      t.strictSame(repeated, [], `${at}: no key is repeated`);
+      const object = value as { apiVersion: string; kind: string } | null;
+      if (object?.kind === undefined) continue;
+      const parse = configurationFiles[object.kind];
+      if (parse === undefined) t.equal(await refusal(object), undefined, `${at}: ${object.kind}`);
+      else t.doesNotThrow(() => parse(text, at), `${at}: ${object.kind}`);
+    }
+});
