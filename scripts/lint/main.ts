@@ -2,8 +2,7 @@
 import { projectRoot } from '../lib/project-files.ts';
 import { checks } from './checks.ts';
 
-// `cycles` runs only by name while daemon/store/etcd/plain.ts and gateway.ts import each other.
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks).filter((name) => name !== 'cycles');
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks);
 const unknown = names.filter((name) => !Object.hasOwn(checks, name));
 if (unknown.length > 0) {
   console.error(`unknown check ${unknown.join(', ')}; there are: ${Object.keys(checks).join(', ')}`);

@@ -16,7 +16,7 @@ import type { Caller, GrpcCall, GrpcMethod, PlainRequest, PlainResponse } from '
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { maxRequestBytes } from '../embedded/embedded-store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
-import { sendJson } from './plain.ts';
+import { sendJson } from './send-json.ts';
 
 /**
  * etcd's API in JSON, as its gRPC gateway has it (https://etcd.io/docs/v3.6/dev-guide/api_grpc_gateway/): the same messages, with bytes in

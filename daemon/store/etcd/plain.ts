@@ -1,6 +1,7 @@
-import { answerNotFound, type GrpcMethod, type PlainHandler, type PlainResponse } from '../../transport/grpc/server.ts';
+import { answerNotFound, type GrpcMethod, type PlainHandler } from '../../transport/grpc/server.ts';
 import { type EmbeddedStore, etcdVersion } from '../embedded/embedded-store.ts';
 import { serveHealth } from './health.ts';
+import { sendJson } from './send-json.ts';
 
 /** What etcd answers on its client port to requests that are no gRPC: how it is, which version, its figures, and its API in JSON. */
 export function plainHandler(store: EmbeddedStore, methods: ReadonlyMap<string, GrpcMethod>): PlainHandler {
@@ -28,9 +29,4 @@ export function plainHandler(store: EmbeddedStore, methods: ReadonlyMap<string, 
       );
     } else answerNotFound(request, response);
   };
-}
-
-export function sendJson(response: PlainResponse, status: number, body: unknown): void {
-  response.writeHead(status, { 'content-type': 'application/json' });
-  response.end(JSON.stringify(body));
 }
