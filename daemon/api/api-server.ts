@@ -4,7 +4,7 @@ import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
-import { httpsUrl } from '../lib/host-port.ts';
+import { httpsUrl, isWildcard } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Store } from '../store/store.ts';
 import type { ClientTrust } from '../transport/tls/client-trust.ts';
@@ -96,7 +96,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     logField: 'part',
   });
   await parts.start(options.signal);
-  const host = ['0.0.0.0', '::'].includes(options.listen.host) ? options.advertiseAddress : options.listen.host;
+  const host = isWildcard(options.listen.host) ? options.advertiseAddress : options.listen.host;
   const url = httpsUrl(host, parts.get('listener').address.port);
   logger.info({ url, ms: Math.round(performance.now() - startedAt) }, 'the API server is ready');
 

@@ -11,3 +11,6 @@ export const unbracketHost = (host: string): string => host.replace(/^\[|\]$/g, 
 
 /** The host of a URL; an IPv6 address without its brackets. */
 export const hostOf = (url: string): string => unbracketHost(new URL(url).hostname);
+
+/** Whether listening on `host` means on all addresses. */
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';

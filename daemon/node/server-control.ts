@@ -4,6 +4,7 @@ import type { ControlServerOptions } from '../cluster/control/control-server.ts'
 import { openControlEarly } from '../cluster/control/early-control.ts';
 import { startJoinServer } from '../cluster/join/join-server.ts';
 import type { Stoppable } from '../lib/components/component.ts';
+import { isWildcard } from '../lib/host-port.ts';
 import { version } from '../lib/version.ts';
 import { live } from '../transport/tls/live.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
@@ -31,7 +32,11 @@ export function startEarlyControl(
       clientCa: () => pki.authorities.ca.cert,
       renewals: () => pki.renewals,
     }),
-    api: { host: '127.0.0.1', port: config.apiPort, tls: clientTlsOf(pki, pki.leaves.admin) },
+    api: {
+      host: isWildcard(config.bindAddress) ? '127.0.0.1' : config.bindAddress,
+      port: config.apiPort,
+      tls: clientTlsOf(pki, pki.leaves.admin),
+    },
     store: needs.store.running,
     isRevoked: removedNodes.isRevoked,
     removal: () => node.removal,

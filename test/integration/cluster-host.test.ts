@@ -51,3 +51,9 @@ t.test('TLS versions', async (t) => {
     t.match(await get(port, '/healthz'), /^200/);
   }
 });
+
+t.test('balsactl works with a server that listens on one address only', async (t) => {
+  const node = createTestNode(t);
+  await node.start(90_000, ['--role=server', `--bind-address=${node.namespace.address}`]);
+  t.match(await node.balsactl('get', 'namespaces'), { code: 0, stdout: /kube-system/ });
+});

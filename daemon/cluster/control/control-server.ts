@@ -39,6 +39,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { hostPort } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { StoreError } from '../../store/store.ts';
@@ -307,7 +308,7 @@ export async function startControlServer(
   };
   server.addService(SecretsEncryptionService, secretsEncryption);
   const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync(`${listen.host}:${listen.port}`, serverCredentials(tls), (error, bound) =>
+    server.bindAsync(hostPort(listen.host, listen.port), serverCredentials(tls), (error, bound) =>
       error === null ? resolve(bound) : reject(error),
     ),
   );

@@ -4,6 +4,7 @@ import { WebSocket } from 'ws';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
+import { hostPort } from '../../lib/host-port.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface RestRequest {
@@ -104,7 +105,7 @@ export function createRestCallers(endpoint: RestEndpoint): { as(identity: Identi
     protocols: readonly string[],
   ): Promise<WebSocket> {
     const { host, port, tls } = endpoint;
-    const url = `wss://${host}:${port}${path}?${query}`;
+    const url = `wss://${hostPort(host, port)}${path}?${query}`;
     const socket = new WebSocket(url, [...protocols], { ...tls, headers: headersOf(identity) });
     return new Promise((resolve, reject) => {
       socket.on('unexpected-response', (_, response) => {

@@ -21,7 +21,7 @@ import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/config.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { hostOf, httpsUrl } from '../../lib/host-port.ts';
+import { hostOf, hostPort, httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
 import { skewProblem } from '../../lib/version-skew.ts';
@@ -397,7 +397,7 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
     }),
   );
   const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync(`${listen.host}:${listen.port}`, credentials, (error, bound) =>
+    server.bindAsync(hostPort(listen.host, listen.port), credentials, (error, bound) =>
       error === null ? resolve(bound) : reject(error),
     ),
   );
