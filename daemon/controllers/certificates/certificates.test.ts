@@ -83,6 +83,8 @@ t.test('requests are approved, signed or failed', async (t) => {
   const certificate = new X509Certificate(Buffer.from(dev.status!.certificate!, 'base64'));
   t.ok(certificate.verify(new X509Certificate(ca.cert).publicKey), 'signed by the authority');
   t.match(certificate.subject, /O=team\nCN=dev/);
+  const keyUsageOid = Buffer.from('0603551d0f', 'hex');
+  t.notOk(certificate.raw.includes(keyUsageOid), 'no key usage was asked for, so none limits it');
   const seconds = (Date.parse(certificate.validTo) - Date.now()) / 1000;
   t.ok(seconds > 3000 && seconds <= 3600, 'for as long as was asked');
 

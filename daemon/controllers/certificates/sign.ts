@@ -60,7 +60,8 @@ export async function signRequest(
     signingKey: signingKey as never,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(flags, true),
+      // An empty one would forbid every use.
+      ...(flags === 0 ? [] : [new x509.KeyUsagesExtension(flags, true)]),
       ...(purposes.length === 0 ? [] : [new x509.ExtendedKeyUsageExtension(purposes)]),
       await x509.AuthorityKeyIdentifierExtension.create(issuer),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names as x509.JsonGeneralName[])]),
