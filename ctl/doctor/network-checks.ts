@@ -67,7 +67,7 @@ async function checkFirewalls({ podCidrs, server, running }: Subject): Promise<J
     else judgements.push({ verdict: 'failure', found: `${found}; no rule accepts pods`, advice: restoreAdvice });
 
     const rules = [...table.chains.values()].flat().join('\n');
-    const ports = (server ? ['apiPort', 'joinPort', 'storePeerPort', 'kubeletPort'] : ['kubeletPort'])
+    const ports = (server ? ['apiPort', 'controlPort', 'joinPort', 'storePeerPort', 'kubeletPort'] : ['kubeletPort'])
       .map(defaultOf)
       .filter((port) => !new RegExp(`--dports? \\S*\\b${port}\\b`).test(rules));
     if (family !== 'ip' || !denying.includes('INPUT') || ports.length === 0) continue;
