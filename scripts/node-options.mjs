@@ -1,4 +1,4 @@
-/** What Node is told for `balsad`; the package's launcher says the same. The measurements are in docs/reference/performance.md. */
+/** What Node is told for `balsad`; the package's launcher says the same. The reasons are in docs/internals/performance.md. */
 export const nodeOptions = [
   // Threads for V8 by the number of cores: four of them on two cores leave none to the API while the heap is marked.
   '--v8-pool-size=0',
