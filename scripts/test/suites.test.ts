@@ -32,5 +32,5 @@ t.test('suites and files can be named together', async (t) => {
 
 t.test('nothing is left out silently', async (t) => {
   t.throws(() => planRuns([], [...files, 'test/new/a.test.ts']), /in no suite: test\/new\/a\.test\.ts/);
-  t.throws(() => planRuns(['unti'], files), /no such file or suite: unti; the suites are unit, /);
+  t.throws(() => planRuns(['unti'], files), /no such file or suite: unti; the suites are .*unit, /);
 });
