@@ -13,6 +13,8 @@ if (!(seconds > 0) || positionals.some((name) => !targets.includes(name))) {
 }
 for (const target of positionals.length > 0 ? positionals : targets) {
   const { passed, output } = runFuzzer(target, [`-max_total_time=${seconds}`]);
-  console.log(`${target}: ${passed ? /^Done .*/m.exec(output)?.[0] : `FAILED\n${output.slice(-3000)}`}`);
+  console.log(
+    `${target}: ${passed ? (/Done \d+ runs.*/.exec(output)?.[0] ?? 'no finding') : `FAILED\n${output.slice(-3000)}`}`,
+  );
   if (!passed) process.exitCode = 1;
 }
