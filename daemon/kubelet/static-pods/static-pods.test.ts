@@ -83,7 +83,11 @@ t.test('one bad file harms only itself', async (t) => {
 });
 
 t.test('a restart with manifests that cannot be read leaves their pods running', async (t) => {
-  const dataDir = t.testdir({ real: { 'web.yaml': manifest('app:v1') } });
+  // Not t.testdir: the path of the device plug-ins' socket would be too long.
+  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-static-'));
+  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  mkdirSync(join(dataDir, 'real'));
+  writeFileSync(join(dataDir, 'real/web.yaml'), manifest('app:v1'));
   const directory = join(dataDir, 'manifests');
   const runtime = new HollowRuntime({ images: ['app:v1'] });
   const start = (target: string) => {
