@@ -14,6 +14,11 @@
     {
       "target_name": "netlink",
       "sources": ["<!@(find native/netlink -name '*.cc' -not -name '*_test.cc' -not -name '*_fuzz.cc')"]
+    },
+    {
+      "target_name": "balsa-dns",
+      "type": "executable",
+      "sources": ["<!@(find native/dns -name '*.cc' -not -name '*_test.cc' -not -name '*_fuzz.cc')"]
     }
   ]
 }

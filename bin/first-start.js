@@ -43,7 +43,13 @@ export function requireBundles() {
  * @type {() => void}
  */
 export function requireNode() {
-  const built = ['balsad.js', 'native/store.node', 'native/netlink.node', 'images/images.json'].every(isBuilt);
+  const built = [
+    'balsad.js',
+    'native/store.node',
+    'native/netlink.node',
+    'native/balsa-dns',
+    'images/images.json',
+  ].every(isBuilt);
   // An upgrade of the distribution replaces RocksDB with one that has another name.
   const linked = () => !spawnSync('ldd', [storeAddon], { encoding: 'utf8' }).stdout?.includes('not found');
   if (built && linked()) return;

@@ -1,4 +1,4 @@
-// npm run build:native [-- store netlink] [--asan|--tsan] [--debug]: builds the C++ addons when their sources have changed.
+// npm run build:native [-- store netlink balsa-dns] [--asan|--tsan] [--debug]: builds the C++ addons and the DNS responder when their sources have changed.
 //
 // Plain builds land in build/Release. Sanitizer and debug builds land in native/build/asan/Release, native/build/tsan/Release, native/build/debug/Debug, for
 // BALSA_NATIVE_DIR to point at. Node's headers come from the running Node's own installation when it has them.
@@ -27,6 +27,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const targets = {
   store: ['native/store', 'native/watch'],
   netlink: ['native/netlink'],
+  'balsa-dns': ['native/dns'],
 };
 
 const variants = {
@@ -106,7 +107,12 @@ function run(command, args, env) {
 
 function build(target, variant, configured) {
   const stamp = join(root, variant.directory, variant.configuration, `${target}.stamp`);
-  const output = join(root, variant.directory, variant.configuration, `${target}.node`);
+  const output = join(
+    root,
+    variant.directory,
+    variant.configuration,
+    target === 'balsa-dns' ? target : `${target}.node`,
+  );
   const wanted = digest(target, variant);
   if (existsSync(output) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
   process.stderr.write(`build-native: building ${target} into ${variant.directory}\n`);

@@ -83,7 +83,7 @@ await step(
 if (process.argv.includes('--bundles')) process.exit(0);
 node('build-native.mjs');
 mkdirSync(join(root, 'dist/native'), { recursive: true });
-for (const addon of ['store.node', 'netlink.node']) {
+for (const addon of ['store.node', 'netlink.node', 'balsa-dns']) {
   const built = join(root, 'build/Release', addon);
   const copy = join(root, 'dist/native', addon);
   // A new file, renamed into place: a daemon that has the old one mapped keeps it.

@@ -106,7 +106,7 @@ function libraries(files) {
 function writeControl(stage, version, architecture) {
   const installed = filesBelow(stage).filter((name) => !name.startsWith('DEBIAN/'));
   const kibibytes = installed.reduce((sum, name) => sum + Math.ceil(statSync(join(stage, name)).size / 1024), 0);
-  const binaries = installed.filter((name) => /[./]node$/.test(name)).map((name) => join(stage, name));
+  const binaries = installed.filter((name) => /([./]node|\/balsa-dns)$/.test(name)).map((name) => join(stage, name));
   const fields = {
     Package: 'balsa',
     Version: version,

@@ -68,3 +68,17 @@ export async function buildAddons(
     }),
   );
 }
+
+/** Compiles the DNS responder into `out`, against the compiler's own libraries: the archive's are newer. Returns its path. */
+export async function buildDnsResponder({ triplet }: Architecture, scratch: string, out: string): Promise<string> {
+  const compiler = `${triplet}-g++`;
+  const flags = compilerFlags('').filter((flag) => !/^(--sysroot|-isystem)/.test(flag));
+  const objects: string[] = [];
+  for (const source of sourcesIn('native/dns')) {
+    objects.push(join(scratch, `${source.replaceAll('/', '-')}.o`));
+    await run('ccache', [compiler, ...flags, '-c', source, '-o', objects.at(-1)!]);
+  }
+  const file = join(out, 'balsa-dns');
+  await run(compiler, ['-s', '-o', file, ...objects]);
+  return file;
+}

@@ -44,7 +44,7 @@ export function addApplication(stage: string): void {
     to: string;
   }[];
   for (const { from, to } of rows)
-    if (to.startsWith(packageDirectory) && !machineCode.includes(from))
+    if (to.startsWith(packageDirectory) && !machineCode.some((built) => from.startsWith(built)))
       cpSync(join(projectRoot, from), join(stage, 'app', to.slice(packageDirectory.length)), { recursive: true });
   writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
   cpSync(join(projectRoot, 'docs'), join(stage, 'docs'), { recursive: true });

@@ -32,14 +32,15 @@ function relocateNodeBuiltins(debian: DebianFiles, libnode: string, stage: strin
   writeFileSync(libnode, bytes);
 }
 
-/** Copies Debian's programs into `stage`, and into its `lib` every library that they or `addons` need. */
+/** Copies Debian's programs into `stage`, and into its `lib` every library that they or our own machine code need. */
 export async function addPrograms(
   debian: DebianFiles,
   { triplet, loader }: Architecture,
-  addons: readonly string[],
+  { addons, executables }: { readonly addons: readonly string[]; readonly executables: readonly string[] },
   stage: string,
 ): Promise<void> {
-  const users = [...addons];
+  const users = [...addons, ...executables];
+  for (const file of executables) await useOwnLibraries(file, loader);
   for (const [directory, paths] of Object.entries(programs)) {
     for (const path of paths) {
       const target = join(stage, directory, basename(path));

@@ -1,0 +1,126 @@
+#include "dns/forwarder.h"
+
+#include <sys/epoll.h>
+#include <sys/random.h>
+
+#include <algorithm>
+
+#include "dns/address.h"
+#include "dns/stream.h"
+#include "dns/zone.h"
+
+namespace balsa::dns {
+namespace {
+
+constexpr int64_t kAttemptTimeoutMs = 2000;
+constexpr int64_t kTimeoutMs = 5000;
+/// After a failure an upstream is asked last for this long.
+constexpr int64_t kPenaltyMs = 10000;
+
+std::vector<std::string> LinesOf(std::string_view text) {
+  std::vector<std::string> lines;
+  for (size_t end; (end = text.find('\n')) != std::string_view::npos; text.remove_prefix(end + 1))
+    lines.emplace_back(text.substr(0, end));
+  return lines;
+}
+
+}  // namespace
+
+struct Forwarder::Exchange {
+  Query query;
+  std::string message;
+  std::string client;
+  Done done;
+  std::vector<std::string> upstreams;
+  int64_t deadline_ms;
+  size_t attempts = 0;
+
+  // Of the current attempt.
+  std::string upstream{};
+  Fd socket{};
+  EventLoop::Timer timer{};
+  std::string output{}, input{};
+};
+
+void Forwarder::Forward(const Query& query, std::string_view message, const std::string& client, Done done) {
+  if (!in_flight_.Take(client)) return done(std::nullopt, "");
+  const int64_t now_ms = NowMs();
+  std::erase_if(failed_at_ms_, [&](const auto& failed) { return now_ms - failed.second >= kPenaltyMs; });
+  std::vector<std::string> upstreams = LinesOf(Zone::Upstreams());
+  std::stable_partition(upstreams.begin(), upstreams.end(),
+                        [&](const auto& one) { return !failed_at_ms_.contains(one); });
+  TryNextUpstream(std::make_shared<Exchange>(
+      Exchange{query, std::string(message), client, std::move(done), std::move(upstreams), now_ms + kTimeoutMs}));
+}
+
+void Forwarder::TryNextUpstream(const Shared& exchange) {
+  const size_t count = exchange->upstreams.size();
+  if (count == 0 || exchange->attempts >= std::max<size_t>(2, count) || NowMs() >= exchange->deadline_ms)
+    return Finish(exchange, std::nullopt);
+  exchange->upstream = exchange->upstreams[exchange->attempts++ % count];
+  Ask(exchange, SOCK_DGRAM);
+}
+
+void Forwarder::Ask(const Shared& exchange, int type) {
+  CloseSocket(exchange.get());
+  const auto address = Address::Parse(exchange->upstream);
+  if (!address || getrandom(exchange->message.data(), 2, 0) != 2) return OnFailure(exchange);
+  exchange->socket = Fd(socket(address->family(), type | SOCK_NONBLOCK, 0));
+  const int fd = exchange->socket.get();
+  // A connected UDP socket takes datagrams from that address and port only, and learns of a closed port.
+  if (connect(fd, &address->any, address->size) != 0 && errno != EINPROGRESS) return OnFailure(exchange);
+  const int64_t timeout_ms = std::min(kAttemptTimeoutMs, exchange->deadline_ms - NowMs());
+  exchange->timer = loop_->After(timeout_ms, [this, exchange] { OnFailure(exchange); });
+  if (type == SOCK_STREAM) {
+    exchange->output = Frame(exchange->message);
+    exchange->input.clear();
+    return loop_->Watch(fd, EPOLLOUT, [this, exchange] { OnStream(exchange); });
+  }
+  if (send(fd, exchange->message.data(), exchange->message.size(), 0) < 0) return OnFailure(exchange);
+  loop_->Watch(fd, EPOLLIN, [this, exchange] { OnDatagram(exchange); });
+}
+
+void Forwarder::OnDatagram(const Shared& exchange) {
+  static char buffer[kMaxTcpSize];
+  const ssize_t size = recv(exchange->socket.get(), buffer, sizeof buffer, 0);
+  if (size < 0) return WouldBlock() ? void() : OnFailure(exchange);
+  const std::string_view response(buffer, size);
+  if (!IsResponseTo(exchange->query, Read16(exchange->message, 0), response)) return;
+  if (IsTruncated(response)) return Ask(exchange, SOCK_STREAM);
+  Finish(exchange, std::string(response));
+}
+
+void Forwarder::OnStream(const Shared& exchange) {
+  const int fd = exchange->socket.get();
+  if (!SendSome(fd, &exchange->output)) return OnFailure(exchange);
+  if (!exchange->output.empty()) return;
+  loop_->Watch(fd, EPOLLIN, [this, exchange] { OnStream(exchange); });
+  if (!ReceiveSome(fd, &exchange->input)) return OnFailure(exchange);
+  auto response = TakeFrame(&exchange->input);
+  if (!response) return;
+  if (!IsResponseTo(exchange->query, Read16(exchange->message, 0), *response)) return OnFailure(exchange);
+  Finish(exchange, std::move(response));
+}
+
+void Forwarder::OnFailure(const Shared& exchange) {
+  failed_at_ms_[exchange->upstream] = NowMs();
+  TryNextUpstream(exchange);
+}
+
+void Forwarder::CloseSocket(Exchange* exchange) {
+  loop_->Cancel(exchange->timer);
+  loop_->Unwatch(exchange->socket.get());
+  exchange->socket = Fd();
+}
+
+void Forwarder::Finish(const Shared& exchange, std::optional<std::string> response) {
+  CloseSocket(exchange.get());
+  in_flight_.Release(exchange->client);
+  if (response) {
+    failed_at_ms_.erase(exchange->upstream);
+    Write16(&*response, 0, exchange->query.id);
+  }
+  exchange->done(std::move(response), exchange->upstream);
+}
+
+}  // namespace balsa::dns

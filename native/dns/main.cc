@@ -1,0 +1,75 @@
+// balsa-dns: answers the cluster's DNS queries on one node, whether or not balsad runs. See docs/internals/dns.md.
+#include <grp.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+
+#include <cstdio>
+
+#include "dns/control.h"
+#include "dns/resolver.h"
+#include "dns/server.h"
+
+namespace balsa::dns {
+namespace {
+
+constexpr char kControlPath[] = "control.sock";
+constexpr uid_t kNobody = 65534;
+/// How long a responder that was replaced goes on with what it has.
+constexpr int64_t kDrainTimeoutMs = 10000;
+
+/// Leaves the process with the zone's files, read-only, and its sockets.
+void DropPrivileges() {
+  if (chdir("zone") != 0) Fail("cannot enter the zone's directory");
+  if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) Fail("cannot give up new privileges");
+  if (geteuid() != 0) return;
+  if (chroot(".") != 0 || setgroups(0, nullptr) != 0 || setgid(kNobody) != 0 || setuid(kNobody) != 0)
+    Fail("cannot drop privileges");
+}
+
+/// The listening sockets, clients' connections and queries in flight take more than the usual 1,024 descriptors.
+void RaiseFileLimit() {
+  rlimit limit;
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) Fail("getrlimit");
+  limit.rlim_cur = limit.rlim_max;
+  if (setrlimit(RLIMIT_NOFILE, &limit) != 0) Fail("setrlimit");
+}
+
+bool Send(const Fd& connection, Request request) { return send(connection.get(), &request, 1, MSG_NOSIGNAL) == 1; }
+
+void Serve(const Address& address, const std::string& domain, const std::string& id) {
+  RaiseFileLimit();
+  Fd previous = ConnectControl(kControlPath);
+  std::optional<Sockets> sockets;
+  if (previous && Send(previous, kRequestSockets)) sockets = ReceiveSockets(previous.get());
+  if (!sockets) sockets = Listen(address, kControlPath);
+  DropPrivileges();
+
+  EventLoop loop;
+  Resolver resolver(&loop, domain, ntohs(address.v4.sin_port));
+  Server server(&loop, &resolver, &*sockets);
+  bool is_replaced = false, is_overdue = false;
+  const auto stop = [&] {
+    is_replaced = true;
+    server.StopListening();
+    loop.After(kDrainTimeoutMs, [&] { is_overdue = true; });
+  };
+  Control control(&loop, &*sockets, {id, [&] { return resolver.MetricsText(); }, stop});
+  // Only now: a responder that cannot start leaves the previous one serving.
+  if (previous) Send(previous, kRequestStop);
+  previous = Fd();
+  while (!is_overdue && !(is_replaced && server.idle())) loop.RunOnce();
+}
+
+}  // namespace
+}  // namespace balsa::dns
+
+int main(int argc, char** argv) {
+  using namespace balsa::dns;
+  const auto address = argc == 5 ? Address::Parse(argv[2]) : std::nullopt;
+  if (!address || !EncodeName(argv[3])) {
+    fputs("usage: balsa-dns <directory> <address>[#<port>] <cluster domain> <id>\n", stderr);
+    return 2;
+  }
+  if (chdir(argv[1]) != 0) Fail(argv[1]);
+  Serve(*address, argv[3], argv[4]);
+}

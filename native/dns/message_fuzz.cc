@@ -1,0 +1,30 @@
+// Reads the input as a client's query, as an upstream's response and as a zone file. Run it in an empty directory.
+#include <cstdlib>
+
+#include "dns/cache.h"
+#include "dns/zone.h"
+
+using namespace balsa::dns;
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string input(reinterpret_cast<const char*>(data), size);
+  static const Zone zone(EncodeName("a").value());
+  FindInZoneFile(input, EncodeName("a").value(), kA);
+  const std::vector<std::string> answers = ExpandAnswers(input);
+  if (size < kHeaderSize) return 0;
+
+  std::string asked = input;
+  Write16(&asked, 2, 0);
+  const Query query = ParseQuery(asked).value();
+  if (query.error != kNoError) return 0;
+  zone.Resolve(query.name, query.type);
+  // Whatever an upstream says, what we make of it is well-formed and fits.
+  const std::string response = EncodeResponse(query, {.answers = answers}, kMinUdpSize);
+  if (response.size() > kMinUdpSize || !ReadRecords(response) || !IsResponseTo(query, query.id, response)) abort();
+
+  Cache cache(1000, 30);
+  cache.Put(query, input, 0);
+  const auto cached = cache.Get(query, 999);
+  if (cached && *cached != input) abort();
+  return 0;
+}
