@@ -1,124 +1,145 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { join } from 'node:path';
 import { Registry } from 'prom-client';
 import type { ApiClient } from '../client/api-client.ts';
-import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { backoffMs } from '../lib/backoff.ts';
 import type { Logger } from '../lib/logger.ts';
 import { serveMetrics } from '../lib/metrics/metrics-server.ts';
+import { nativeProgram } from '../lib/native-addon.ts';
+import { SyncLoop } from '../lib/sync-loop.ts';
 import { addServiceAddress, keepServiceAddress } from '../netlink/service-address.ts';
-import { AnswerCache } from './answer-cache.ts';
-import { InformedClusterView } from './cluster-view.ts';
-import { ClusterZone } from './cluster-zone.ts';
-import { listenDns } from './dns-server.ts';
 import { ensureDnsService } from './dns-service.ts';
-import { Forwarder } from './forwarder.ts';
 import { hostResolvers } from './host-resolvers.ts';
-import { createDnsMetrics, type DnsMetrics } from './metrics.ts';
-import { Resolver } from './resolver.ts';
+import { dnsDirectory, Responder } from './responder.ts';
+import { ZoneDirectory } from './zone-directory.ts';
+import { apexFile, isValidName, upstreamsFile } from './zone-format.ts';
+import { ZoneWriter } from './zone-writer.ts';
 
 export interface DnsOptions {
   readonly client: ApiClient;
-  /** Shared with the other parts of this process; absent: informers of its own. */
-  readonly informers?: SharedInformers;
+  readonly runDir: string;
   /** The address of the DNS Service, which becomes one of this host, or an address the host has. */
   readonly listen: { readonly host: string; readonly port: number };
   readonly clusterDomain: string;
-  /** Resolvers for the rest of the world; absent: the host's own, from /etc/resolv.conf. */
+  /** Resolvers for the rest of the world, as `address` or `address#port`; absent: those of /etc/resolv.conf. */
   readonly upstreams?: readonly string[];
   /** False: the address is there, and no Service is to be made. */
   readonly provideService?: boolean;
+  /** Default: the `balsa-dns` of this build. */
+  readonly program?: string;
   readonly logger: Logger;
 }
 
 export interface Dns {
-  /** Resolves once questions are answered. */
-  readonly listening: Promise<{ port: number }>;
+  /** Resolves once queries are answered. */
+  readonly listening: Promise<void>;
+  /** Resolves once the answers are those of the cluster as it is. */
+  readonly synced: Promise<void>;
+  /** Why queries are not answered, or not from the current state. */
+  problem(): string | undefined;
+  metrics(): Promise<string>;
+  /** The responder goes on answering from the last state. */
   stop(): Promise<void>;
 }
 
+/** The DNS Service names this port. */
 const metricsPort = 9153;
-const retryBackoff = { initialMs: 250, maxMs: 30_000 };
-const registry = new Registry();
-let sharedMetrics: DnsMetrics | undefined;
+const responderCheckMs = 5000;
+const fullSyncMs = 600_000;
 
 /**
- * The cluster DNS of this node: every node answers the DNS Service's address itself, on a link of its own, so that a query
- * crosses neither another node nor address translation.
+ * The cluster DNS of this node. Every node answers the DNS Service's address itself, on a link of its own, so that a query
+ * crosses neither another node nor address translation. balsad writes the zone's files; a responder process serves them.
  */
 export async function startDns(options: DnsOptions): Promise<Dns> {
-  const { client, listen, logger } = options;
-  const provideService = options.provideService ?? true;
-  sharedMetrics ??= createDnsMetrics(registry);
-  const informers = options.informers ?? createSharedInformers(client, logger);
-  const view = new InformedClusterView(informers);
-  let ready = false;
-  const upstreams = options.upstreams;
-  const resolver = new Resolver({
-    zone: new ClusterZone(options.clusterDomain, view, listen.host),
-    forwarder: new Forwarder({
-      upstreams: upstreams === undefined ? hostResolvers([listen.host]) : () => upstreams,
-      logger,
-    }),
-    cache: new AnswerCache({ capacity: 10_000, maximumTtl: 30 }),
-    metrics: sharedMetrics,
+  const { client, runDir, listen, provideService = true, program = nativeProgram('balsa-dns'), logger } = options;
+  const domain = options.clusterDomain.toLowerCase().replace(/\.$/, '');
+  if (!isValidName(`hostmaster.${domain}`))
+    throw new Error(`--cluster-domain: ${JSON.stringify(options.clusterDomain)} is not a DNS name`);
+  const directory = new ZoneDirectory(join(dnsDirectory(runDir), 'zone'));
+  const informers = createSharedInformers(client, logger);
+  const writer = new ZoneWriter({
+    informers,
+    directory,
+    domain,
+    dnsAddress: listen.host,
+    onChange: () => zone.request(),
+  });
+  const responder = new Responder({ program, runDir, listen, domain, onLost: () => serving.request(), logger });
+  const resolvers = options.upstreams === undefined ? hostResolvers([listen.host]) : () => options.upstreams ?? [];
+  const metrics = (): Promise<string> => responder.metrics();
+  let metricsServer: { close(): void } | undefined;
+  let isSynced = false;
+  let isStopped = false;
+
+  const zone = new SyncLoop({
+    failure: 'cannot write the DNS zone',
+    minInterval: 20,
+    maxInterval: fullSyncMs,
+    sync: async () => (isSynced ? writer.write() : undefined),
     logger,
-    server: `dns://:${listen.port}`,
-    isReady: () => ready,
+  });
+  const rewriteZone = (): void => {
+    writer.invalidate();
+    zone.request();
+  };
+  const fullSync = setInterval(rewriteZone, fullSyncMs).unref();
+  const serving = new SyncLoop({
+    failure: 'cluster DNS cannot listen',
+    minInterval: 100,
+    maxInterval: responderCheckMs,
+    async sync() {
+      directory.create();
+      if (isSynced && directory.read(apexFile) === undefined) rewriteZone();
+      if (provideService && metricsServer === undefined) {
+        await addServiceAddress(listen.host);
+        const registry = { contentType: Registry.PROMETHEUS_CONTENT_TYPE, metrics };
+        metricsServer = await serveMetrics({ host: listen.host, port: metricsPort, registry, logger });
+      }
+      try {
+        directory.write(
+          upstreamsFile,
+          Buffer.from(
+            resolvers()
+              .map((address) => `${address}\n`)
+              .join(''),
+          ),
+        );
+      } finally {
+        // The cluster's names do not depend on the host's resolv.conf.
+        await responder.ensure();
+      }
+    },
+    logger,
+  });
+  serving.request();
+  const service = new SyncLoop({
+    failure: 'cannot create the DNS Service',
+    minInterval: 250,
+    maxInterval: fullSyncMs,
+    sync: () => ensureDnsService(client, listen.host),
+    logger,
+  });
+  if (provideService) service.request();
+  const address = provideService ? keepServiceAddress(listen.host, logger) : undefined;
+  const synced = informers.start().then(async () => {
+    // Informers that are stopped stop waiting too. Their empty caches must not replace the zone.
+    if (isStopped) return;
+    isSynced = true;
+    await zone.completed();
   });
 
-  const stopping = new AbortController();
-  const retry = async <T>(what: string, attempt: () => Promise<T>): Promise<T | undefined> => {
-    for (let failures = 0; !stopping.signal.aborted; failures++) {
-      try {
-        return await attempt();
-      } catch (error) {
-        logger.warn({ err: error }, what);
-        await sleep(backoffMs(failures, retryBackoff), undefined, { signal: stopping.signal }).catch(() => undefined);
-      }
-    }
-    return undefined;
-  };
-  const started = informers.start().then(
-    () => {
-      ready = true;
-    },
-    (error: unknown) => logger.error({ err: error }, 'cluster DNS cannot read Services'),
-  );
-  const server = retry('cluster DNS cannot listen', async () => {
-    if (provideService) await addServiceAddress(listen.host);
-    const listening = await listenDns({ ...listen, resolver, logger });
-    logger.info({ host: listen.host, port: listening.port }, 'cluster DNS listening');
-    // The Service names this port.
-    const metricsServer = provideService
-      ? await serveMetrics({ host: listen.host, port: metricsPort, registry, logger })
-      : undefined;
-    return {
-      port: listening.port,
-      async close() {
-        metricsServer?.close();
-        await listening.close();
-      },
-    };
-  });
-  const service = provideService
-    ? retry('the DNS Service cannot be made', () => ensureDnsService(client, listen.host))
-    : undefined;
-  const address = provideService ? keepServiceAddress(listen.host, logger) : undefined;
-  const stop = async (): Promise<void> => {
-    stopping.abort();
-    await address?.stop();
-    view.stop();
-    if (options.informers === undefined) await informers.stop();
-    await Promise.all([started, service]);
-    await (await server)?.close();
-  };
-  let stopped: Promise<void> | undefined;
   return {
-    listening: Promise.all([server, started]).then(([listening]) => ({ port: listening?.port ?? 0 })),
-    stop() {
-      stopped ??= stop();
-      return stopped;
+    listening: serving.completed(),
+    synced,
+    problem: () => serving.problem ?? zone.problem,
+    metrics,
+    async stop() {
+      isStopped = true;
+      clearInterval(fullSync);
+      await Promise.all([zone.stop(), serving.stop(), service.stop(), address?.stop()]);
+      await informers.stop();
+      responder.release();
+      metricsServer?.close();
     },
   };
 }

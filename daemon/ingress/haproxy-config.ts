@@ -93,6 +93,7 @@ defaults
   timeout tunnel 1h
   timeout http-request 30s
   timeout http-keep-alive 60s
+  option idle-close-on-response
   option redispatch 1
   retries 3
   retry-on conn-failure empty-response

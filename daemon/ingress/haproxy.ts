@@ -1,10 +1,22 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { backoffMs } from '../lib/backoff.ts';
 import type { Logger } from '../lib/logger.ts';
+import { commandLineOf, killProcesses, signalProcess, waitForExit } from '../lib/processes.ts';
 import { assignSlots, type HaproxySettings, renderHaproxy, type Slots, slotsFor } from './haproxy-config.ts';
 import type { Endpoint, Routing } from './routing.ts';
 import { isRefusal, runtimeCommand } from './stats-socket.ts';
@@ -14,7 +26,7 @@ const run = promisify(execFile);
 export interface HaproxyOptions {
   /** Configurations and certificates are written to `ingress` in it. */
   readonly dataDir: string;
-  /** The stats socket and the pid are in `ingress` in it. */
+  /** The stats socket, the pid and the log are in `ingress` in it. */
   readonly runDir: string;
   readonly httpPort: number;
   readonly httpsPort: number;
@@ -35,12 +47,13 @@ const stopTimeoutMs = 2000;
 /** Who lived this long did not fail at once. */
 const soundAfterMs = 10_000;
 
-/** The HAProxy of this node: a child process that follows the routing it is given. */
+/** The HAProxy of this node. It follows the routing that it is given, and goes on with the last one when balsad stops. */
 export class Haproxy {
   readonly #options: HaproxyOptions;
   readonly #directory: string;
   readonly #socket: string;
   readonly #pidFile: string;
+  readonly #logFile: string;
   #child: ChildProcess | undefined;
   #structure = '';
   #slots: Slots = new Map();
@@ -48,13 +61,13 @@ export class Haproxy {
   #generation = 0;
   #failures = 0;
   #warnedMissing = false;
-  #stopping = false;
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
     this.#directory = ingressDirectory(options.dataDir);
     this.#socket = join(ingressDirectory(options.runDir), 'haproxy.sock');
     this.#pidFile = join(ingressDirectory(options.runDir), 'haproxy.pid');
+    this.#logFile = join(ingressDirectory(options.runDir), 'haproxy.log');
   }
 
   get running(): boolean {
@@ -66,6 +79,7 @@ export class Haproxy {
    * over without a lost connection. A configuration that it refuses leaves the one before in force, and rejects.
    */
   async apply(routing: Routing): Promise<void> {
+    this.#takeLog();
     const slots = slotsFor(routing, this.#slots);
     const assigned = new Map<string, readonly (Endpoint | undefined)[]>();
     const commands: string[] = [];
@@ -82,20 +96,24 @@ export class Haproxy {
     this.#assigned = assigned;
   }
 
-  /** Ends HAProxy: no new connections, and those under way get two seconds. */
-  async stop(): Promise<void> {
-    this.#stopping = true;
-    const child = this.#child;
+  /** Leaves HAProxy running, for the next start to take over. */
+  release(): void {
     this.#child = undefined;
-    if (child !== undefined && child.exitCode === null && child.signalCode === null) {
-      const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-      child.kill('SIGUSR1');
-      const timer = setTimeout(() => child.kill('SIGTERM'), stopTimeoutMs);
-      await ended;
-      clearTimeout(timer);
-    }
-    this.#notePid(undefined);
-    this.#stopping = false;
+  }
+
+  async stop(): Promise<void> {
+    this.release();
+    await stopHaproxy(this.#options.dataDir, this.#options.runDir);
+  }
+
+  /** Returns the end of what HAProxy has written since the last call. A file, because a pipe would block it while balsad is frozen. */
+  #takeLog(): string {
+    if (!existsSync(this.#logFile)) return '';
+    const text = readFileSync(this.#logFile, 'utf8').trim().slice(-2000);
+    if (text === '') return '';
+    truncateSync(this.#logFile);
+    this.#options.logger.debug({ haproxy: text });
+    return text;
   }
 
   /** False: it takes a reload. */
@@ -175,32 +193,30 @@ export class Haproxy {
 
   async #launch(binary: string, config: string): Promise<void> {
     const { logger } = this.#options;
-    const before = this.#child?.pid ?? leftBehind(this.#pidFile, this.#directory);
+    const before = this.#child?.pid ?? runningPid(this.#options.dataDir, this.#options.runDir);
     const args = ['-db', '-f', config];
     // The new process takes the listening sockets over from the old one, which then finishes what it has.
     if (before !== undefined) args.push('-x', this.#socket, '-sf', String(before));
-    const child = spawn(binary, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const log = openSync(this.#logFile, 'a');
+    const child = spawn(binary, args, { detached: true, stdio: ['ignore', log, log] });
+    closeSync(log);
+    child.unref();
     // At once: it serves before it is seen to, and a daemon that is killed meanwhile must leave word of it for the next.
     this.#notePid(child.pid);
-    let said = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.setEncoding('utf8').on('data', (text: string) => {
-        said = `${said}${text}`.slice(-2000);
-        logger.debug({ haproxy: text.trim() });
-      });
+    let spawnError = '';
     let ended = false;
     const started = Date.now();
     child.once('error', (error) => {
       ended = true;
-      said ||= error.message;
+      spawnError = error.message;
     });
     child.once('exit', (code, signal) => {
       ended = true;
-      if (this.#child !== child || this.#stopping) return;
+      if (this.#child !== child) return;
       this.#child = undefined;
       if (Date.now() - started > soundAfterMs) this.#failures = 0;
       const delay = backoffMs(this.#failures++, restartBackoff);
-      logger.warn({ code, signal, said, delay }, 'HAProxy exited: restarting it');
+      logger.warn({ code, signal, said: this.#takeLog(), delay }, 'HAProxy exited: restarting it');
       this.#options.onLost(delay);
     });
     for (let waited = 0; waited < readyTimeoutMs && !ended; waited += 20) {
@@ -213,7 +229,7 @@ export class Haproxy {
     }
     child.kill('SIGTERM');
     this.#notePid(before);
-    throw new Error(`HAProxy did not start: ${said.trim() || 'no answer on its stats socket'}`);
+    throw new Error(`HAProxy did not start: ${this.#takeLog() || spawnError || 'no answer on its stats socket'}`);
   }
 
   #notePid(pid: number | undefined): void {
@@ -227,21 +243,20 @@ export class Haproxy {
   }
 }
 
-/** The pid of the HAProxy that an earlier daemon left behind: one that was killed could not end it. */
-function leftBehind(pidFile: string, directory: string): number | undefined {
-  try {
-    const pid = Number(readFileSync(pidFile, 'utf8').trim());
-    const commandLine = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-    return commandLine.includes(directory) ? pid : undefined;
-  } catch {
-    return undefined; // None was left, or it has ended.
-  }
+/** The pid of the HAProxy that serves, whichever balsad started it. */
+function runningPid(dataDir: string, runDir: string): number | undefined {
+  const pidFile = join(ingressDirectory(runDir), 'haproxy.pid');
+  const pid = existsSync(pidFile) ? Number(readFileSync(pidFile, 'utf8')) : 0;
+  return pid > 0 && commandLineOf(pid).some((word) => word.startsWith(ingressDirectory(dataDir))) ? pid : undefined;
 }
 
 const ingressDirectory = (parent: string): string => join(parent, 'ingress');
 
-/** Ends the HAProxy of a daemon that no longer runs. */
-export function endLeftHaproxy(dataDir: string, runDir: string): void {
-  const pid = leftBehind(join(ingressDirectory(runDir), 'haproxy.pid'), ingressDirectory(dataDir));
-  if (pid !== undefined) process.kill(pid, 'SIGTERM');
+/** Ends this node's HAProxy, if it has one: no new connections, and those in flight get two seconds. */
+export async function stopHaproxy(dataDir: string, runDir: string): Promise<void> {
+  const pid = runningPid(dataDir, runDir);
+  if (pid === undefined) return;
+  signalProcess(pid, 'SIGUSR1');
+  if (!(await waitForExit([pid], stopTimeoutMs))) await killProcesses([pid]);
+  rmSync(join(ingressDirectory(runDir), 'haproxy.pid'), { force: true });
 }

@@ -105,7 +105,7 @@ export async function startIngress(options: IngressOptions): Promise<{ stop(): P
     await tlsSecrets.follow(ours);
     if (ours.length === 0) {
       tell([]);
-      if (haproxy.running) await haproxy.stop();
+      await haproxy.stop();
       return;
     }
     watched ??= await watchBackends(client, tlsSecrets, logger, () => loop.request());
@@ -126,7 +126,7 @@ export async function startIngress(options: IngressOptions): Promise<{ stop(): P
       clearTimeout(retry);
       await loop.stop();
       await Promise.all([informers.stop(), watched?.informers.stop(), tlsSecrets.follow([])]);
-      await haproxy.stop();
+      haproxy.release();
       await recorder.flush();
     },
   };

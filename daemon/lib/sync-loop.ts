@@ -1,4 +1,5 @@
 import { backoffMs } from './backoff.ts';
+import { errorMessage } from './errors.ts';
 import type { Logger } from './logger.ts';
 
 export interface SyncLoopOptions {
@@ -7,6 +8,8 @@ export interface SyncLoopOptions {
   readonly minInterval: number;
   /** Milliseconds after which a round runs though nothing was asked for. */
   readonly maxInterval: number;
+  /** What the log says of a round that fails. Default: that the kernel's state cannot be synced. */
+  readonly failure?: string;
   readonly logger: Logger;
 }
 
@@ -20,6 +23,8 @@ export class SyncLoop {
   #lastEnd = Number.NEGATIVE_INFINITY;
   #failures = 0;
   #stopped = false;
+  #problem: string | undefined;
+  #waiting: (() => void)[] = [];
 
   constructor(options: SyncLoopOptions) {
     this.#options = options;
@@ -29,6 +34,17 @@ export class SyncLoop {
     this.#requested = true;
     if (this.#running === undefined)
       this.#schedule(Math.max(0, this.#lastEnd + this.#options.minInterval - performance.now()));
+  }
+
+  /** Requests a round, and resolves when one that began after this call has succeeded. */
+  completed(): Promise<void> {
+    this.request();
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** Why the last round failed, if it did. */
+  get problem(): string | undefined {
+    return this.#problem;
   }
 
   async stop(): Promise<void> {
@@ -53,12 +69,17 @@ export class SyncLoop {
 
   async #round(): Promise<void> {
     this.#requested = false;
+    const { failure = 'cannot sync kernel state' } = this.#options;
+    const waiting = this.#waiting.length;
     try {
       await this.#options.sync();
       this.#failures = 0;
+      this.#problem = undefined;
+      for (const resolve of this.#waiting.splice(0, waiting)) resolve();
     } catch (error) {
       this.#failures++;
-      this.#options.logger.error({ err: error, failures: this.#failures }, 'cannot sync kernel state');
+      this.#problem = `${failure}: ${errorMessage(error)}`;
+      this.#options.logger.error({ err: error, failures: this.#failures }, failure);
     }
     this.#lastEnd = performance.now();
   }

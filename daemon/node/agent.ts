@@ -5,7 +5,7 @@ import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
-import { startDns } from '../dns/dns.ts';
+import { type Dns, startDns } from '../dns/dns.ts';
 import { servesIngress, startIngress } from '../ingress/ingress.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import { startContainerd } from '../kubelet/containerd.ts';
@@ -106,9 +106,10 @@ export function startServiceProxy(
   });
 }
 
-export function startClusterDns({ access }: NodeNeeds<'access'>, { config, logger }: NodeContext): Promise<Stoppable> {
+export function startClusterDns({ access }: NodeNeeds<'access'>, { config, logger }: NodeContext): Promise<Dns> {
   return startDns({
     client: access.clients.coredns,
+    runDir: config.runDir,
     listen: { host: config.clusterDns, port: 53 },
     clusterDomain: config.clusterDomain,
     logger,

@@ -3,7 +3,8 @@ import { realpath, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Config } from '../config/config.ts';
-import { endLeftHaproxy } from '../ingress/haproxy.ts';
+import { stopResponder } from '../dns/responder.ts';
+import { stopHaproxy } from '../ingress/haproxy.ts';
 import { removeAllPods, startContainerd } from '../kubelet/containerd.ts';
 import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
@@ -116,9 +117,10 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   await removeProxyRules(logger);
   await removeNetwork(logger);
   await removeAnnouncedAddresses(config.loadBalancerPool, [config.nodeIp]);
-  endLeftHaproxy(dataDir, runDir);
+  await stopHaproxy(dataDir, runDir);
+  await stopResponder(runDir);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
   logger.info({ dataDir, runDir }, 'removing');
   await removeState(dataDir, volumes.kept);
-  await removeState(runDir, volumes.kept, (name) => /^(balsad|containerd|haproxy|ingress|network)\b/.test(name));
+  await removeState(runDir, volumes.kept, (name) => /^(balsad|containerd|dns|haproxy|ingress|network)\b/.test(name));
 }

@@ -9,6 +9,7 @@ import type { RotationFollower } from '../cluster/pki/rotation.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
+import { stopHaproxy } from '../ingress/haproxy.ts';
 import { servesIngress } from '../ingress/ingress.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import type { Component, ComponentContext, ComponentStatus, ComponentTable } from '../lib/components/component.ts';
@@ -215,6 +216,7 @@ export const nodeComponents = {
     needs: ['access'],
     sources: ['dns/', 'netlink/service-address.ts'],
     start: agent.startClusterDns,
+    health: (dns) => dns.problem(),
   }),
   'network-record': on('agent', { needs: ['proxy'], start: agent.recordNetwork }),
   announcer: on('agent', {
@@ -229,6 +231,11 @@ export const nodeComponents = {
     needs: ['access'],
     sources: ['ingress/'],
     start: agent.startIngressProxy,
+  }),
+  // HAProxy outlives balsad, and would keep the ports from another Ingress controller.
+  'ingress-off': on('agent', {
+    when: (config) => !servesIngress(config),
+    start: (_, { config }) => stopHaproxy(config.dataDir, config.runDir),
   }),
   node: on('agent', { needs: ['access'], start: agent.waitUntilReady }),
 } satisfies ComponentTable<NodeParts, NodeEnv>;

@@ -21,9 +21,10 @@ await t.test('a component that throws in a listener is restarted, and the rest g
 
   process.kill(node.pid, 'SIGUSR2');
   await eventually("the timer's error is logged", async () => logged(/nobody owns this timer.*"uncaught error"/g) > 0);
-  t.match(await eventually('the DNS answers again', lookUp), /10\.96\.0\.1\b/);
-  await eventually('the restart is logged', async () => logged(/"component":"dns".*the component runs again/g) === 1);
-  t.equal(logged(/"component":"dns".*TypeError.*will be restarted/g), 1);
+  const health = () => node.namespace.exec(['curl', '-fsS', '--max-time', '5', 'http://127.0.0.1:10256/livez']);
+  t.match(await eventually('the proxy answers again', health), 'lastUpdated');
+  await eventually('the restart is logged', async () => logged(/"component":"proxy".*the component runs again/g) === 1);
+  t.equal(logged(/"component":"proxy".*TypeError.*will be restarted/g), 1);
   t.equal(logged(/will be restarted/g), 1, 'no other component is');
   t.match(await node.kubectl(['get', 'nodes']), / Ready /);
 
@@ -33,6 +34,7 @@ await t.test('a component that throws in a listener is restarted, and the rest g
     ['scheduler', 'scheduler/scheduling-loop.ts'],
     ['controllers', 'controllers/job/job-controller.ts'],
     ['kubelet', 'kubelet/pods/pod-worker.ts'],
+    ['dns', 'dns/zone-writer.ts'],
     ['control', 'cluster/control/pod-streams.ts'],
     ['join', 'cluster/join/join-server.ts'],
     ['snapshots', 'cluster/backup/snapshot-schedule.ts'],
@@ -47,7 +49,7 @@ await t.test('a component that throws in a listener is restarted, and the rest g
     });
     t.match(restarted, { restarts: 1, message: `thrown in ${source}` }, name);
   }
-  t.equal(logged(/will be restarted/g), 9, 'nothing else has failed');
+  t.equal(logged(/will be restarted/g), 10, 'nothing else has failed');
   t.match(
     (await node.balsactl('status')).stdout,
     /^Components: (\d+) of \1 running\n.*\n(.*\n)*\S+ +kubelet +running +1 +thrown in/m,

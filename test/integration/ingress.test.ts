@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { isRunning } from '../../daemon/lib/processes.ts';
 import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
@@ -234,6 +235,17 @@ await t.test('the pool is finite, and what is given back is given away', async (
     async () => !(await namespace.exec(['ip', 'addr', 'show', 'dev', 'eth0'])).includes('10.77.255.11'),
   );
   t.equal(await external('late'), '');
+});
+
+await t.test('a node that serves no Ingress any more ends the HAProxy of its last run', async (t) => {
+  const pid = Number(haproxyPid());
+  t.equal(await node.stop(), 0);
+  t.ok(isRunning(pid));
+  await node.start(90_000, ['--ingress-http-port=0', '--ingress-https-port=0']);
+  t.notOk(isRunning(pid));
+  await node.stop();
+  await node.start();
+  await eventually('an answer', async () => /one-[\s\S]*200$/.test(await get('shop.example', '/')));
 });
 
 await t.test('without Ingresses HAProxy ends, and so does the node', async (t) => {

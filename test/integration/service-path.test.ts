@@ -1,11 +1,15 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
 import { endpointslices, namespaces, nodes, services } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { startDns } from '../../daemon/dns/dns.ts';
+import { stopResponder } from '../../daemon/dns/responder.ts';
 import { lastAnswer } from '../../daemon/lib/testing/eventually.ts';
 import { removeNetwork } from '../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../daemon/proxy/proxy.ts';
@@ -59,8 +63,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     health: { host: '127.0.0.1', port: 10_256 },
     logger,
   });
+  const runDir = mkdtempSync(join(tmpdir(), 'balsa-dns-'));
   const dns = await startDns({
     client,
+    runDir,
     listen: { host: dnsIp, port: 53 },
     clusterDomain: 'cluster.local',
     upstreams: [],
@@ -68,8 +74,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
   t.teardown(async () => {
     await Promise.all([proxy.stop(), dns.stop(), lab.stop()]);
+    await stopResponder(runDir);
+    rmSync(runDir, { recursive: true });
   });
-  await Promise.all([proxy.synced, dns.listening]);
+  await Promise.all([proxy.synced, dns.listening, dns.synced]);
 
   await t.test('a Service in the API is served, and follows its endpoints', async (t) => {
     t.same(await lab.pods[2]!.whoAnswers('10.96.1.1', 80), ['pod0', 'pod1']);

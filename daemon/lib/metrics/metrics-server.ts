@@ -7,7 +7,7 @@ export interface MetricsServerOptions {
   readonly host: string;
   readonly port: number;
   /** The component's own: these ports ask for no credentials. */
-  readonly registry: Registry;
+  readonly registry: Pick<Registry, 'contentType' | 'metrics'>;
   /** Further paths and the text they answer with. */
   readonly pages?: Readonly<Record<string, () => string>>;
   readonly logger: Logger;

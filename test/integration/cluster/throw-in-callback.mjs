@@ -1,6 +1,7 @@
 // Loaded into balsad with --import. After SIGUSR2, a timer and a listener throw where nothing catches it.
-import dgram from 'node:dgram';
+
 import { readFileSync } from 'node:fs';
+import http from 'node:http';
 import { isMainThread } from 'node:worker_threads';
 
 /** If this file names a source below `daemon/`, only the timer throws, with a stack from that source. */
@@ -18,10 +19,11 @@ if (isMainThread)
     });
   });
 
-// The DNS server's listener for a query then reads a property of a peer that is not there.
-const { emit } = dgram.Socket.prototype;
-dgram.Socket.prototype.emit = function (event, ...args) {
-  if (event !== 'message' || !armed) return emit.call(this, event, ...args);
+// The proxy's health server then reads a property of a request that is not there.
+const { emit } = http.Server.prototype;
+http.Server.prototype.emit = function (event, ...args) {
+  if (event !== 'request' || !armed || this.address()?.port !== 10256) return emit.call(this, event, ...args);
   armed = false;
-  return emit.call(this, event, args[0], undefined);
+  args[0].destroy();
+  return emit.call(this, event, undefined, args[1]);
 };

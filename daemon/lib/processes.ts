@@ -1,0 +1,51 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const killTimeoutMs = 10_000;
+
+const hasEnded = (error: unknown): boolean => ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');
+
+function readProc(pid: number, file: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
+  } catch (error) {
+    if (hasEnded(error)) return '';
+    throw error;
+  }
+}
+
+/** Empty for a process that has ended. */
+export const commandLineOf = (pid: number): string[] => readProc(pid, 'cmdline').split('\0').slice(0, -1);
+
+/** False for a zombie too, which has closed its files. */
+export const isRunning = (pid: number): boolean => /\) [^ZX] [^)]*$/.test(readProc(pid, 'stat'));
+
+export const processesWith = (matches: (commandLine: readonly string[]) => boolean): number[] =>
+  readdirSync('/proc')
+    .map(Number)
+    .filter((pid) => Number.isInteger(pid) && matches(commandLineOf(pid)));
+
+/** Sends a signal to a process that may have ended. */
+export function signalProcess(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if (!hasEnded(error)) throw error;
+  }
+}
+
+/** Returns whether the processes, which need not be our children, have ended within the time. */
+export async function waitForExit(pids: readonly number[], timeoutMs: number): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  while (pids.some(isRunning)) {
+    if (performance.now() > deadline) return false;
+    await sleep(10);
+  }
+  return true;
+}
+
+export async function killProcesses(pids: readonly number[]): Promise<void> {
+  for (const pid of pids) signalProcess(pid, 'SIGKILL');
+  if (!(await waitForExit(pids, killTimeoutMs)))
+    throw new Error(`SIGKILL has not ended the processes ${pids.join(', ')}`);
+}

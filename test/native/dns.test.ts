@@ -1,0 +1,43 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { encode } from 'dns-packet';
+import t from 'tap';
+
+/** The DNS responder under the address and undefined-behaviour sanitizers, and its fuzzer. */
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const built = join(root, 'native/build/tests/dns');
+const run = promisify(execFile);
+// Beside other tests, on two cores, sanitizer builds take their time.
+t.setTimeout(3_600_000);
+await run('make', ['-s', '-f', 'native/dns/tests.mk'], { cwd: root });
+
+t.test('the cache', async (t) => {
+  t.equal((await run(join(built, 'cache_test'))).stdout, 'ok\n');
+});
+
+t.test('queries, responses and zone files, fuzzed', async (t) => {
+  const cwd = t.testdir();
+  const questions = [{ name: 'x.y.svc.a', type: 'A' }];
+  const answers = [
+    { name: 'x.y.svc.a', type: 'CNAME', ttl: 5, data: 'b.a' },
+    { name: 'b.a', type: 'SOA', ttl: 5, data: { mname: 'a', rname: 'a', minimum: 5 } },
+  ];
+  mkdirSync(join(cwd, 'corpus'));
+  writeFileSync(join(cwd, 'corpus/query'), encode({ questions, additionals: [{ type: 'OPT', name: '.' }] }));
+  writeFileSync(join(cwd, 'corpus/response'), encode({ type: 'response', questions, answers }));
+  const { stderr } = await run(join(built, 'message_fuzz'), ['-runs=200000', '-max_len=1024', 'corpus'], { cwd });
+  t.match(stderr, /^Done 200000 runs/m);
+});
+
+t.test('the tests of the responder, with this build of it', async (t) => {
+  const env = { ...process.env, BALSA_TEST_DNS_PROGRAM: join(built, 'balsa-dns'), TAP_TIMEOUT: '1200' };
+  for (const name of ['records', 'responder']) {
+    const file = join(root, 'daemon/dns', `${name}.test.ts`);
+    const { stdout } = await run(process.execPath, ['--import=tsx', file], { cwd: root, env });
+    t.notMatch(stdout, /^ *not ok/m, name);
+  }
+});
