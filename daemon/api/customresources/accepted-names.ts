@@ -11,12 +11,24 @@ export interface NameDecision {
   readonly message: string;
 }
 
+/** What the other CRDs of its group need to know of a CRD. */
+export interface NameClaim {
+  readonly name: string;
+  readonly accepted: CustomResourceDefinitionNames | undefined;
+  /** It waits for a name that another holds. */
+  readonly hasConflict: boolean;
+}
+
+export function nameClaimOf({ metadata, status }: CustomResourceDefinition): NameClaim {
+  const hasConflict = (status?.conditions ?? []).some((one) => one.type === 'NamesAccepted' && one.status === 'False');
+  return { name: metadata.name!, accepted: status?.acceptedNames, hasConflict };
+}
+
 /** Names of one definition that the others of its group may not take. */
-function takenBy(others: readonly CustomResourceDefinition[]) {
+function takenBy(others: readonly NameClaim[]) {
   const resources = new Set<string>();
   const kinds = new Set<string>();
-  for (const { status } of others) {
-    const names = status?.acceptedNames;
+  for (const { accepted: names } of others) {
     for (const name of [names?.plural, names?.singular, ...(names?.shortNames ?? [])]) if (name) resources.add(name);
     for (const kind of [names?.kind, names?.listKind]) if (kind) kinds.add(kind);
   }
@@ -24,7 +36,7 @@ function takenBy(others: readonly CustomResourceDefinition[]) {
 }
 
 /** Which of the names that a definition asks for it gets; `others` are those of the same group. */
-export function decideNames(crd: CustomResourceDefinition, others: readonly CustomResourceDefinition[]): NameDecision {
+export function decideNames(crd: CustomResourceDefinition, others: readonly NameClaim[]): NameDecision {
   const { names } = crd.spec;
   const before = crd.status?.acceptedNames;
   const taken = takenBy(others);

@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, withCondition } from '../../apimachinery/conditions.ts';
 import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
-import type { Resource } from '../../apimachinery/resource.ts';
+import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionCondition,
@@ -11,10 +11,11 @@ import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
 import type { Registry } from '../registry/registry.ts';
 import { selectionOf } from '../registry/selection.ts';
+import type { StoredObject } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import { cleanupFinalizer } from '../resources/definition-strategy.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
-import { decideNames } from './accepted-names.ts';
+import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import { decideNames, type NameClaim, nameClaimOf } from './accepted-names.ts';
 import { customRows } from './custom-row.ts';
 import { approvalAnnotation, isProtectedGroup } from './definition-validation.ts';
 import { schemaOf } from './json-schema.ts';
@@ -31,6 +32,7 @@ interface Installed {
   readonly storage: ResourceRow;
   readonly served: readonly ResourceRow[];
   readonly isTerminating: boolean;
+  readonly violation: FieldError | undefined;
 }
 
 /** What discovery still offers of a custom resource whose definition is being deleted. */
@@ -45,6 +47,13 @@ const asServer: WriteRequest = {
   warn: () => undefined,
 };
 
+/** The first reason why a schema of the CRD is not structural. */
+function firstViolation({ spec }: CustomResourceDefinition): FieldError | undefined {
+  return spec.versions.flatMap((version, index) =>
+    structuralErrors(schemaOf(version), `spec.versions[${index}].schema.openAPIV3Schema`),
+  )[0];
+}
+
 /**
  * Serves what CustomResourceDefinitions define: follows them in the cache, keeps their conditions, and adds and removes
  * rows, discovery and OpenAPI as they come and go.
@@ -57,7 +66,11 @@ export class CustomResources {
   readonly #logger: Logger;
   readonly #scope = String(++scopes);
   readonly #installed = new Map<string, Installed>();
-  readonly #published = new Set<string>();
+  /** The names that CRDs hold, so that reconciling one does not decode the others again. */
+  readonly #claims = new WeakMap<StoredObject, NameClaim>();
+  /** Group versions whose OpenAPI is out of date. */
+  readonly #staleOpenApi = new Set<string>();
+  #isDiscoveryStale = false;
   readonly #timers = new Set<NodeJS.Timeout>();
   #dirty = new Set<string>();
   #running: Promise<void> | undefined;
@@ -124,11 +137,19 @@ export class CustomResources {
     return this.#registry.hub.cacheOf(this.#row()).get(name)?.object as CustomResourceDefinition | undefined;
   }
 
-  #definitions(): CustomResourceDefinition[] {
+  #othersInGroup(name: string): NameClaim[] {
+    // A CRD is named `<plural>.<group>`.
+    const groupOf = (crd: string) => crd.slice(crd.indexOf('.'));
+    const group = groupOf(name);
     return this.#registry.hub
       .cacheOf(this.#row())
       .list('')
-      .map(({ object }) => object as CustomResourceDefinition);
+      .filter(({ key }) => key !== name && groupOf(key) === group)
+      .map((stored) => {
+        const claim = this.#claims.get(stored) ?? nameClaimOf(stored.object as CustomResourceDefinition);
+        this.#claims.set(stored, claim);
+        return claim;
+      });
   }
 
   /** One definition after the other: each may depend on the names of those before. */
@@ -154,6 +175,7 @@ export class CustomResources {
           this.#again(name);
         }
       }
+      this.#publish();
     }
   }
 
@@ -171,15 +193,14 @@ export class CustomResources {
     if (crd === undefined) {
       this.#withdraw(name);
       // Names that it held may now go to others.
-      for (const other of this.#definitions()) {
-        if (other.status?.conditions?.some(({ type, status }) => type === 'NamesAccepted' && status === 'False')) {
-          this.#dirty.add(other.metadata.name!);
-        }
-      }
+      for (const other of this.#othersInGroup(name)) if (other.hasConflict) this.#dirty.add(other.name);
       return;
     }
-    const status = this.#statusOf(crd);
-    if (isConditionTrue(status.conditions, 'Established')) await this.#install(crd);
+    const installed = this.#installed.get(name);
+    const current = installed !== undefined && equalJson(installed.spec, crd.spec) ? installed : undefined;
+    const violation = current === undefined ? firstViolation(crd) : current.violation;
+    const status = this.#statusOf(crd, violation);
+    if (isConditionTrue(status.conditions, 'Established')) await this.#install(crd, current, violation);
     if (!equalJson(status, crd.status)) {
       await this.#updateStatus(name, (next) => {
         next.status = copyJson(status);
@@ -190,11 +211,11 @@ export class CustomResources {
   }
 
   /** The names it gets and the conditions that follow. */
-  #statusOf(crd: CustomResourceDefinition): NonNullable<CustomResourceDefinition['status']> {
-    const others = this.#definitions().filter(
-      (other) => other.spec.group === crd.spec.group && other.metadata.name !== crd.metadata.name,
-    );
-    const { accepted, ...decision } = decideNames(crd, others);
+  #statusOf(
+    crd: CustomResourceDefinition,
+    violation: FieldError | undefined,
+  ): NonNullable<CustomResourceDefinition['status']> {
+    const { accepted, ...decision } = decideNames(crd, this.#othersInGroup(crd.metadata.name!));
     const now = new Date();
     let conditions = (crd.status?.conditions ?? []) as CustomResourceDefinitionCondition[];
     const set = (condition: CustomResourceDefinitionCondition) => {
@@ -212,9 +233,6 @@ export class CustomResources {
     } else if (!was) {
       set({ type: 'Established', status: 'False', reason: 'NotAccepted', message: 'not all names are accepted' });
     }
-    const violation = crd.spec.versions.flatMap((version, index) =>
-      structuralErrors(schemaOf(version), `spec.versions[${index}].schema.openAPIV3Schema`),
-    )[0];
     if (violation !== undefined) {
       set({
         type: 'NonStructuralSchema',
@@ -239,6 +257,8 @@ export class CustomResources {
   }
 
   async #updateStatus(name: string, change: (crd: CustomResourceDefinition) => void): Promise<void> {
+    // A client that sees a condition also finds its effect in discovery.
+    this.#publish();
     await this.#registry.writes.update(
       { row: this.#row(), namespace: '', name, subresource: 'status' },
       (current) => {
@@ -250,54 +270,61 @@ export class CustomResources {
     );
   }
 
-  async #install(crd: CustomResourceDefinition): Promise<void> {
+  /** `current`: what is installed, if it has the same spec. */
+  async #install(
+    crd: CustomResourceDefinition,
+    current: Installed | undefined,
+    violation: FieldError | undefined,
+  ): Promise<void> {
     const name = crd.metadata.name!;
-    const installed = this.#installed.get(name);
     const isTerminating = isConditionTrue(crd.status?.conditions, 'Terminating');
-    if (installed !== undefined && equalJson(installed.spec, crd.spec)) {
-      if (installed.isTerminating === isTerminating) return;
-      this.#installed.set(name, { ...installed, isTerminating });
-    } else {
+    if (current?.isTerminating === isTerminating) return;
+    if (current !== undefined) this.#setInstalled(name, { ...current, isTerminating });
+    else {
       const { storage, served } = customRows(crd, this.#scope, this.#client);
       await this.#registry.install(storage, served);
-      this.#installed.set(name, { spec: crd.spec, storage, served, isTerminating });
+      this.#setInstalled(name, { spec: crd.spec, storage, served, isTerminating, violation });
     }
-    this.#publish();
   }
 
   #withdraw(name: string): void {
     const installed = this.#installed.get(name);
     if (installed === undefined) return;
-    this.#installed.delete(name);
+    this.#setInstalled(name, undefined);
     this.#registry.withdraw(installed.storage.storage);
     this.#publish();
   }
 
-  /** Discovery and OpenAPI follow the rows. */
+  #setInstalled(name: string, next: Installed | undefined): void {
+    const before = this.#installed.get(name);
+    if (next === undefined) this.#installed.delete(name);
+    else this.#installed.set(name, next);
+    this.#isDiscoveryStale = true;
+    if (before?.spec === next?.spec) return;
+    for (const { handle } of [...(before?.served ?? []), ...(next?.served ?? [])]) {
+      this.#staleOpenApi.add(apiVersionOf(handle));
+    }
+  }
+
+  /** Brings discovery and OpenAPI up to date with what has been installed or withdrawn since the last call. */
   #publish(): void {
-    const ending = new Set([...this.#installed.values()].flatMap((one) => (one.isTerminating ? one.served : [])));
+    if (!this.#isDiscoveryStale) return;
+    const installed = [...this.#installed].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, one]) => one);
+    const ending = new Set(installed.flatMap((one) => (one.isTerminating ? one.served : [])));
     this.#onRows(
       this.#registry.rows.map((row) =>
         ending.has(row) ? { ...row, handle: { ...row.handle, verbs: lastVerbs } } : row,
       ),
     );
-    const byVersion = new Map<string, { group: string; version: string; crds: CustomResourceDefinition[] }>();
-    for (const crd of this.#definitions()) {
-      if (!this.#installed.has(crd.metadata.name!)) continue;
-      for (const { name: version, served } of crd.spec.versions) {
-        if (!served) continue;
-        const key = `${crd.spec.group}/${version}`;
-        const found = byVersion.get(key) ?? { group: crd.spec.group, version, crds: [] };
-        found.crds.push(crd);
-        byVersion.set(key, found);
-      }
+    for (const key of this.#staleOpenApi) {
+      const [group = '', version = ''] = key.split('/');
+      const crds = installed.filter(
+        ({ spec, served }) => spec.group === group && served.some(({ handle }) => handle.version === version),
+      );
+      this.#openApi.setCustom(key, crds.length > 0 ? customOpenApi(crds, group, version) : undefined);
     }
-    for (const key of this.#published) if (!byVersion.has(key)) this.#openApi.setCustom(key, undefined);
-    this.#published.clear();
-    for (const [key, { group, version, crds }] of byVersion) {
-      this.#published.add(key);
-      this.#openApi.setCustom(key, customOpenApi(crds, group, version));
-    }
+    this.#staleOpenApi.clear();
+    this.#isDiscoveryStale = false;
   }
 
   /** Deletes every object of a definition that is being deleted, then lets the definition go. */

@@ -1,4 +1,5 @@
 import { customPrefix, setCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import type { Shape } from '../../apimachinery/codec/value-shape.ts';
 import { compileJsonPath } from '../../apimachinery/json-path.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
@@ -72,11 +73,12 @@ interface Form {
 }
 
 function formOf(schema: JsonSchema): Form {
-  const defaulted = hasDefaults(schema);
+  let defaulted: boolean | undefined;
   return {
     defaults(object) {
       const { metadata, ...value } = object as JsonObject;
       dropNulls(value, schema);
+      defaulted ??= hasDefaults(schema);
       if (defaulted) applyDefaults(value, schema);
       for (const name of Object.keys(object)) delete (object as JsonObject)[name];
       Object.assign(object, value, { metadata });
@@ -129,7 +131,15 @@ function rowOf(
   const { group, names } = crd.spec;
   const handle = handleOf(crd, version, scope);
   const schema = schemaOf(version);
-  setCustomDefinition(handle.definition, { decode: customDecoder(schema), shape: shapeOfResource(schema) });
+  let shape: Shape | undefined;
+  setCustomDefinition(handle.definition, {
+    decode: customDecoder(schema),
+    // Only writes need it, and most CRDs of a cluster get none.
+    get shape() {
+      shape ??= shapeOfResource(schema);
+      return shape;
+    },
+  });
   const hasStatus = version.subresources?.status !== undefined;
   const validate = objectValidation(handle, schema, version.subresources?.scale);
   const apiVersion = apiVersionOf(handle);

@@ -1,9 +1,11 @@
+import { hash } from 'node:crypto';
 import type { SubresourceFacts } from '../../apimachinery/codec/schema.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionVersion,
 } from '../../apimachinery/types/apiextensions-v1.ts';
+import { version as balsaVersion } from '../../lib/version.ts';
 import type { CustomGroupVersion } from '../openapi/openapi.ts';
 import type { Flavour, Json } from '../openapi/schemas.ts';
 import type { ServedKind } from '../openapi/served-kinds.ts';
@@ -119,7 +121,7 @@ function resourceSchema(
 }
 
 function listSchema(
-  { spec: { group, names } }: CustomResourceDefinition,
+  { group, names }: CustomResourceDefinition['spec'],
   served: CustomResourceDefinitionVersion,
   flavour: Flavour,
 ): Json {
@@ -145,18 +147,19 @@ function listSchema(
   };
 }
 
-/** What the custom resources of one group version add to the OpenAPI documents. */
+/** What the custom resources of one group version add to the OpenAPI documents. Schemas are built on demand and not kept. */
 export function customOpenApi(
-  crds: readonly CustomResourceDefinition[],
+  crds: readonly Pick<CustomResourceDefinition, 'spec'>[],
   group: string,
   version: string,
 ): CustomGroupVersion {
   const kinds: ServedKind[] = [];
-  const schemas: Record<Flavour, Map<string, Json>> = { v2: new Map(), v3: new Map() };
-  for (const crd of crds) {
-    const served = crd.spec.versions.find(({ name }) => name === version);
+  const builders = new Map<string, (flavour: Flavour) => Json>();
+  const versions: CustomResourceDefinitionVersion[] = [];
+  for (const { spec } of crds) {
+    const served = spec.versions.find(({ name }) => name === version);
     if (served === undefined) continue;
-    const { names, scope } = crd.spec;
+    const { names, scope } = spec;
     const definition = definitionName(group, version, names.kind);
     const listDefinition = definitionName(group, version, names.listKind || `${names.kind}List`);
     const subresource = (kind: SubresourceFacts['kind']): SubresourceFacts => ({
@@ -178,10 +181,17 @@ export function customOpenApi(
       listDefinition,
       isCustom: true,
     });
-    for (const flavour of ['v2', 'v3'] as const) {
-      schemas[flavour].set(definition, resourceSchema(served, flavour, group, version, names.kind));
-      schemas[flavour].set(listDefinition, listSchema(crd, served, flavour));
-    }
+    versions.push(served);
+    builders.set(definition, (flavour) => resourceSchema(served, flavour, group, version, names.kind));
+    builders.set(listDefinition, (flavour) => listSchema(spec, served, flavour));
   }
-  return { kinds, schemas: (flavour) => schemas[flavour] };
+  let digest: string | undefined;
+  return {
+    kinds,
+    schemas: (flavour) => new Map([...builders].map(([name, build]) => [name, build(flavour)])),
+    digest() {
+      digest ??= hash('sha256', JSON.stringify([balsaVersion, kinds, versions]));
+      return digest;
+    },
+  };
 }

@@ -94,7 +94,11 @@ t.test('custom resources come and go', (t) => {
     definition,
     listDefinition: `${definition}List`,
   };
-  openApi.setCustom('example.com/v1', { kinds: [kind], schemas: () => new Map([[definition, { type: 'object' }]]) });
+  openApi.setCustom('example.com/v1', {
+    kinds: [kind],
+    schemas: () => new Map([[definition, { type: 'object' }]]),
+    digest: () => 'widgets',
+  });
   t.not(openApi.v3Index().etag, before);
   t.same(JSON.parse(openApi.v3('apis/example.com/v1')!.body.toString()).components.schemas[definition], {
     type: 'object',

@@ -20,6 +20,8 @@ export interface OpenApiDocument {
 export interface CustomGroupVersion {
   readonly kinds: readonly ServedKind[];
   readonly schemas: (flavour: 'v2' | 'v3') => ReadonlyMap<string, Json>;
+  /** Changes whenever the kinds or their schemas do, and builds no schema. */
+  readonly digest: () => string;
 }
 
 /** What another server says of a group version that it serves behind this one. */
@@ -30,11 +32,16 @@ export interface ForeignDocuments {
   readonly v2: { readonly paths: Json; readonly definitions: Json };
 }
 
-const noSchemas: ReadonlyMap<string, Json> = new Map();
 const discovery = discoveryOperations(builtinKinds);
 /** The newer documents are named as the paths that they tell of. */
 const documentOf = ({ path }: Operation): string => path.slice(1, -1);
 const securityText = 'Bearer Token authentication';
+
+/** Of what is kept by group version, the part that a document shows: all for `v2`, one for `apis/<group>/<version>`. */
+function shownIn<T>(document: string, byGroupVersion: ReadonlyMap<string, T>): T[] {
+  const keys = document === 'v2' ? [...byGroupVersion.keys()].sort() : [document.replace(/^apis\//, '')];
+  return keys.flatMap((key) => byGroupVersion.get(key) ?? []);
+}
 
 /**
  * The OpenAPI documents of the API. Each is made when it is asked for and forgotten when memory is wanted elsewhere: an
@@ -57,7 +64,7 @@ export class OpenApi {
   setCustom(groupVersion: string, custom: CustomGroupVersion | undefined): void {
     if (custom === undefined) this.#custom.delete(groupVersion);
     else this.#custom.set(groupVersion, custom);
-    this.#forget();
+    this.#forget(groupVersion);
   }
 
   /** Publishes, replaces or (undefined) withdraws what an extension server says of its group version. */
@@ -65,12 +72,13 @@ export class OpenApi {
     if (this.#foreign.get(groupVersion) === documents) return;
     if (documents === undefined) this.#foreign.delete(groupVersion);
     else this.#foreign.set(groupVersion, documents);
-    this.#forget();
+    this.#forget(groupVersion);
   }
 
-  #forget(): void {
-    this.#documents.clear();
-    this.#hashes.clear();
+  /** Evicts the documents that show a group version. */
+  #forget(groupVersion: string): void {
+    for (const name of ['v2/json', 'v2/protobuf', `apis/${groupVersion}`]) this.#documents.delete(name);
+    for (const name of ['v2', `apis/${groupVersion}`]) this.#hashes.delete(name);
     this.#index = undefined;
   }
 
@@ -97,23 +105,18 @@ export class OpenApi {
   }
 
   #makeHash(name: string): string {
-    const custom = [...this.#custom].map(([groupVersion, { kinds, schemas }]) =>
-      name.startsWith('v2') || name.endsWith(groupVersion)
-        ? JSON.stringify([groupVersion, kinds, [...schemas(name.startsWith('v2') ? 'v2' : 'v3')]])
-        : '',
-    );
-    const foreign = [...this.#foreign].map(([groupVersion, { url }]) =>
-      name.startsWith('v2') || name === `apis/${groupVersion}` ? url : '',
-    );
+    const custom = shownIn(name, this.#custom).map(({ digest }) => digest());
+    const foreign = shownIn(name, this.#foreign).map(({ url }) => url);
     const text = [this.#version, name, ...custom, ...foreign].join('\n');
     return createHash('sha512').update(text).digest('hex').toUpperCase();
   }
 
-  #make(flavour: SchemaSet['flavour'], operations: readonly Operation[]): { paths: Json; schemas: Json } {
+  #make(name: string, operations: readonly Operation[]): { paths: Json; schemas: Json } {
+    const flavour = name === 'v2' ? 'v2' : 'v3';
     const set: SchemaSet = { flavour, descriptions: readDescriptions(), wanted: new Set() };
     const paths = pathItems(operations, set);
-    const custom = new Map([...this.#custom.values()].flatMap(({ schemas }) => [...schemas(flavour)]));
-    return { paths, schemas: allSchemas(set, custom.size === 0 ? noSchemas : custom) };
+    const custom = new Map(shownIn(name, this.#custom).flatMap(({ schemas }) => [...schemas(flavour)]));
+    return { paths, schemas: allSchemas(set, custom) };
   }
 
   #v2Object(): Json {
@@ -167,7 +170,7 @@ export class OpenApi {
     const own = discovery.filter((operation) => documentOf(operation) === name);
     if (kinds.length + own.length === 0) return undefined;
     const make = () => {
-      const { paths, schemas } = this.#make('v3', [...own, ...kinds.flatMap(operationsOf)]);
+      const { paths, schemas } = this.#make(name, [...own, ...kinds.flatMap(operationsOf)]);
       const securitySchemes = {
         BearerToken: { type: 'apiKey', name: 'authorization', in: 'header', description: securityText },
       };

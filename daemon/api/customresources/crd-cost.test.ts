@@ -1,0 +1,94 @@
+import t from 'tap';
+import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { Discovery } from '../discovery/discovery.ts';
+import { OpenApi } from '../openapi/openapi.ts';
+import { StoredObject } from '../registry/stored-object.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
+import { customOpenApi } from './openapi.ts';
+
+const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+
+const crd = (group, kind, openAPIV3Schema = { type: 'object' }) => ({
+  metadata: { name: `${kind.toLowerCase()}s.${group}` },
+  spec: {
+    group,
+    scope: 'Cluster',
+    names: { plural: `${kind.toLowerCase()}s`, kind },
+    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }],
+  },
+});
+
+async function establish(http, body) {
+  await http.post(crds, body);
+  for await (const { object } of http.watch(`${crds}?watch=1&fieldSelector=metadata.name=${body.metadata.name}`)) {
+    if (object.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True')) return;
+  }
+}
+
+t.test('the work for CRDs grows with their number, not with its square', async (t) => {
+  const count = 20;
+  const store = new MemoryStore();
+  const first = await startTestingServer({ store });
+  const creator = new TestingHttp(first);
+  for (let i = 0; i < count; i++) await establish(creator, crd(`g${i % 2}.example.com`, `Kind${i}`));
+  await creator.close();
+  await first.stop();
+
+  let decodes = 0;
+  const original = Object.getOwnPropertyDescriptor(StoredObject.prototype, 'object');
+  t.teardown(() => Object.defineProperty(StoredObject.prototype, 'object', original));
+  Object.defineProperty(StoredObject.prototype, 'object', {
+    get() {
+      if (this.row.handle.kind === 'CustomResourceDefinition') decodes++;
+      return original.get.call(this);
+    },
+  });
+  const published = t.capture(OpenApi.prototype, 'setCustom', OpenApi.prototype.setCustom);
+  const discoveries = t.capture(Discovery.prototype, 'update', Discovery.prototype.update);
+  const server = await startTestingServer({ store });
+  const http = new TestingHttp(server);
+  t.teardown(async () => {
+    await http.close();
+    await server.stop();
+  });
+  const groupVersions = () => published().map(({ args }) => args[0]);
+  t.same(groupVersions().sort(), ['g0.example.com/v1', 'g1.example.com/v1'], 'a start publishes each group once');
+  t.ok(discoveries().length < 5, 'and builds discovery a few times');
+  t.ok(decodes <= 3 * count, `and reads each CRD a few times: ${decodes}`);
+  t.equal((await http.get('/apis/g1.example.com/v1')).body.resources.length, count / 2);
+
+  const before = (await http.get('/openapi/v3')).body.paths;
+  await establish(http, crd('g0.example.com', 'Late'));
+  t.same(groupVersions(), ['g0.example.com/v1'], 'a new CRD touches its own group');
+  const after = (await http.get('/openapi/v3')).body.paths;
+  const changed = Object.keys(after).filter((name) => after[name].serverRelativeURL !== before[name].serverRelativeURL);
+  t.same(changed, ['apis/g0.example.com/v1']);
+  t.match((await http.get('/openapi/v3/apis/g0.example.com/v1')).text, 'com.example.g0.v1.Late');
+});
+
+t.test('a schema is built only for a document that shows it', async (t) => {
+  const openApi = new OpenApi('v1.36.0');
+  const publish = (group, schema) =>
+    openApi.setCustom(`${group}/v1`, customOpenApi([crd(group, 'Gear', schema)], group, 'v1'));
+  const builds = t.capture(globalThis, 'structuredClone', structuredClone);
+  for (const group of ['a.example.com', 'b.example.com', 'c.example.com']) publish(group, { type: 'object' });
+  openApi.v3Index();
+  const core = openApi.v3('apis/apps/v1');
+  t.equal(builds().length, 0);
+  const before = openApi.v3('apis/a.example.com/v1');
+  t.equal(builds().length, 1);
+  const v2 = openApi.v2('json');
+
+  publish('a.example.com', { type: 'object', description: 'It has teeth.' });
+  for (const [old, now] of [
+    [before, openApi.v3('apis/a.example.com/v1')],
+    [v2, openApi.v2('json')],
+  ]) {
+    t.not(now.etag, old.etag);
+    t.ok(now.body.includes('It has teeth.'));
+  }
+  publish('d.example.com', { type: 'object' });
+  t.equal(openApi.v3('apis/apps/v1').etag, core.etag, 'other documents stay in the caches of clients');
+  t.equal(openApi.v3('apis/apps/v1').body, core.body);
+});
