@@ -17,12 +17,21 @@ export interface TokenSource {
   authenticate(token: string, audiences: readonly string[]): TokenUser | undefined | Promise<TokenUser | undefined>;
 }
 
+/** Whether the token has three parts, with braces around the second. The parser would say no with a costly exception. */
+function looksLikeJwt(token: string): boolean {
+  const parts = token.split('.');
+  if (parts.length !== 3) return false;
+  const payload = Buffer.from(parts[1]!, 'base64url').toString().trim();
+  return payload.startsWith('{') && payload.endsWith('}');
+}
+
 /** Whether the token says that it is of this issuer: who it is not need not look at its signature. */
 export function isFrom(issuer: string, token: string): boolean {
+  if (!looksLikeJwt(token)) return false;
   try {
     return decodeJwt(token).iss === issuer;
   } catch {
-    // No JWT at all: some other kind of token.
+    // A malformed JWT: it may be some other kind of token.
     return false;
   }
 }
