@@ -42,12 +42,20 @@ export class IndexedCache<T extends KubernetesObject> implements Lister<T> {
   }
 
   byIndex(name: string, value: string): readonly T[] {
+    const objects = this.#indexed(name, value);
+    return objects === undefined ? none : [...objects.values()];
+  }
+
+  countByIndex(name: string, value: string): number {
+    return this.#indexed(name, value)?.size ?? 0;
+  }
+
+  #indexed(name: string, value: string): Map<string, T> | undefined {
     const index = this.#indexes.get(name);
     if (index === undefined) {
       throw new Error(`no index named ${name}`);
     }
-    const objects = index.byValue.get(value);
-    return objects === undefined ? none : [...objects.values()];
+    return index.byValue.get(value);
   }
 
   addIndex(name: string, valuesOf: (object: T) => readonly string[]): void {
@@ -71,10 +79,10 @@ export class IndexedCache<T extends KubernetesObject> implements Lister<T> {
     }
     this.#changed(namespace);
     for (const index of this.#indexes.values()) {
+      const values = addTo(index, key, object);
       if (old !== undefined) {
-        removeFrom(index, key, old);
+        removeFrom(index, key, old, values);
       }
-      addTo(index, key, object);
     }
     return old;
   }
@@ -105,15 +113,18 @@ export class IndexedCache<T extends KubernetesObject> implements Lister<T> {
   }
 }
 
-function addTo<T>(index: Index<T>, key: string, object: T): void {
-  for (const value of index.valuesOf(object)) {
+/** Returns the values that the object is now under. */
+function addTo<T>(index: Index<T>, key: string, object: T): readonly string[] {
+  const values = index.valuesOf(object);
+  for (const value of values) {
     put(index.byValue, value, key, object);
   }
+  return values;
 }
 
-function removeFrom<T>(index: Index<T>, key: string, object: T): void {
+function removeFrom<T>(index: Index<T>, key: string, object: T, except: readonly string[] = none): void {
   for (const value of index.valuesOf(object)) {
-    take(index.byValue, value, key);
+    if (!except.includes(value)) take(index.byValue, value, key);
   }
 }
 

@@ -1,10 +1,8 @@
 import fc from 'fast-check';
 import t from 'tap';
-import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { Node, Pod, PodAffinityTerm, PodSpec } from '../apimachinery/types/core-v1.ts';
-import { IndexedCache } from '../client/indexed-cache.ts';
-import type { Informer } from '../client/informer.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
+import { staticInformer } from '../client/testing/static-informer.ts';
 import { NominatedPods } from './nominated-pods.ts';
 import type { Cycle } from './plugin.ts';
 import { defaultPlugins } from './plugins.ts';
@@ -14,22 +12,18 @@ import { enoughNodes, PodPlacer } from './schedule-pod.ts';
 import { SchedulerCache } from './scheduler-cache.ts';
 import type { SchedulerListers } from './scheduler-listers.ts';
 
-function noObjects<T extends KubernetesObject>(): Informer<T> {
-  return { lister: new IndexedCache<T>(), hasSynced: () => true, addHandler: () => () => {}, addIndex: () => {} };
-}
-
 const listers: SchedulerListers = {
-  namespaces: noObjects(),
-  services: noObjects(),
-  replicaSets: noObjects(),
-  statefulSets: noObjects(),
-  volumes: noObjects(),
-  claims: noObjects(),
-  storageClasses: noObjects(),
-  csiNodes: noObjects(),
-  csiDrivers: noObjects(),
-  storageCapacities: noObjects(),
-  disruptionBudgets: noObjects(),
+  namespaces: staticInformer(),
+  services: staticInformer(),
+  replicaSets: staticInformer(),
+  statefulSets: staticInformer(),
+  volumes: staticInformer(),
+  claims: staticInformer(),
+  storageClasses: staticInformer(),
+  csiNodes: staticInformer(),
+  csiDrivers: staticInformer(),
+  storageCapacities: staticInformer(),
+  disruptionBudgets: staticInformer(),
 };
 const client = new FakeClient();
 

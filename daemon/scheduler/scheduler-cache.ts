@@ -32,7 +32,7 @@ export class SchedulerCache {
 
   constructor() {
     const labelOf = (nodeName: string, key: string): string | undefined => this.#nodes.get(nodeName)?.label(key);
-    this.counts = new SelectorCounts(labelOf, () => this.#pods.values());
+    this.counts = new SelectorCounts(labelOf);
     this.terms = new TermCounts(labelOf);
   }
 

@@ -1,8 +1,11 @@
 import type { LabelMatcher } from '../apimachinery/label-selector.ts';
+import type { KubernetesObject } from '../apimachinery/resource.ts';
+import { IndexedCache } from '../client/indexed-cache.ts';
+import { selectedBy } from '../client/label-index.ts';
 import { type LabelOf, PodCounts } from './pod-counts.ts';
 import type { PodInfo } from './pod-info.ts';
 
-export interface PlacedPod {
+interface PlacedPod extends KubernetesObject {
   readonly info: PodInfo;
   readonly nodeName: string;
 }
@@ -22,11 +25,11 @@ const trackedPerNamespace = 64;
 export class SelectorCounts {
   readonly #namespaces = new Map<string, Map<string, Tracked>>();
   readonly #labelOf: LabelOf;
-  readonly #placed: () => Iterable<PlacedPod>;
+  /** By uid: a selector that is not tracked is counted from here. */
+  readonly #placed = new IndexedCache<PlacedPod>();
 
-  constructor(labelOf: LabelOf, placed: () => Iterable<PlacedPod>) {
+  constructor(labelOf: LabelOf) {
     this.#labelOf = labelOf;
-    this.#placed = placed;
   }
 
   /** `withLeaving`: pods that are being deleted count too. */
@@ -40,7 +43,8 @@ export class SelectorCounts {
     let entry = tracked.get(key);
     if (entry === undefined) {
       entry = { selector, withLeaving, counts: new PodCounts(this.#labelOf) };
-      for (const { info, nodeName } of this.#placed()) {
+      const placed = { lister: this.#placed, addIndex: this.#placed.addIndex.bind(this.#placed) };
+      for (const { info, nodeName } of selectedBy(placed, namespace, selector)) {
         if (info.namespace === namespace) {
           count(entry, info, nodeName, 1);
         }
@@ -55,6 +59,12 @@ export class SelectorCounts {
   }
 
   podMoved(pod: PodInfo, nodeName: string, by: 1 | -1): void {
+    if (by === 1) {
+      const metadata = { namespace: pod.namespace, labels: pod.pod.metadata.labels };
+      this.#placed.set(pod.uid, { metadata, info: pod, nodeName });
+    } else {
+      this.#placed.delete(pod.uid);
+    }
     const tracked = this.#namespaces.get(pod.namespace);
     if (tracked !== undefined) {
       for (const entry of tracked.values()) {

@@ -13,6 +13,7 @@ import type {
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { horizontalpodautoscalers, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { selectedBy } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -181,8 +182,7 @@ class Autoscaler {
       );
     }
     const { namespace = '' } = autoscaler.metadata;
-    const matcher = parseLabelSelector(selector);
-    const members = this.#pods.lister.list(namespace).filter((pod) => matcher.matches(pod.metadata.labels));
+    const members = selectedBy(this.#pods, namespace, parseLabelSelector(selector));
     const specs = autoscaler.spec.metrics ?? [];
     let best: { replicas: number; name: string } | undefined;
     const statuses: MetricStatus[] = [];

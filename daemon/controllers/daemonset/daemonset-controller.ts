@@ -1,12 +1,12 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isPodAvailable, isPodReady } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../apimachinery/types/apps-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { daemonsets, nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { backoffMs } from '../../lib/backoff.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -66,7 +66,7 @@ class DaemonSetController {
       ownerResource: daemonsets,
       expectations: this.#expectations,
       queue: () => this.#queue,
-      matches: selects,
+      selector: specSelector,
     });
   }
 
@@ -76,7 +76,7 @@ class DaemonSetController {
       this.#expectations.forget(key);
       return;
     }
-    if (labelSelectorMatcher(set.spec.selector).isEverything) {
+    if (specSelector(set).isEverything) {
       const message = 'This daemon set is selecting all pods. A non-empty selector is required.';
       this.#context.event(daemonsets, set, 'Warning', 'SelectingAll', message);
       return;
@@ -105,12 +105,12 @@ class DaemonSetController {
   }
 
   async #podsByNode(set: DaemonSet): Promise<Map<string, Pod[]>> {
-    const members = await claimObjects(claimCandidates(this.#pods, set), {
+    const members = await claimObjects(claimCandidates(this.#pods, set, specSelector(set)), {
       client: this.#context.client,
       resource: pods,
       owner: set,
       ownerResource: daemonsets,
-      matches: (pod) => selects(set, pod),
+      matches: (pod) => specSelector(set).matches(pod.metadata.labels),
     });
     const byNode = new Map<string, Pod[]>();
     for (const pod of members) {
@@ -264,10 +264,6 @@ function statusOf({ set, nodes: all, podsByNode, hash, now }: DaemonPlanInput): 
     ...(set.status?.collisionCount === undefined ? {} : { collisionCount: set.status.collisionCount }),
     ...(set.status?.conditions === undefined ? {} : { conditions: set.status.conditions }),
   };
-}
-
-function selects(set: DaemonSet, pod: Pod): boolean {
-  return labelSelectorMatcher(set.spec.selector).matches(pod.metadata.labels);
 }
 
 function controllerName(pod: Pod): string {

@@ -1,12 +1,12 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { deployments, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { selecting, specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
@@ -66,9 +66,7 @@ class DeploymentController {
       this.#queueOwner(set);
       return;
     }
-    for (const deployment of this.#deployments.lister.list(set.metadata.namespace)) {
-      if (selects(deployment, set)) this.#queue.add(keyOf(deployment));
-    }
+    for (const deployment of selecting(this.#deployments, specSelector, set)) this.#queue.add(keyOf(deployment));
   }
 
   #ownerOf(set: ReplicaSet): Deployment | undefined {
@@ -96,14 +94,14 @@ class DeploymentController {
   async #reconcile(key: string): Promise<void> {
     const cached = this.#deployments.lister.get(key);
     if (cached === undefined) return;
-    if (labelSelectorMatcher(cached.spec.selector).isEverything) return this.#refuseEmptySelector(cached);
+    if (specSelector(cached).isEverything) return this.#refuseEmptySelector(cached);
 
-    const sets = await claimObjects(claimCandidates(this.#sets, cached), {
+    const sets = await claimObjects(claimCandidates(this.#sets, cached, specSelector(cached)), {
       client: this.#context.client,
       resource: replicasets,
       owner: cached,
       ownerResource: deployments,
-      matches: (set) => selects(cached, set),
+      matches: (set) => specSelector(cached).matches(set.metadata.labels),
     });
     if (isTerminating(cached)) {
       const rollout = await syncReplicaSets(this.#context, cached, sets, false);
@@ -254,8 +252,4 @@ class DeploymentController {
     const wait = stallCheckInMs(deployment, status, this.#context.now());
     if (wait !== undefined) this.#queue.addAfter(keyOf(deployment), wait);
   }
-}
-
-function selects(deployment: Deployment, set: ReplicaSet): boolean {
-  return labelSelectorMatcher(deployment.spec.selector).matches(set.metadata.labels);
 }

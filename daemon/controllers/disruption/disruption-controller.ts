@@ -1,6 +1,5 @@
 import { isApiError, isTooLate } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -17,11 +16,13 @@ import {
   statefulsets,
 } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { selectedBy, selecting, specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { refersTo } from '../workload/owner-reference.ts';
+import { controlledBy, indexByController } from '../workload/pod-index.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { budgetStatus, disruptionCondition, type ExpectedScale } from './budget-status.ts';
 
@@ -52,9 +53,7 @@ class DisruptionController {
     this.#budgets = context.watch(poddisruptionbudgets, { onAdd: enqueue, onUpdate: enqueue });
     const stale = context.reconciler('disruption_stale_pods', 1, (key) => this.#clearStale(key));
     const podChanged = (...states: Pod[]): void => {
-      for (const budget of this.#budgets.lister.list(states[0]?.metadata.namespace)) {
-        if (states.some((pod) => selects(budget, pod))) enqueue(budget);
-      }
+      this.#queueBudgetsOf(states);
       const wait = staleInMs(states[0], context.now());
       if (states[0] !== undefined && wait !== undefined) stale.addAfter(keyOf(states[0]), wait);
     };
@@ -64,10 +63,28 @@ class DisruptionController {
       informer: context.watch(resource as Resource<Scaled>, {
         onUpdate: (object, old) => {
           if (object.spec?.replicas === old.spec?.replicas) return;
-          for (const budget of this.#budgets.lister.list(object.metadata?.namespace)) enqueue(budget);
+          this.#queueBudgetsOf(this.#podsBelow(object));
         },
       }),
     }));
+    indexByController(this.#pods);
+    for (const { informer } of this.#scaled) indexByController(informer);
+  }
+
+  #queueBudgetsOf(members: readonly Pod[]): void {
+    const budgets = new Set(members.flatMap((pod) => selecting(this.#budgets, specSelector, pod)));
+    for (const budget of budgets) this.#queue.add(keyOf(budget));
+  }
+
+  /** The pods that a workload controls, itself or through others. */
+  #podsBelow(workload: Scaled): Pod[] {
+    const uids = new Set([workload.metadata?.uid ?? '']);
+    for (const uid of uids) {
+      for (const { informer } of this.#scaled) {
+        for (const { metadata } of controlledBy(informer, uid)) uids.add(metadata?.uid ?? '');
+      }
+    }
+    return [...uids].flatMap((uid) => controlledBy(this.#pods, uid));
   }
 
   async #reconcile(key: string): Promise<void> {
@@ -83,7 +100,7 @@ class DisruptionController {
   }
 
   async #sync(key: string, budget: PodDisruptionBudget): Promise<void> {
-    const members = this.#pods.lister.list(budget.metadata.namespace).filter((pod) => selects(budget, pod));
+    const members = selectedBy(this.#pods, budget.metadata.namespace, specSelector(budget));
     const counted = members.filter((pod) => !isPodTerminal(pod));
     if (members.length === 0) {
       this.#context.event(poddisruptionbudgets, budget, 'Normal', 'NoPods', 'No matching pods found');
@@ -103,7 +120,7 @@ class DisruptionController {
     }
     if (expected.unmanaged.length > 0) {
       const list = expected.unmanaged.join(' ');
-      const message = `Pods selected by this PodDisruptionBudget (selector: ${labelSelectorMatcher(budget.spec?.selector)}) were found to be unmanaged. As a result, the status of the PDB cannot be calculated correctly, which may result in undefined behavior. To account for these pods please set ".spec.minAvailable" field of the PDB to an integer value. Pods: [${list}]`;
+      const message = `Pods selected by this PodDisruptionBudget (selector: ${specSelector(budget)}) were found to be unmanaged. As a result, the status of the PDB cannot be calculated correctly, which may result in undefined behavior. To account for these pods please set ".spec.minAvailable" field of the PDB to an integer value. Pods: [${list}]`;
       this.#context.event(poddisruptionbudgets, budget, 'Warning', 'UnmanagedPods', message);
     }
     const { status, recheckMs } = budgetStatus(budget, counted, expected.scale, this.#context.now());
@@ -181,13 +198,6 @@ class DisruptionController {
       if (!isTooLate(error)) throw error;
     }
   }
-}
-
-function selects(budget: PodDisruptionBudget, pod: Pod): boolean {
-  return (
-    budget.metadata.namespace === pod.metadata.namespace &&
-    labelSelectorMatcher(budget.spec?.selector).matches(pod.metadata.labels)
-  );
 }
 
 /** Until a pod marked for disruption is taken for spared; undefined when it is not marked, or goes. */

@@ -1,22 +1,16 @@
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
-import { matchLabels } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 
 /** A Service without a selector has its endpoints from somebody else. */
 export function hasSelector(service: Service): boolean {
   return service.spec?.selector !== undefined && service.spec.selector !== null;
-}
-
-/** An empty selector selects nothing here. */
-export function selectsPod(service: Service, pod: Pod): boolean {
-  const selector = service.spec?.selector ?? {};
-  return Object.keys(selector).length > 0 && matchLabels(selector).matches(pod.metadata.labels);
 }
 
 /** What of a pod shows in endpoints; as long as it stays the same, its services need no look. */
@@ -47,9 +41,8 @@ export function watchServices(context: ControllerContext, queue: (key: string) =
   const enqueue = (service: Service): void => queue(keyOf(service));
   const serviceInformer = context.watch(services, { onAdd: enqueue, onUpdate: enqueue, onDelete: enqueue });
   const queueServicesOf = (...states: Pod[]): void => {
-    for (const service of serviceInformer.lister.list(states[0]?.metadata.namespace)) {
-      if (states.some((pod) => selectsPod(service, pod))) enqueue(service);
-    }
+    for (const service of new Set(states.flatMap((pod) => selecting(serviceInformer, mapSelector, pod))))
+      enqueue(service);
   };
   const podInformer = context.watch(pods, {
     onAdd: (pod) => queueServicesOf(pod),
@@ -62,6 +55,6 @@ export function watchServices(context: ControllerContext, queue: (key: string) =
     services: serviceInformer,
     pods: podInformer,
     queueServicesOf,
-    podsOf: (service) => podInformer.lister.list(service.metadata.namespace).filter((pod) => selectsPod(service, pod)),
+    podsOf: (service) => selectedBy(podInformer, service.metadata.namespace, mapSelector(service)),
   };
 }

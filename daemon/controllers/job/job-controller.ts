@@ -1,5 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { formatTime } from '../../apimachinery/time.ts';
@@ -7,6 +6,7 @@ import type { Job, JobCondition, JobStatus } from '../../apimachinery/types/batc
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { jobs, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey } from '../object-key.ts';
@@ -68,7 +68,7 @@ class JobController {
       ownerResource: jobs,
       expectations: this.#expectations,
       queue: () => this.#queue,
-      matches: selects,
+      selector: specSelector,
     });
     context.watch(pods, {
       onAdd: (pod) => this.#podSeen(pod),
@@ -136,12 +136,12 @@ class JobController {
   async #sync(key: string, job: Job): Promise<void> {
     const { client } = this.#context;
     const mayAct = this.#expectations.satisfied(key);
-    const members = await claimObjects(claimCandidates(this.#pods, job), {
+    const members = await claimObjects(claimCandidates(this.#pods, job, specSelector(job)), {
       client,
       resource: pods,
       owner: job,
       ownerResource: jobs,
-      matches: (pod) => selects(job, pod),
+      matches: (pod) => specSelector(job).matches(pod.metadata.labels),
       finalizers: [trackingFinalizer],
     });
     const released = this.#released.get(key) ?? new Set<string>();
@@ -195,10 +195,6 @@ class JobController {
     // Time spent suspended does not count towards the deadline.
     return { ...status, conditions: [...conditions], ...(suspended ? {} : { startTime: formatTime(now) }) };
   }
-}
-
-function selects(job: Job, pod: Pod): boolean {
-  return labelSelectorMatcher(job.spec.selector).matches(pod.metadata.labels);
 }
 
 function withStartTime(job: Job, now: Date): Job {

@@ -68,7 +68,7 @@ class ReplicaController<T extends KubernetesObject> {
       ownerResource: kind.resource,
       expectations: this.#expectations,
       queue: () => this.#queue,
-      matches: kind.matches,
+      selector: kind.selector,
       onOwnedUpdate: (owner, pod, old) => {
         const minReadySeconds = kind.minReadySeconds(owner);
         if (minReadySeconds > 0 && isPodReady(pod) && !isPodReady(old)) {
@@ -85,13 +85,14 @@ class ReplicaController<T extends KubernetesObject> {
       return;
     }
     const mayAct = this.#expectations.satisfied(key);
-    const running = claimCandidates(this.#pods, owner).filter((pod) => !isPodTerminal(pod));
+    const selector = this.#kind.selector(owner);
+    const running = claimCandidates(this.#pods, owner, selector).filter((pod) => !isPodTerminal(pod));
     const claimed = await claimObjects(running, {
       client: this.#context.client,
       resource: pods,
       owner,
       ownerResource: this.#kind.resource,
-      matches: (pod) => this.#kind.matches(owner, pod),
+      matches: (pod) => selector.matches(pod.metadata.labels),
     });
     const active = claimed.filter(isPodActive);
     let failure: unknown;

@@ -1,8 +1,9 @@
-import { labelSelectorMatcher, matchLabels } from '../../apimachinery/label-selector.ts';
+import type { LabelMatcher } from '../../apimachinery/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
-import type { Pod, PodTemplateSpec, ReplicationController } from '../../apimachinery/types/core-v1.ts';
+import type { PodTemplateSpec, ReplicationController } from '../../apimachinery/types/core-v1.ts';
 import { replicasets, replicationcontrollers } from '../../apimachinery/types/resources.ts';
+import { mapSelector, specSelector } from '../../client/label-index.ts';
 import type { ReplicaStatus } from './replica-status.ts';
 
 /** What keeps N pods of a template: how one kind spells it. ReplicaSet and ReplicationController differ in little else. */
@@ -12,7 +13,7 @@ export interface ReplicaKind<T extends KubernetesObject> {
   readonly replicas: (object: T) => number;
   readonly minReadySeconds: (object: T) => number;
   readonly template: (object: T) => PodTemplateSpec | undefined;
-  readonly matches: (object: T, pod: Pod) => boolean;
+  readonly selector: (object: T) => LabelMatcher;
   readonly status: (object: T) => ReplicaStatus | undefined;
   readonly withStatus: (object: T, status: ReplicaStatus) => T;
 }
@@ -23,7 +24,7 @@ export const replicaSetKind: ReplicaKind<ReplicaSet> = {
   replicas: (set) => set.spec.replicas ?? 1,
   minReadySeconds: (set) => set.spec.minReadySeconds ?? 0,
   template: (set) => set.spec.template,
-  matches: (set, pod) => labelSelectorMatcher(set.spec.selector).matches(pod.metadata.labels),
+  selector: specSelector,
   status: (set) => set.status,
   withStatus: (set, status) => ({ ...set, status }),
 };
@@ -34,10 +35,7 @@ export const replicationControllerKind: ReplicaKind<ReplicationController> = {
   replicas: (controller) => controller.spec?.replicas ?? 1,
   minReadySeconds: (controller) => controller.spec?.minReadySeconds ?? 0,
   template: (controller) => controller.spec?.template,
-  // An absent selector selects nothing here; the API defaults it to the template's labels.
-  matches: (controller, pod) =>
-    Object.keys(controller.spec?.selector ?? {}).length > 0 &&
-    matchLabels(controller.spec?.selector).matches(pod.metadata.labels),
+  selector: mapSelector,
   status: (controller) => controller.status as ReplicaStatus | undefined,
   withStatus: (controller, status) => ({ ...controller, status }) as ReplicationController,
 };

@@ -1,12 +1,12 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isPodAvailable, isPodReady } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { ControllerRevision, StatefulSet, StatefulSetStatus } from '../../apimachinery/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, pods, statefulsets } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -55,7 +55,7 @@ class StatefulSetController {
       // Names are fixed, so doing something twice fails instead of doubling: there is nothing to expect.
       expectations: new Expectations(() => context.now()),
       queue: () => this.#queue,
-      matches: selects,
+      selector: specSelector,
     });
   }
 
@@ -63,12 +63,12 @@ class StatefulSetController {
     const set = this.#sets.lister.get(key);
     if (set === undefined) return;
     const revisions = await this.#history.list(set);
-    const members = await claimObjects(claimCandidates(this.#pods, set), {
+    const members = await claimObjects(claimCandidates(this.#pods, set, specSelector(set)), {
       client: this.#context.client,
       resource: pods,
       owner: set,
       ownerResource: statefulsets,
-      matches: (pod) => selects(set, pod) && ordinalOf(set, pod) !== undefined,
+      matches: (pod) => specSelector(set).matches(pod.metadata.labels) && ordinalOf(set, pod) !== undefined,
     });
     const updateRevision = await this.#history.current(set, revisions, (collisionCount) =>
       this.#writeStatus(set, { ...set.status, replicas: set.status?.replicas ?? 0, collisionCount }),
@@ -245,8 +245,4 @@ class StatefulSetController {
       .filter((wait): wait is number => wait !== undefined && wait > 0);
     if (waits.length > 0) this.#queue.addAfter(key, Math.min(...waits));
   }
-}
-
-function selects(set: StatefulSet, pod: Pod): boolean {
-  return labelSelectorMatcher(set.spec.selector).matches(pod.metadata.labels);
 }

@@ -1,9 +1,11 @@
+import type { LabelMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { selecting } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey } from '../object-key.ts';
@@ -17,7 +19,7 @@ export interface PodOwnerWatch<T> {
   readonly ownerResource: Resource;
   readonly expectations: Expectations;
   readonly queue: () => WorkQueue;
-  readonly matches: (owner: T, pod: Pod) => boolean;
+  readonly selector: (owner: T) => LabelMatcher;
   /** Called for an update of a pod that stays with its owner, such as to look again when it becomes available. */
   readonly onOwnedUpdate?: (owner: T, pod: Pod, old: Pod) => void;
 }
@@ -40,9 +42,7 @@ export function watchPodsOf<T extends KubernetesObject>(
   };
 
   const queueAdopters = (pod: Pod): void => {
-    for (const owner of owners.lister.list(pod.metadata.namespace)) {
-      if (watch.matches(owner, pod)) queue().add(keyOf(owner));
-    }
+    for (const owner of selecting(owners, watch.selector, pod)) queue().add(keyOf(owner));
   };
 
   const removed = (pod: Pod): void => {

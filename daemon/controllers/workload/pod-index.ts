@@ -1,6 +1,8 @@
+import type { LabelMatcher } from '../../apimachinery/label-selector.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Informer } from '../../client/informer.ts';
+import { selectedBy } from '../../client/label-index.ts';
 
 const byController = 'controller';
 
@@ -16,15 +18,14 @@ export function controlledBy<T extends KubernetesObject>(informer: Informer<T>, 
   return informer.lister.byIndex(byController, uid);
 }
 
-export function orphansIn<T extends KubernetesObject>(
+/** What an owner may claim: what it controls already, and the orphans of its namespace that its selector matches. */
+export function claimCandidates<T extends KubernetesObject>(
   informer: Informer<T>,
-  namespace: string | undefined,
-): readonly T[] {
-  return informer.lister.byIndex(byController, `orphans/${namespace}`);
-}
-
-/** What an owner may claim: what it controls already, and the orphans of its namespace. */
-export function claimCandidates<T extends KubernetesObject>(informer: Informer<T>, owner: KubernetesObject): T[] {
+  owner: KubernetesObject,
+  selector: LabelMatcher,
+): T[] {
   const { uid = '', namespace } = owner.metadata ?? {};
-  return [...controlledBy(informer, uid), ...orphansIn(informer, namespace)];
+  const hasOrphans = informer.lister.countByIndex(byController, `orphans/${namespace}`) > 0;
+  const selected = hasOrphans ? selectedBy(informer, namespace, selector) : [];
+  return [...controlledBy(informer, uid), ...selected.filter((object) => controllerOf(object) === undefined)];
 }

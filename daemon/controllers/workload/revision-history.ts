@@ -1,6 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { computeHash } from '../../apimachinery/hash.ts';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { controllerOf, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ControllerRevision } from '../../apimachinery/types/apps-v1.ts';
@@ -8,6 +7,7 @@ import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { controllerrevisions } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { specSelector } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { claimObjects } from './claim.ts';
@@ -59,12 +59,12 @@ export class RevisionHistory {
 
   /** Oldest first; orphans that the owner selects are adopted. */
   async list(owner: HistoryOwner): Promise<ControllerRevision[]> {
-    const revisions = await claimObjects(claimCandidates(this.#informer, owner), {
+    const revisions = await claimObjects(claimCandidates(this.#informer, owner, specSelector(owner)), {
       client: this.#context.client,
       resource: controllerrevisions,
       owner,
       ownerResource: this.#ownerResource,
-      matches: (revision) => labelSelectorMatcher(owner.spec.selector).matches(revision.metadata.labels),
+      matches: (revision) => specSelector(owner).matches(revision.metadata.labels),
     });
     return revisions.sort(compareRevisions);
   }

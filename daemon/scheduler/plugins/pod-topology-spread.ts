@@ -1,8 +1,9 @@
-import { LabelMatcher, labelSelectorMatcher, matchLabels, newRequirement } from '../../apimachinery/label-selector.ts';
+import { LabelMatcher, labelSelectorMatcher, newRequirement } from '../../apimachinery/label-selector.ts';
 import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Pod, TopologySpreadConstraint } from '../../apimachinery/types/core-v1.ts';
+import { mapSelector, selecting } from '../../client/label-index.ts';
 import { own } from '../../lib/own-keys.ts';
 import { type ClusterEvent, podsOf } from '../cluster-event.ts';
 import type { NodeInfo } from '../node-info.ts';
@@ -169,16 +170,7 @@ function spreadFilter({ pod, cache }: Cycle): NodeFilter | undefined {
 
 /** What the services and the controller that the pod belongs to select; undefined when it belongs to none. */
 function defaultSelector({ pod: { pod }, listers }: Cycle): LabelMatcher | undefined {
-  const requirements = [];
-  for (const service of listers.services.lister.list(pod.metadata.namespace)) {
-    const selector = service.spec?.selector;
-    if (selector !== undefined && Object.keys(selector).length > 0) {
-      const matcher = matchLabels(selector);
-      if (matcher.matches(pod.metadata.labels)) {
-        requirements.push(...matcher.requirements);
-      }
-    }
-  }
+  const requirements = selecting(listers.services, mapSelector, pod).flatMap((one) => mapSelector(one).requirements);
   const owner = controllerOf(pod);
   const key = `${pod.metadata.namespace}/${owner?.name}`;
   const workload =

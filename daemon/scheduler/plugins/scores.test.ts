@@ -1,9 +1,9 @@
 import t from 'tap';
-import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { LabelMatcher } from '../../apimachinery/label-selector.ts';
 import type { Node, Pod, PodSpec, Service } from '../../apimachinery/types/core-v1.ts';
 import { IndexedCache } from '../../client/indexed-cache.ts';
-import type { Informer } from '../../client/informer.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
+import { staticInformer } from '../../client/testing/static-informer.ts';
 import type { Cycle, SchedulerPlugin } from '../plugin.ts';
 import { podInfoOf } from '../pod-info.ts';
 import { SchedulerCache } from '../scheduler-cache.ts';
@@ -16,10 +16,6 @@ import { taintToleration } from './taint-toleration.ts';
 
 const services = new IndexedCache<Service>();
 services.set('x/web', { metadata: { name: 'web', namespace: 'x' }, spec: { selector: { app: 'web' } } });
-
-function objects<T extends KubernetesObject>(lister = new IndexedCache<T>()): Informer<T> {
-  return { lister, hasSynced: () => true, addHandler: () => () => {}, addIndex: () => {} };
-}
 
 function node(
   name: string,
@@ -50,17 +46,17 @@ function ratings(plugin: SchedulerPlugin, wanting: Pod, nodes: readonly Node[], 
     cache,
     client: new FakeClient(),
     listers: {
-      namespaces: objects(),
-      services: objects(services),
-      replicaSets: objects(),
-      statefulSets: objects(),
-      volumes: objects(),
-      claims: objects(),
-      storageClasses: objects(),
-      csiNodes: objects(),
-      csiDrivers: objects(),
-      storageCapacities: objects(),
-      disruptionBudgets: objects(),
+      namespaces: staticInformer(),
+      services: staticInformer(services),
+      replicaSets: staticInformer(),
+      statefulSets: staticInformer(),
+      volumes: staticInformer(),
+      claims: staticInformer(),
+      storageClasses: staticInformer(),
+      csiNodes: staticInformer(),
+      csiDrivers: staticInformer(),
+      storageCapacities: staticInformer(),
+      disruptionBudgets: staticInformer(),
     },
   };
   const infos = nodes.map(({ metadata }) => cache.node(metadata.name ?? '')!);
@@ -128,6 +124,20 @@ t.test('pods of a service spread over nodes and zones by default', async (t) => 
   t.ok(scores[2]! > scores[1]! && scores[1]! > scores[0]!, scores.join());
   t.equal(scores[2], 100);
   t.same(ratings(podTopologySpread, pod('p', {}, { app: 'other' }), nodes), undefined);
+});
+
+t.test('default spreading looks at neither the Services nor the pods of other apps', async (t) => {
+  const others = Array.from({ length: 50 }, (_, i) => `other-${i}`);
+  for (const name of others)
+    services.set(`x/${name}`, { metadata: { name, namespace: 'x' }, spec: { selector: { app: name } } });
+  t.teardown(() => {
+    for (const name of others) services.delete(`x/${name}`);
+  });
+  const placed = [...others, 'web'].map((app) => pod(app, { nodeName: 'n1' }, { app }));
+  const matches = t.capture(LabelMatcher.prototype, 'matches', LabelMatcher.prototype.matches);
+  const [taken, free] = ratings(podTopologySpread, pod('p', {}, { app: 'web' }), [node('n1'), node('n2')], placed)!;
+  t.ok(free! > taken!);
+  t.ok(matches().length < 10);
 });
 
 t.test('a soft constraint leaves out nodes without the label', async (t) => {
