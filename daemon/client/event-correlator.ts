@@ -4,7 +4,7 @@ import type { Clock } from '../lib/clock.ts';
 /** Distinct messages of one reason about one object, within the interval, before they are combined into one event. */
 const aggregateLimit = 10;
 const aggregateIntervalMs = 600_000;
-/** Events about one object from one source: this many at once, then one per five minutes. */
+/** Events of one type about one object from one source: this many at once, then one per five minutes. */
 const spamBurst = 25;
 const spamRefillMs = 300_000;
 /** A series that is silent for this long is over: what comes then starts a new one. */
@@ -44,6 +44,7 @@ export class EventCorrelator {
   readonly #clock: Clock;
   readonly #aggregates = new Map<string, Aggregate>();
   readonly #written = new Map<string, Written>();
+  /** Repeats that were held back: the next write adds them to the count. */
   readonly #pending = new Map<string, number>();
   readonly #buckets = new Map<string, Bucket>();
 
@@ -51,14 +52,20 @@ export class EventCorrelator {
     this.#clock = clock;
   }
 
-  /** What to write for `event`; undefined when it is to be dropped. */
-  observe(event: Event): ObservedEvent | undefined {
+  /** What to write for `event`, or why nothing is written now. */
+  observe(event: Event): ObservedEvent | 'in-series' | 'rate-limited' {
     const series = event.eventTime !== undefined;
     const { event: combined, key } = series
       ? { event, key: `${similarKey(event)}\n${event.message}` }
       : this.#combine(event);
     const observed = series ? this.#extendSeries(combined, key) : this.#count(combined, key);
-    return observed !== undefined && this.#allowed(event) ? observed : undefined;
+    if (observed === undefined) return 'in-series';
+    if (!this.#allowed(event)) {
+      remember(this.#pending, key, (this.#pending.get(key) ?? 0) + 1);
+      return 'rate-limited';
+    }
+    this.#pending.delete(key);
+    return observed;
   }
 
   written(key: string, event: Event): void {
@@ -86,11 +93,12 @@ export class EventCorrelator {
 
   #count(event: Event, key: string): ObservedEvent {
     const last = this.#written.get(key)?.event;
+    const unwritten = (this.#pending.get(key) ?? 0) + 1;
     if (last === undefined) {
-      return { key, event };
+      return { key, event: { ...event, count: unwritten } };
     }
     const patch: Partial<Event> = {
-      count: (last.count ?? 1) + 1,
+      count: (last.count ?? 1) + unwritten,
       ...(event.lastTimestamp === undefined ? {} : { lastTimestamp: event.lastTimestamp }),
       ...(event.message === undefined || event.message === last.message ? {} : { message: event.message }),
     };
@@ -109,7 +117,6 @@ export class EventCorrelator {
       remember(this.#pending, key, unwritten);
       return undefined;
     }
-    this.#pending.delete(key);
     const patch: Partial<Event> = {
       series: {
         count: (last.event.series?.count ?? 1) + unwritten,
@@ -129,6 +136,7 @@ export class EventCorrelator {
       involvedObject.name,
       involvedObject.uid,
       involvedObject.apiVersion,
+      event.type,
     ].join('\n');
     const now = this.#clock.now();
     const bucket = this.#buckets.get(key) ?? { tokens: spamBurst, filledAt: now };

@@ -2,8 +2,10 @@ import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { Event } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
+import { metrics } from '../lib/metrics/metrics.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
-import { createEventRecorder } from './event-recorder.ts';
+import { recordingLogger } from '../lib/testing/recording-logger.ts';
+import { createEventRecorder, type EventRecorderOptions } from './event-recorder.ts';
 import { FakeClient } from './testing/fake-client.ts';
 
 const pod = {
@@ -12,7 +14,7 @@ const pod = {
   metadata: { name: 'web', namespace: 'x', uid: 'u', resourceVersion: '7' },
 };
 
-function setUp(options: { series?: boolean } = {}) {
+function setUp(options: Partial<EventRecorderOptions> = {}) {
   const clock = new ManualClock(Date.parse('2026-01-02T03:04:05Z'));
   const client = new FakeClient({ clock });
   const recorder = createEventRecorder(client, { component: 'kubelet', host: 'n1', clock, ...options });
@@ -122,4 +124,59 @@ t.test('failures are retried or dropped, and never thrown', async (t) => {
   recorder.event({ metadata: { name: 'kindless' } }, 'Normal', 'C', 'm');
   await recorder.flush();
   t.equal(clock.pending, 0);
+});
+
+async function droppedOf(component) {
+  const { values } = await metrics.getSingleMetric('balsa_events_dropped_total').get();
+  return Object.fromEntries(
+    values.filter(({ labels }) => labels.component === component).map(({ labels, value }) => [labels.cause, value]),
+  );
+}
+
+t.test('repeats that were held back are counted with the next write', async (t) => {
+  const { clock, recorder, stored } = setUp({ component: 'repeater' });
+  for (let i = 0; i < 40; i++) recorder.event(pod, 'Warning', 'BackOff', 'again');
+  t.match(await stored(), [{ count: 25 }]);
+  t.same(await droppedOf('repeater'), { rate_limited: 15 });
+  clock.advance(300_000);
+  recorder.event(pod, 'Warning', 'BackOff', 'again');
+  t.match(await stored(), [{ count: 41 }]);
+});
+
+t.test('a flood of normal events does not hide a warning', async (t) => {
+  const { recorder, stored } = setUp();
+  for (let i = 0; i < 40; i++) recorder.event(pod, 'Normal', 'SuccessfulCreate', `pod ${i}`);
+  recorder.event(pod, 'Warning', 'FailedCreate', 'exceeded quota');
+  t.ok((await stored()).some(({ reason }) => reason === 'FailedCreate'));
+});
+
+t.test('a full queue sheds with a counter and one log line', async (t) => {
+  const { logger, lines } = recordingLogger();
+  const { recorder } = setUp({ component: 'flooder', logger });
+  for (let i = 0; i < 1500; i++) recorder.event(pod, 'Normal', 'A', 'm');
+  t.match(await droppedOf('flooder'), { queue_full: 500 });
+  t.equal(lines.length, 1);
+  await recorder.flush();
+});
+
+t.test('events in a deleted namespace are no loss; other rejections are logged once', async (t) => {
+  const { logger, lines } = recordingLogger();
+  const { client, recorder } = setUp({ component: 'late', logger });
+  const errors = [
+    apiError('Forbidden', 'being terminated', { causes: [{ reason: 'NamespaceTerminating' }] }),
+    apiError('NotFound', 'namespaces "x" not found', { kind: 'namespaces', name: 'x' }),
+    apiError('Invalid', 'bad'),
+    apiError('Invalid', 'bad'),
+  ];
+  const count = errors.length;
+  client.react(() => {
+    throw errors.shift();
+  });
+  for (let i = 0; i < count; i++) recorder.event(pod, 'Normal', 'A', 'm');
+  await recorder.flush();
+  t.same(
+    lines.map(({ err }) => err.message),
+    ['bad'],
+  );
+  t.same(await droppedOf('late'), { rejected: 2 });
 });

@@ -1,13 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isApiError } from '../apimachinery/api-error.ts';
+import { Counter } from 'prom-client';
+import { type ApiError, isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { formatMicroTime, formatTime } from '../apimachinery/time.ts';
 import type { Event, ObjectReference } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
+import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
+import { metrics } from '../lib/metrics/metrics.ts';
 import type { ApiClient } from './api-client.ts';
 import { EventCorrelator } from './event-correlator.ts';
+import { isNamespaceDeleted } from './namespace-errors.ts';
 
 export type EventType = 'Normal' | 'Warning';
 
@@ -21,7 +25,7 @@ export interface EventDetails {
 
 export interface EventRecorder {
   /**
-   * Records that something happened to `object`. Returns at once and never throws: what cannot be written is logged
+   * Records that something happened to `object`. Returns at once and never throws: what cannot be written is counted
    * and dropped. `object` must have its `kind` (as objects of informers have), or be a reference.
    */
   event(
@@ -55,11 +59,19 @@ const queueLimit = 1000;
 const maxAttempts = 12;
 const retryDelayMs = 10_000;
 
+const dropped = new Counter({
+  name: 'balsa_events_dropped_total',
+  help: 'Events that were not written, by source and cause: rate_limited, queue_full, rejected or unreachable',
+  labelNames: ['component', 'cause'] as const,
+  registers: [metrics],
+});
+
 class CorrelatingRecorder implements EventRecorder {
   readonly #client: ApiClient;
   readonly #options: EventRecorderOptions;
   readonly #clock: Clock;
   readonly #correlator: EventCorrelator;
+  readonly #log: LimitedLog;
   readonly #queue: Event[] = [];
   #writing: Promise<void> | undefined;
   #sequence = 0;
@@ -69,6 +81,7 @@ class CorrelatingRecorder implements EventRecorder {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#correlator = new EventCorrelator(this.#clock);
+    this.#log = new LimitedLog(options.logger, this.#clock, 1);
   }
 
   event(
@@ -80,11 +93,12 @@ class CorrelatingRecorder implements EventRecorder {
   ): void {
     const reference = referenceTo(object);
     if (reference.kind === undefined) {
-      this.#options.logger?.error({ reason, name: reference.name }, 'event about an object of unknown kind');
+      this.#log.error({ reason, name: reference.name }, 'event about an object of unknown kind');
       return;
     }
     if (this.#queue.length >= queueLimit) {
-      this.#options.logger?.warn({ reason, name: reference.name }, 'too many unwritten events; dropping one');
+      this.#countDropped('queue_full');
+      this.#log.warn({ reason, name: reference.name }, 'too many unwritten events; dropping new ones');
       return;
     }
     this.#queue.push(this.#make(reference, type, reason, message, details));
@@ -94,6 +108,10 @@ class CorrelatingRecorder implements EventRecorder {
   async flush(): Promise<void> {
     // A server that refuses events, as on a full disk, must not hold up a stop.
     await Promise.race([this.#writing, delay(flushTimeoutMs, undefined, { ref: false })]);
+  }
+
+  #countDropped(cause: 'rate_limited' | 'queue_full' | 'rejected' | 'unreachable'): void {
+    dropped.labels(this.#options.component, cause).inc();
   }
 
   #make(reference: ObjectReference, type: EventType, reason: string, message: string, details: EventDetails): Event {
@@ -136,7 +154,8 @@ class CorrelatingRecorder implements EventRecorder {
       try {
         await this.#record(event);
       } catch (error) {
-        this.#options.logger?.error({ err: error, reason: event.reason }, 'event could not be recorded');
+        this.#countDropped('unreachable');
+        this.#log.error({ err: error, reason: event.reason }, 'event could not be recorded');
       }
     }
     this.#writing = undefined;
@@ -144,7 +163,8 @@ class CorrelatingRecorder implements EventRecorder {
 
   async #record(event: Event): Promise<void> {
     const observed = this.#correlator.observe(event);
-    if (observed === undefined) {
+    if (observed === 'rate-limited') this.#countDropped('rate_limited');
+    if (typeof observed === 'string') {
       return;
     }
     for (let attempt = 1; ; attempt++) {
@@ -157,8 +177,7 @@ class CorrelatingRecorder implements EventRecorder {
         return;
       } catch (error) {
         if (isApiError(error) && error.code < 500) {
-          const level = error.reason === 'AlreadyExists' || error.reason === 'Forbidden' ? 'debug' : 'warn';
-          this.#options.logger?.[level]({ err: error, reason: event.reason }, 'event rejected');
+          this.#rejected(event, error);
           return;
         }
         if (attempt >= maxAttempts) {
@@ -170,6 +189,15 @@ class CorrelatingRecorder implements EventRecorder {
         });
       }
     }
+  }
+
+  #rejected(event: Event, error: ApiError): void {
+    const fields = { err: error, reason: event.reason };
+    // Nothing is lost if the event is there already, or would be deleted with its namespace.
+    const isLost = error.reason !== 'AlreadyExists' && !isNamespaceDeleted(error);
+    if (isLost) this.#countDropped('rejected');
+    if (isLost && error.reason !== 'Forbidden') this.#log.warn(fields, 'event rejected');
+    else this.#options.logger?.debug(fields, 'event rejected');
   }
 
   /** Counts one more on the event already written, or writes it anew when that one has expired. */

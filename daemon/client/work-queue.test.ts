@@ -3,6 +3,7 @@ import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { storageLimitCause } from '../apimachinery/storage-limit-error.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
+import { recordingLogger } from '../lib/testing/recording-logger.ts';
 import { createWorkQueue } from './work-queue.ts';
 
 /** Lets everything that is ready to run do so. */
@@ -173,4 +174,41 @@ t.test('a key that the storage limit has refused rests, however often it is adde
   await turn();
   await queue.shutDown();
   t.equal(clock.pending, 0);
+});
+
+async function failingQueue(t, error) {
+  const { logger, lines } = recordingLogger();
+  const clock = new ManualClock();
+  const queue = createWorkQueue('test', { logger, clock, baseDelayMs: 60_000 });
+  t.teardown(() => queue.shutDown());
+  let failures = 0;
+  queue.run(async () => {
+    failures++;
+    throw error;
+  }, 1);
+  const failed = async (count) => {
+    while (failures < count) await turn();
+    await turn();
+  };
+  for (let i = 0; i < 30; i++) queue.add(`key-${i}`);
+  await failed(30);
+  return { clock, lines, failed };
+}
+
+t.test('many failing keys cost ten lines a minute, and the rest is counted', async (t) => {
+  const { clock, lines, failed } = await failingQueue(t, new Error('broken'));
+  t.equal(lines.length, 10);
+  clock.advance(60_000);
+  await failed(60);
+  t.equal(lines.length, 20);
+  t.match(lines[10], { msg: 'reconcile failed', suppressed: 20 });
+});
+
+t.test('a namespace that is being deleted causes no warning', async (t) => {
+  for (const error of [
+    apiError('Forbidden', 'being terminated', { causes: [{ reason: 'NamespaceTerminating' }] }),
+    apiError('NotFound', 'replicasets.apps "web" not found'),
+  ]) {
+    t.same((await failingQueue(t, error)).lines, []);
+  }
 });

@@ -3,8 +3,10 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
 import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
+import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
+import { isNamespaceDeleted } from './namespace-errors.ts';
 
 /**
  * A queue of keys with client-go's guarantees: a key is handled by one worker at a time, a key added while it is handled
@@ -76,6 +78,7 @@ const storageFullBackoff = { initialMs: 1000, maxMs: 15_000 };
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
   readonly #logger: Logger | undefined;
+  readonly #warnings: LimitedLog;
   readonly #clock: Clock;
   readonly #backoff: BackoffLimits;
   /** Keys to handle, in order, with the time they were added. */
@@ -102,6 +105,7 @@ class KeyedWorkQueue implements WorkQueue {
     this.#name = name;
     this.#logger = options.logger;
     this.#clock = options.clock ?? systemClock;
+    this.#warnings = new LimitedLog(this.#logger, this.#clock);
     this.#backoff = { initialMs: options.baseDelayMs ?? 5, maxMs: options.maxDelayMs ?? 1_000_000 };
   }
 
@@ -230,9 +234,11 @@ class KeyedWorkQueue implements WorkQueue {
       }
     } catch (error) {
       const failures = this.failures(key) + 1;
-      // A conflict only says that the cache was behind; the next try, milliseconds later, sees the newer object.
-      const level = isApiError(error, 'Conflict') && failures < 5 ? 'debug' : 'warn';
-      this.#logger?.[level]({ queue: this.#name, key, err: error, failures }, 'reconcile failed');
+      // These only say that the cache was behind; the next try, milliseconds later, sees the newer state.
+      const wasStale = (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) && failures < 5;
+      const fields = { queue: this.#name, key, err: error, failures };
+      if (wasStale || isNamespaceDeleted(error)) this.#logger?.debug(fields, 'reconcile failed');
+      else this.#warnings.warn(fields, 'reconcile failed');
       if (isStorageLimitError(error)) this.#pause(key, failures);
       else this.addRateLimited(key);
     }

@@ -5,6 +5,7 @@ import type { Pod, PodCondition } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../lib/clock.ts';
+import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
 
 export interface PodStatusChange {
@@ -17,12 +18,12 @@ export interface PodStatusChange {
 export class PodStatusWriter {
   readonly #client: ApiClient;
   readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #log: LimitedLog;
 
   constructor(client: ApiClient, clock: Clock, logger: Logger) {
     this.#client = client;
     this.#clock = clock;
-    this.#logger = logger;
+    this.#log = new LimitedLog(logger, clock);
   }
 
   /** Never throws: the next attempt says it again. */
@@ -36,7 +37,7 @@ export class PodStatusWriter {
       await this.#client.patch(pods, { namespace, name }, { status }, { type: 'strategic', subresource: 'status' });
     } catch (error) {
       if (!isApiError(error, 'NotFound')) {
-        this.#logger.warn({ namespace, name, err: error }, 'pod status could not be written');
+        this.#log.warn({ namespace, name, err: error }, 'pod status could not be written');
       }
     }
   }

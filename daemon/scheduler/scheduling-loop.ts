@@ -1,10 +1,12 @@
-import { isApiError } from '../apimachinery/api-error.ts';
+import { isApiError, isTooLate } from '../apimachinery/api-error.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
+import { isNamespaceDeleted } from '../client/namespace-errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
+import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
 import { fitMessage, noNodesMessage } from './fit-error.ts';
 import { countAlgorithm, countAttempt, countPreemption, countScheduledPod, setCacheSize } from './metrics.ts';
@@ -45,6 +47,7 @@ export class SchedulingLoop {
   readonly queue: SchedulingQueue;
   readonly #options: SchedulingLoopOptions;
   readonly #status: PodStatusWriter;
+  readonly #log: LimitedLog;
   readonly #writes = new Set<Promise<void>>();
   #binding = 0;
   #running = false;
@@ -52,6 +55,7 @@ export class SchedulingLoop {
 
   constructor(options: SchedulingLoopOptions) {
     this.#options = options;
+    this.#log = new LimitedLog(options.logger, options.clock);
     this.#status = new PodStatusWriter(options.client, options.clock, options.logger);
     this.queue = new SchedulingQueue(options.plugins, options.clock, () => this.#kick());
   }
@@ -94,7 +98,7 @@ export class SchedulingLoop {
   }
 
   #attempt(queued: QueuedPod): void {
-    const { cache, listers, client, placer, logger } = this.#options;
+    const { cache, listers, client, placer } = this.#options;
     const start = performance.now();
     const cycle: Cycle = { pod: queued.info, cache, listers, client };
     try {
@@ -110,7 +114,7 @@ export class SchedulingLoop {
         this.#decided(cycle, queued, result.node, start);
       }
     } catch (error) {
-      logger.error({ pod: queued.info.pod.metadata.name, err: error }, 'scheduling attempt failed');
+      this.#log.error({ pod: queued.info.pod.metadata.name, err: error }, 'scheduling attempt failed');
       this.#failed(queued, error, start);
     }
   }
@@ -157,7 +161,10 @@ export class SchedulingLoop {
       }
       // Room that was counted as taken is free again.
       this.queue.handle({ kind: 'AssignedPodDelete', pod });
-      logger.warn({ namespace, name, node: nodeName, err: error }, 'pod could not be bound');
+      const fields = { namespace, name, node: nodeName, err: error };
+      // The pod was deleted or bound meanwhile, or is about to be deleted with its namespace.
+      if (isTooLate(error) || isNamespaceDeleted(error)) logger.debug(fields, 'pod could not be bound');
+      else this.#log.warn(fields, 'pod could not be bound');
       if (isApiError(error, 'NotFound')) {
         this.queue.done(uid);
       } else {
@@ -226,7 +233,7 @@ export class SchedulingLoop {
           this.#options.recorder.event(typed(pod), 'Normal', 'Preempted', message, { action: 'Preempting' });
         } catch (error) {
           if (!isApiError(error, 'NotFound')) {
-            logger.warn({ namespace, name, err: error }, 'pod could not be preempted');
+            this.#log.warn({ namespace, name, err: error }, 'pod could not be preempted');
           }
         }
       }),

@@ -6,6 +6,7 @@ import type {
   CustomResourceDefinition,
   CustomResourceDefinitionCondition,
 } from '../../apimachinery/types/apiextensions-v1.ts';
+import { LimitedLog } from '../../lib/limited-log.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
@@ -63,7 +64,7 @@ export class CustomResources {
   readonly #openApi: OpenApi;
   readonly #client: WebhookClient;
   readonly #onRows: (rows: readonly ResourceRow[]) => void;
-  readonly #logger: Logger;
+  readonly #log: LimitedLog;
   readonly #scope = String(++scopes);
   readonly #installed = new Map<string, Installed>();
   /** The names that CRDs hold, so that reconciling one does not decode the others again. */
@@ -89,7 +90,7 @@ export class CustomResources {
     this.#registry = registry;
     this.#openApi = openApi;
     this.#onRows = onRows;
-    this.#logger = logger;
+    this.#log = new LimitedLog(logger);
   }
 
   /** Resolves when everything that is defined now is served. */
@@ -170,7 +171,7 @@ export class CustomResources {
         } catch (error) {
           if (this.#stopped) return;
           if (!isApiError(error, 'Conflict')) {
-            this.#logger.warn({ err: error, crd: name }, 'cannot reconcile a CRD; will retry');
+            this.#log.warn({ err: error, crd: name }, 'cannot reconcile a CRD; will retry');
           }
           this.#again(name);
         }

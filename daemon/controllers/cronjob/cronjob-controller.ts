@@ -7,13 +7,13 @@ import type { CronJob, CronJobStatus, Job } from '../../apimachinery/types/batch
 import type { ObjectReference } from '../../apimachinery/types/core-v1.ts';
 import { cronjobs, jobs } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { isJobFinished, jobCondition } from '../job/job-conditions.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { refersTo } from '../workload/owner-reference.ts';
-import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { controlledBy, indexByController } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { isTimeZone, missedTimes, parseSchedule, type Schedule, ScheduleError } from './schedule.ts';

@@ -3,13 +3,13 @@ import { stableStringify } from '../../apimachinery/hash.ts';
 import { keyOf, splitKey } from '../../apimachinery/object-key.ts';
 import type { Endpoints, Service } from '../../apimachinery/types/core-v1.ts';
 import { endpoints, services } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { isHeadless } from '../endpointslice/pod-endpoint.ts';
 import { hasSelector, watchServices } from '../endpointslice/service-selection.ts';
 import { headlessLabel } from '../endpointslice/slice-labels.ts';
 import { formatTriggerTime, TriggerTimes, triggerTimeAnnotation } from '../endpointslice/trigger-time.ts';
-import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { endpointSubsets } from './endpoint-subsets.ts';
 

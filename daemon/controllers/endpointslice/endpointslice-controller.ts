@@ -3,6 +3,7 @@ import { isControlledBy, makeControllerReference } from '../../apimachinery/owne
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointPort, EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { endpointslices, nodes, services } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { indexPodsByNode } from '../node/node-lifecycle.ts';
@@ -78,6 +79,7 @@ export function startEndpointSliceController(context: ControllerContext, workers
     try {
       await syncSlices(key, service, members, existing, trigger);
     } catch (error) {
+      if (isNamespaceTerminating(error)) return;
       const message = `Error updating Endpoint Slices for Service ${key}: ${errorMessage(error)}`;
       if (!isApiError(error, 'Conflict')) {
         context.event(services, service, 'Warning', 'FailedToUpdateEndpointSlices', message);

@@ -4,11 +4,12 @@ import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
 import type { EnvVar, Pod } from '../../apimachinery/types/core-v1.ts';
 import { jobs, pods } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { podsToDelete } from '../replicaset/pod-ranking.ts';
 import type { Expectations } from '../workload/expectations.ts';
-import { isNamespaceTerminating, PodControl, podFromTemplate } from '../workload/pod-control.ts';
+import { PodControl, podFromTemplate } from '../workload/pod-control.ts';
 import { slowStart } from '../workload/slow-start.ts';
 import { finishedAt, remainingAfter, remainingBackoffMs } from './job-backoff.ts';
 import {

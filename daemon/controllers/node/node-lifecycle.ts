@@ -4,6 +4,7 @@ import { formatTime } from '../../apimachinery/time.ts';
 import type { Node, Pod, Taint } from '../../apimachinery/types/core-v1.ts';
 import { leases, nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
+import { LimitedLog } from '../../lib/limited-log.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { assessNode, type NodeHealth, type Readiness } from './node-health.ts';
@@ -27,6 +28,7 @@ export function indexPodsByNode(informer: Informer<Pod>): (nodeName: string) => 
 
 class NodeLifecycle {
   readonly #context: ControllerContext;
+  readonly #log: LimitedLog;
   readonly #nodes;
   readonly #leases;
   readonly #podsOn: (nodeName: string) => readonly Pod[];
@@ -36,6 +38,7 @@ class NodeLifecycle {
 
   constructor(context: ControllerContext, workers: number) {
     this.#context = context;
+    this.#log = new LimitedLog(context.logger, context.clock);
     const taintQueue = context.reconciler('node_lifecycle_controller', workers, async (name) => {
       const node = this.#nodes.lister.get(name);
       if (node === undefined) return;
@@ -66,7 +69,7 @@ class NodeLifecycle {
         if (status !== undefined) readiness.set(node, status);
       } catch (error) {
         // One node that cannot be written must not keep the others from being looked after.
-        this.#context.logger.warn({ err: error, node: node.metadata.name }, 'cannot update node health');
+        this.#log.warn({ err: error, node: node.metadata.name }, 'cannot update node health');
       }
     }
     await this.#evict(readiness);

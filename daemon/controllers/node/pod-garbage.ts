@@ -2,6 +2,7 @@ import { isApiError, isTooLate } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, isPodTerminal, withCondition } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import { LimitedLog } from '../../lib/limited-log.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';
@@ -16,6 +17,7 @@ const key = 'collect';
 export function startPodGarbageCollector(context: ControllerContext): void {
   const podInformer = context.informer(pods);
   const nodeInformer = context.informer(nodes);
+  const log = new LimitedLog(context.logger, context.clock);
   const missingSince = new Map<string, number>();
   const queue = context.reconciler('pod_gc', 1, async () => {
     queue.addAfter(key, periodMs);
@@ -109,10 +111,7 @@ export function startPodGarbageCollector(context: ControllerContext): void {
       });
     } catch (error) {
       if (isTooLate(error)) return;
-      context.logger.warn(
-        { err: error, namespace: pod.metadata.namespace, name: pod.metadata.name },
-        'cannot delete pod',
-      );
+      log.warn({ err: error, namespace: pod.metadata.namespace, name: pod.metadata.name }, 'cannot delete pod');
     }
   }
 }

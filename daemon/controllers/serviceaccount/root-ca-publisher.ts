@@ -1,8 +1,8 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { ConfigMap, Namespace } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, namespaces } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { isActive } from './service-accounts.ts';
 
 /** Mounted into every pod beside its token. */

@@ -1,8 +1,8 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Namespace } from '../../apimachinery/types/core-v1.ts';
 import { namespaces, serviceaccounts } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { isNamespaceTerminating } from '../workload/pod-control.ts';
 
 const accountName = 'default';
 

@@ -7,13 +7,13 @@ import type { PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v
 import { persistentvolumeclaims, pods, statefulsets } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { specSelector } from '../../client/label-index.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { claimObjects } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
-import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
 import { claimCandidates } from '../workload/pod-index.ts';
 import { isTerminating, podAvailableInMs } from '../workload/pod-state.ts';

@@ -3,9 +3,9 @@ import { keyOf } from '../../apimachinery/object-key.ts';
 import { isControlledBy, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, pods } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey } from '../object-key.ts';
-import { isNamespaceTerminating } from '../workload/pod-control.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 
 /** Makes the claims of pods' generic ephemeral volumes; they go with the pod that owns them. */

@@ -3,6 +3,7 @@ import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
+import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 
@@ -26,11 +27,6 @@ export function podFromTemplate(template: PodTemplateSpec, owner: KubernetesObje
     },
     spec: structuredClone(template.spec ?? { containers: [] }),
   };
-}
-
-/** The namespace is on its way out: creating in it can only fail, and is not worth an event or a retry. */
-export function isNamespaceTerminating(error: unknown): boolean {
-  return isApiError(error) && error.causes.some((cause) => cause.reason === 'NamespaceTerminating');
 }
 
 /** Creates and deletes pods for an owner, with the events that `kubectl describe` shows on it. */
