@@ -41,6 +41,8 @@ const cppFlags = [
   '-xc++',
   '-std=c++20',
   '-fno-rtti',
+  // Following calls into the standard library doubles the time.
+  ...['-Xclang', '-analyzer-config', '-Xclang', 'mode=shallow'],
   '-Inative',
   `-isystem${join(projectRoot, 'node_modules/node-addon-api')}`,
   `-isystem${join(dirname(process.execPath), '../include/node')}`,
