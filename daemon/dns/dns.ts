@@ -44,7 +44,7 @@ export interface Dns {
 /** The DNS Service names this port. */
 const metricsPort = 9153;
 const responderCheckMs = 5000;
-const fullSyncMs = 600_000;
+const resyncMs = 600_000;
 
 /**
  * The cluster DNS of this node. Every node answers the DNS Service's address itself, on a link of its own, so that a query
@@ -69,27 +69,26 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const metrics = (): Promise<string> => responder.metrics();
   let metricsServer: { close(): void } | undefined;
   let isSynced = false;
+  let isWritten = false;
   let isStopped = false;
 
   const zone = new SyncLoop({
     failure: 'cannot write the DNS zone',
     minInterval: 20,
-    maxInterval: fullSyncMs,
+    maxInterval: resyncMs,
     sync: async () => (isSynced ? writer.write() : undefined),
     logger,
   });
-  const rewriteZone = (): void => {
-    writer.invalidate();
-    zone.request();
-  };
-  const fullSync = setInterval(rewriteZone, fullSyncMs).unref();
   const serving = new SyncLoop({
     failure: 'cluster DNS cannot listen',
     minInterval: 100,
     maxInterval: responderCheckMs,
     async sync() {
       directory.create();
-      if (isSynced && directory.read(apexFile) === undefined) rewriteZone();
+      if (isWritten && directory.read(apexFile) === undefined) {
+        writer.invalidate();
+        zone.request();
+      }
       if (provideService && metricsServer === undefined) {
         await addServiceAddress(listen.host);
         const registry = { contentType: Registry.PROMETHEUS_CONTENT_TYPE, metrics };
@@ -115,7 +114,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const service = new SyncLoop({
     failure: 'cannot create the DNS Service',
     minInterval: 250,
-    maxInterval: fullSyncMs,
+    maxInterval: resyncMs,
     sync: () => ensureDnsService(client, listen.host),
     logger,
   });
@@ -126,6 +125,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     if (isStopped) return;
     isSynced = true;
     await zone.completed();
+    isWritten = true;
   });
 
   return {
@@ -135,7 +135,6 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     metrics,
     async stop() {
       isStopped = true;
-      clearInterval(fullSync);
       await Promise.all([zone.stop(), serving.stop(), service.stop(), address?.stop()]);
       await informers.stop();
       responder.release();

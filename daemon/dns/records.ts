@@ -1,9 +1,8 @@
 // The names of a cluster, after the Kubernetes DNS specification 1.1. The responder itself derives those of pods.
 import { isIP } from 'node:net';
-import type { Answer } from 'dns-packet';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { isValidName, type NameRecords, reverseNameOf } from './zone-format.ts';
+import { type Answer, isValidName, type NameRecords, reverseNameOf } from './zone-format.ts';
 
 /** Seconds. Short, because endpoints come and go. */
 const ttl = 30;
@@ -136,8 +135,8 @@ export function apexRecords(domain: string, dnsAddress: string, serial: number):
   const server = `ns.dns.${domain}`;
   const version = `dns-version.${domain}`;
   const addresses = addressRecords(server, [dnsAddress]);
-  const times = { refresh: 7200, retry: 1800, expire: 86400, minimum: negativeTtl };
-  const soa = { mname: server, rname: `hostmaster.${domain}`, serial, ...times };
+  const [refresh, retry, expire] = [7200, 1800, 86400];
+  const soa = { mname: server, rname: `hostmaster.${domain}`, numbers: [serial, refresh, retry, expire, negativeTtl] };
   return [
     {
       name: domain,

@@ -1,6 +1,11 @@
 // The files that the DNS responder answers from; docs/internals/dns.md has the format.
-import { type Answer, encode } from 'dns-packet';
 import { addressBytes } from '../lib/ip.ts';
+
+export type Answer = { readonly name: string; readonly ttl: number } & (
+  | { readonly type: 'A' | 'AAAA' | 'CNAME' | 'NS' | 'PTR' | 'TXT'; readonly data: string }
+  | { readonly type: 'SRV'; readonly data: { priority: number; weight: number; port: number; target: string } }
+  | { readonly type: 'SOA'; readonly data: { mname: string; rname: string; numbers: readonly number[] } }
+);
 
 /** What a name has. Without answers it exists, and every query for it gets NODATA. */
 export interface NameRecords {
@@ -11,9 +16,14 @@ export interface NameRecords {
   readonly additionals?: { readonly for: 'SRV' | 'NS'; readonly records: readonly Answer[] };
 }
 
-const headerSize = 12;
-const questionPointer = Buffer.from([0xc0, headerSize]);
-const additionalFor = { NS: 2, SRV: 33 };
+// Bytes are put together as strings with a character for each: a Buffer for every record would take several times as long.
+const u16 = (value: number): string => String.fromCharCode((value >> 8) & 255, value & 255);
+const u32 = (value: number): string => u16(value >>> 16) + u16(value);
+const sized = (text: string): string => String.fromCharCode(text.length) + text;
+
+const typeCodes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AAAA: 28, SRV: 33 };
+const classIn = u16(1);
+const questionPointer = '\xc0\x0c';
 
 export const apexFile = '@';
 export const upstreamsFile = '@upstreams';
@@ -29,39 +39,37 @@ export function reverseNameOf(ip: string): { name: string; file: string } {
 
 export const isValidName = (name: string): boolean => name.length <= 253 && /^[\w-]{1,63}(\.[\w-]{1,63})*$/.test(name);
 
-/** A name in wire format, one character for each byte. */
-export const wireName = (name: string): string =>
-  `${name
-    .split('.')
-    .map((label) => String.fromCharCode(label.length) + label)
-    .join('')}\0`;
+export const wireName = (name: string): string => `${name.split('.').map(sized).join('')}\0`;
 
-/** `answered`: the query type; by default the record's own. */
-function encodeEntry(record: Answer, owner: string, answered?: number): Buffer {
-  const whole = encode({ answers: [record] }).subarray(headerSize);
-  const afterName = whole.subarray(record.name.length + 2);
-  const bytes = record.name === owner ? Buffer.concat([questionPointer, afterName]) : whole;
-  const header = Buffer.alloc(5);
-  header.writeUInt16BE(answered ?? afterName.readUInt16BE(0), 0);
-  header[2] = answered === undefined ? 0 : 1;
-  header.writeUInt16BE(bytes.length, 3);
-  return Buffer.concat([header, bytes]);
+function encodeData({ type, data }: Answer): string {
+  if (type === 'SRV') return u16(data.priority) + u16(data.weight) + u16(data.port) + wireName(data.target);
+  if (type === 'SOA') return wireName(data.mname) + wireName(data.rname) + data.numbers.map(u32).join('');
+  if (type === 'A' || type === 'AAAA') return addressBytes(data).toString('latin1');
+  return type === 'TXT' ? sized(data) : wireName(data);
 }
 
-export function encodeBlock({ name, answers, additionals }: NameRecords): Buffer {
-  const entries = Buffer.concat([
-    ...answers.map((record) => encodeEntry(record, name)),
-    ...(additionals?.records.map((record) => encodeEntry(record, name, additionalFor[additionals.for])) ?? []),
-  ]);
-  const wire = wireName(name);
-  const header = Buffer.alloc(1 + wire.length + 4);
-  header[0] = wire.length;
-  header.write(wire, 1, 'latin1');
-  header.writeUInt32BE(entries.length, 1 + wire.length);
-  return Buffer.concat([header, entries]);
+/** `additionalFor`: the query type whose answers it goes with. Absent: it is an answer itself. */
+function encodeEntry(record: Answer, owner: string, additionalFor?: Answer['type']): string {
+  const data = encodeData(record);
+  const name = record.name === owner ? questionPointer : wireName(record.name);
+  const bytes = name + u16(typeCodes[record.type]) + classIn + u32(record.ttl) + u16(data.length) + data;
+  return (
+    u16(typeCodes[additionalFor ?? record.type]) +
+    (additionalFor === undefined ? '\0' : '\x01') +
+    u16(bytes.length) +
+    bytes
+  );
 }
 
-export const encodeZoneFile = (names: readonly NameRecords[]): Buffer => Buffer.concat(names.map(encodeBlock));
+function encodeBlock({ name, answers, additionals }: NameRecords): string {
+  let entries = '';
+  for (const record of answers) entries += encodeEntry(record, name);
+  for (const record of additionals?.records ?? []) entries += encodeEntry(record, name, additionals?.for);
+  return sized(wireName(name)) + u32(entries.length) + entries;
+}
+
+export const encodeZoneFile = (names: readonly NameRecords[]): Buffer =>
+  Buffer.from(names.map(encodeBlock).join(''), 'latin1');
 
 /** The blocks of a file by their names in wire format. Throws if it is damaged. */
 export function blocksOf(file: Buffer): Map<string, Buffer> {

@@ -8,7 +8,6 @@ import type { ZoneDirectory } from './zone-directory.ts';
 import {
   apexFile,
   blocksOf,
-  encodeBlock,
   encodeZoneFile,
   reverseNameOf,
   serviceFile,
@@ -148,7 +147,7 @@ export class ZoneWriter {
       const records = reverseRecords(ip, owners, this.#slices.lister.byIndex('dns-ip', ip), this.#options.domain);
       const name = wireName(reverseNameOf(ip).name);
       if (records === undefined) blocks.delete(name);
-      else blocks.set(name, encodeBlock(records));
+      else blocks.set(name, encodeZoneFile([records]));
     }
     return blocks.size === 0 ? undefined : Buffer.concat([...blocks.values()]);
   }
