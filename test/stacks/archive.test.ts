@@ -98,7 +98,7 @@ await t.test('its programs use its own libraries, and pass none on', { timeout }
   const ofEach = (command: string) =>
     one.sh(`for process in $(find /proc/[0-9]*/exe -maxdepth 0 -lname '*/opt/balsa/*' 2>/dev/null); do
       (cd "$(dirname $process)" && ${command}) 2>/dev/null || true; done | sort -u`);
-  t.match(await ofEach('basename $(readlink exe)'), /^containerd\ncontainerd-shim-runc-v2\nhaproxy\nnode$/);
+  t.match(await ofEach('basename $(readlink exe)'), /^balsa-dns\ncontainerd\ncontainerd-shim-runc-v2\nhaproxy\nnode$/);
   const libraries = (await ofEach("grep -o '/.*\\.so.*' maps")).split('\n');
   t.ok(libraries.some((path) => path.includes('librocksdb')));
   t.same(
