@@ -17,6 +17,7 @@ import { promisify } from 'node:util';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
 import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { loadAddon } from '../../daemon/lib/native-addon.ts';
 import { gatherNodeFacts, type NodeFacts } from './node-facts.ts';
 
@@ -194,7 +195,7 @@ function storeAddonProblem(): ProbeResult {
     loadAddon('store');
     return undefined;
   } catch (error) {
-    return (error as Error).message.split('\n')[0];
+    return errorMessage(error).split('\n')[0];
   }
 }
 

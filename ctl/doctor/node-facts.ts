@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { certifiedAddress } from '../../daemon/cluster/pki/certified-address.ts';
 import { authorityRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
 import { defaultNodeIp } from '../../daemon/config/host-facts.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
 
 export interface CaFact {
@@ -45,6 +46,6 @@ export function gatherNodeFacts(dataDir: string): NodeFacts {
       .find((each) => each?.address === lastAddress);
     return { cas: readCas(dataDir), lastAddress, address: held?.address ?? defaultNodeIp() };
   } catch (error) {
-    return { problem: (error as Error).message, cas: [], lastAddress: undefined, address: defaultNodeIp() };
+    return { problem: errorMessage(error), cas: [], lastAddress: undefined, address: defaultNodeIp() };
   }
 }

@@ -2,6 +2,7 @@ import { unescape as unescaped } from 'node:querystring';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { StoreError } from '../../store/store.ts';
 import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
@@ -189,7 +190,7 @@ export class HandlerChain {
   #failureOf(error: unknown, exchange: Exchange): ApiError {
     if (error instanceof ApiError) return error;
     if (error instanceof StoreError) return storeFailure(error) as ApiError;
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     if (message !== clientWentAway) {
       this.#options.logger.error(
         { err: error, method: exchange.method, url: exchange.url },

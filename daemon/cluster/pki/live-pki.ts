@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { startPeriodicCheck } from '../../lib/periodic.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { live } from '../../transport/tls/live.ts';
@@ -99,12 +100,8 @@ export async function openPki(
     logger.info({ certificates: [...replaced, ...renewed] }, 'certificates renewed');
     news.tell();
   };
-  let renewing: Promise<void> = Promise.resolve();
-  const renew = (now: Date): Promise<void> => {
-    const next = renewing.then(() => renewOnce(now));
-    renewing = next.catch(() => {});
-    return next;
-  };
+  const renewing = new Mutex();
+  const renew = (now: Date): Promise<void> => renewing.run(() => renewOnce(now));
   const looking = startPeriodicCheck(lookEveryMs(config.certificateLifetime), async () => {
     try {
       await renew(new Date());
@@ -122,7 +119,7 @@ export async function openPki(
     renew,
     async stop() {
       await looking.stop();
-      await renewing;
+      await renewing.idle();
     },
   };
 }

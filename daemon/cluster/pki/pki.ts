@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { requirePlausibleTime } from '../../lib/plausible-clock.ts';
 import { isDiskFull, replaceFile, writeNewFile } from '../../lib/replace-file.ts';
 import { isValidAt } from '../../transport/tls/bundle.ts';
@@ -89,7 +90,7 @@ function parse(file: string, pem: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (error) {
-    throw new Error(`${file}: not a certificate (${(error as Error).message}); restore it from a backup or remove it`);
+    throw new Error(`${file}: not a certificate (${errorMessage(error)}); restore it from a backup or remove it`);
   }
 }
 

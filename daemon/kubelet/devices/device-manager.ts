@@ -1,7 +1,6 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-
 import {
   ContainerAllocateResponse,
   type RegisterRequest,
@@ -11,7 +10,9 @@ import {
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { backoffMs } from '../../lib/backoff.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { uidOf } from '../container/labels.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
 import { DeviceAssignments } from './device-assignments.ts';
@@ -44,7 +45,7 @@ export class DeviceManager {
   #retry: NodeJS.Timeout | undefined;
   #isStopped = false;
   /** One container after the other: two must not find the same device free. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #allocating = new Mutex();
 
   constructor(options: DeviceManagerOptions) {
     this.#options = options;
@@ -90,7 +91,7 @@ export class DeviceManager {
           this.#register(request);
           answer(null, {});
         } catch (error) {
-          answer({ code: status.INVALID_ARGUMENT, details: (error as Error).message });
+          answer({ code: status.INVALID_ARGUMENT, details: errorMessage(error) });
         }
       },
     };
@@ -147,11 +148,9 @@ export class DeviceManager {
       this.#plugins.has(resource),
     );
     if (wanted.length === 0) return [];
-    const allocated = this.#turn.then(() =>
+    return this.#allocating.run(() =>
       Promise.all(wanted.map(([resource, count]) => this.#allocateOne(pod, container, resource, unitsOf(count)))),
     );
-    this.#turn = allocated.catch(() => {}); // Told to whoever asked; the next one goes on.
-    return allocated;
   }
 
   async #allocateOne(
@@ -191,8 +190,6 @@ export class DeviceManager {
 
   /** Devices of all other pods are free again. */
   async keepOnly(podUids: ReadonlySet<string>): Promise<void> {
-    const kept = this.#turn.then(() => this.#assignments.keepOnly(podUids));
-    this.#turn = kept.catch(() => {});
-    await kept;
+    await this.#allocating.run(() => this.#assignments.keepOnly(podUids));
   }
 }
