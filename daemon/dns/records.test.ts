@@ -4,6 +4,7 @@ import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import * as resources from '../apimachinery/types/resources.ts';
 import { TestDns } from './testing/test-dns.ts';
+import { reverseNameOf } from './zone-format.ts';
 
 const service = (name: string, spec: Service['spec']): Service => ({ metadata: { name, namespace: 'default' }, spec });
 
@@ -131,6 +132,10 @@ t.test('reverse names', async (t) => {
   t.same(await ask('5.0.244.10.in-addr.arpa', 'PTR'), ['PTR db-0.db.default.svc.cluster.local']);
   const six = '0.2.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f.ip6.arpa';
   t.same(await ask(six, 'PTR'), ['PTR web.default.svc.cluster.local']);
+  t.equal(reverseNameOf('1.2.3.4').name, '4.3.2.1.in-addr.arpa');
+  t.equal(reverseNameOf('::1').name, `1${'.0'.repeat(31)}.ip6.arpa`);
+  for (const name of ['276.0.96.10.in-addr.arpa', '20.0.96.in-addr.arpa'])
+    t.equal(await ask(name, 'PTR'), undefined, name);
   t.equal(await ask('1.1.1.1.in-addr.arpa', 'PTR'), undefined, 'the world knows others');
 });
 
