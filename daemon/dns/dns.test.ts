@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import fc from 'fast-check';
 import t from 'tap';
 import { endpointslices, namespaces, services } from '../apimachinery/types/resources.ts';
@@ -145,6 +146,16 @@ t.test("one client's flood fills only its own queue", async (t) => {
   t.ok((await answered)[0].length > query.length);
   flood.close();
   quiet.close();
+});
+
+t.test('many scrapes at once do not fill the control socket', async (t) => {
+  const dns = await startWithWeb(t);
+  const [pid] = pidsOf(dns);
+  process.kill(pid, 'SIGSTOP');
+  const scrapes = Promise.allSettled(Array.from({ length: 500 }, () => dns.dns.metrics()));
+  await delay(0);
+  process.kill(pid, 'SIGCONT');
+  t.same([...new Set((await scrapes).map(({ status }) => status))], ['fulfilled']);
 });
 
 t.test('the responder is not root, and under root sees only the zone', async (t) => {

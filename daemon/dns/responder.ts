@@ -39,6 +39,7 @@ export class Responder {
   #version: string | undefined;
   /** Stays open, and closes when the responder ends. */
   #connection: Socket | undefined;
+  #metrics: Promise<string> | undefined;
 
   constructor(options: ResponderOptions) {
     this.#options = options;
@@ -65,16 +66,19 @@ export class Responder {
     logger.info(this.#options.listen, isReplacement ? 'replaced the DNS responder' : 'started the DNS responder');
   }
 
-  /** In Prometheus' text format. */
+  /** In Prometheus' text format. Callers share one request: any pod can ask, and must not fill the control socket's backlog. */
   metrics(): Promise<string> {
-    return new Promise((done, fail) => {
+    this.#metrics ??= new Promise<string>((done, fail) => {
       let text = '';
       const socket = this.#request(requests.metrics);
       socket.on('data', (chunk: string) => {
         text += chunk;
       });
       socket.on('error', fail).on('close', () => done(text));
+    }).finally(() => {
+      this.#metrics = undefined;
     });
+    return this.#metrics;
   }
 
   /** Leaves it running. */
