@@ -106,6 +106,8 @@ t.test('a responder that is killed, or whose files are removed, comes back', asy
   const dns = await startWithWeb(t);
   const remove = (path: string) => () => rmSync(join(dnsDirectory(dns.runDir), path), { recursive: true });
   for (const harm of [(pid) => process.kill(pid, 'SIGKILL'), remove('zone'), remove('.')]) {
+    // The last one may still be starting, and its start would wait for a socket that is removed.
+    await (await dns.start()).synced;
     const [before] = pidsOf(dns);
     harm(before);
     await soon('another one runs', () => pidsOf(dns).some((pid) => pid !== before));
