@@ -1,21 +1,23 @@
 // The API as a user's program sees it: client-go with a service account token, against a whole control plane of Balsa and of Kubernetes.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { programPath } from '../differential/programs.ts';
 import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
-import { apiUrl, ControlPlane, nodeAddress, startBalsa, startKubernetes } from './api-client/control-planes.ts';
 import { buildGoClient, type ClientResult } from './api-client/go-client.ts';
-import { apiserverEtcd } from './common/apiserver-etcd.ts';
+import { type Scope, withCleanUp } from './common/clean-up.ts';
+import {
+  apiUrl,
+  ControlPlane,
+  kubernetesVersions,
+  nodeAddress,
+  startBalsa,
+  startKubernetes,
+} from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
-import { versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
 
 // Downloads come first: the private network has no way out.
 const client = buildGoClient();
-const peer = `Kubernetes ${versionOf(programPath('kube-apiserver'))} on etcd ${versionOf(apiserverEtcd())}`;
+const peer = kubernetesVersions();
 enterPrivateNetwork(import.meta.url);
 execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
 
@@ -55,8 +57,8 @@ async function createAccount(plane: ControlPlane): Promise<Record<string, string
   };
 }
 
-async function measure(start: (plane: ControlPlane) => Promise<void>): Promise<Measured> {
-  const plane = new ControlPlane(mkdtempSync(join(tmpdir(), 'balsa-bench-')));
+async function measure(scope: Scope, start: (plane: ControlPlane) => Promise<void>): Promise<Measured> {
+  const plane = ControlPlane.create(scope);
   try {
     await start(plane);
     const flags = { ...(await createAccount(plane)), objects, workers };
@@ -79,14 +81,11 @@ async function measure(start: (plane: ControlPlane) => Promise<void>): Promise<M
   } catch (error) {
     console.error(plane.logs());
     throw error;
-  } finally {
-    await plane.stop();
-    rmSync(plane.directory, { recursive: true });
   }
 }
 
-const balsa = await measure(startBalsa);
-const kubernetes = await measure(startKubernetes);
+const balsa = await withCleanUp((scope) => measure(scope, startBalsa));
+const kubernetes = await withCleanUp((scope) => measure(scope, startKubernetes));
 
 printNote(
   `${peer}; client-go ${client.version}; ${workers} requests in flight, or ${listWorkers} lists of ${figure(objects)} ConfigMaps; objects of 1 KiB.`,

@@ -1,12 +1,32 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 export function residentMebibytes(pid: number): number {
   const kibibytes = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
   if (kibibytes === undefined) throw new Error(`process ${pid} has ended`);
   return Number(kibibytes) / 1024;
+}
+
+/** Returns the fields of /proc/PID/stat that follow the command's name, or undefined if the process has ended. */
+function statFields(pid: number): string[] | undefined {
+  try {
+    const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    return text.slice(text.lastIndexOf(')') + 2).split(' ');
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    throw error;
+  }
+}
+
+/** Returns `pids`, their children, the children of those, and so on. */
+export function withDescendants(pids: readonly number[]): number[] {
+  const all = readdirSync('/proc').map(Number).filter(Number.isInteger);
+  const parents = all.map((pid) => [pid, Number(statFields(pid)?.[1])] as const);
+  const found = new Set(pids);
+  for (const ancestor of found) for (const [pid, parent] of parents) if (parent === ancestor) found.add(pid);
+  return [...found];
 }
 
 /** Returns the first version number that `program --version` prints. */

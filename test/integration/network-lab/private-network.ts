@@ -33,7 +33,8 @@ export function enterPrivateNetwork(file: string): void {
     enter();
     return;
   }
-  const { status } = spawnSync('unshare', [...unshare, process.execPath, ...process.execArgv, fileURLToPath(file)], {
+  const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
+  const { status } = spawnSync('unshare', [...unshare, ...command], {
     env: { ...process.env, [marker]: '1' },
     stdio: 'inherit',
   });

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import {
@@ -11,8 +12,9 @@ import {
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { programPath } from '../../differential/programs.ts';
 import { builtPrograms } from '../../integration/cluster/test-node.ts';
-import { apiserverEtcd } from '../common/apiserver-etcd.ts';
-import { residentMebibytes, type ServerProcess, startServer } from '../common/processes.ts';
+import { apiserverEtcd } from './apiserver-etcd.ts';
+import type { Scope } from './clean-up.ts';
+import { residentMebibytes, type ServerProcess, startServer, versionOf, withDescendants } from './processes.ts';
 
 /** Both control planes refuse to advertise 127.0.0.1, so the benchmark puts this address on its loopback interface. */
 export const nodeAddress = '192.0.2.1';
@@ -30,6 +32,16 @@ export class ControlPlane {
     this.kubeconfig = join(directory, 'admin.kubeconfig');
   }
 
+  /** Returns one in a new directory. The end of `scope` kills its processes and removes the directory. */
+  static create(scope: Scope): ControlPlane {
+    const plane = new ControlPlane(mkdtempSync(join(tmpdir(), 'balsa-bench-')));
+    scope.teardown(async () => {
+      await Promise.all(plane.#processes.map((server) => server.stop()));
+      rmSync(plane.directory, { recursive: true });
+    });
+    return plane;
+  }
+
   /** Writes a file and returns its path. */
   file(name: string, content: string | Buffer): string {
     writeFileSync(join(this.directory, name), content, { mode: 0o600 });
@@ -43,7 +55,7 @@ export class ControlPlane {
   /** Runs kubectl as the administrator. `command` is split at spaces. */
   async kubectl(command: string): Promise<string> {
     const args = [`--kubeconfig=${this.kubeconfig}`, `--cache-dir=${this.directory}/kubectl`, ...command.split(' ')];
-    return (await promisify(execFile)(programPath('kubectl'), args)).stdout;
+    return (await promisify(execFile)(programPath('kubectl'), args, { maxBuffer: 64 << 20 })).stdout;
   }
 
   /** Repeats a kubectl command until it succeeds. */
@@ -51,22 +63,22 @@ export class ControlPlane {
     await eventually(`kubectl ${command}`, () => this.kubectl(command), 180_000);
   }
 
+  pids(): number[] {
+    return withDescendants(this.#processes.map(({ pid }) => pid));
+  }
+
   /** Throws if one of the processes has ended. */
   residentMebibytes(): number {
-    return this.#processes.reduce((sum, { pid }) => sum + residentMebibytes(pid), 0);
+    return this.pids().reduce((sum, pid) => sum + residentMebibytes(pid), 0);
   }
 
   logs(): string {
     return this.#processes.map((server) => server.tail()).join('\n');
   }
-
-  async stop(): Promise<void> {
-    await Promise.all(this.#processes.map((server) => server.stop()));
-  }
 }
 
 /** The built balsad as a server without the agent role: store, API, scheduler and controllers. */
-export async function startBalsa(plane: ControlPlane): Promise<void> {
+export async function startBalsa(plane: ControlPlane, flags: readonly string[] = []): Promise<void> {
   const [node = '', ...args] = builtPrograms.balsad;
   await plane.start(node, [
     ...args,
@@ -75,11 +87,18 @@ export async function startBalsa(plane: ControlPlane): Promise<void> {
     `--node-ip=${nodeAddress}`,
     `--data-dir=${plane.directory}`,
     `--run-dir=${plane.directory}/run`,
+    ...flags,
   ]);
 }
 
-/** etcd, kube-apiserver, kube-controller-manager and kube-scheduler, with their default feature gates and limits. */
-export async function startKubernetes(plane: ControlPlane): Promise<void> {
+/** Fetches both if they are not in the cache. */
+export const kubernetesVersions = (): string =>
+  `Kubernetes ${versionOf(programPath('kube-apiserver'))} on etcd ${versionOf(apiserverEtcd())}`;
+
+type KubernetesFlags = Partial<Record<'etcd' | 'apiserver' | 'scheduler' | 'controllerManager', readonly string[]>>;
+
+/** etcd, kube-apiserver, kube-controller-manager and kube-scheduler, with their default feature gates and limits but for `flags`. */
+export async function startKubernetes(plane: ControlPlane, flags: KubernetesFlags = {}): Promise<void> {
   const ca = newAuthority('bench-ca');
   const serving = servingCertificate(ca, 'IP:127.0.0.1');
   const admin = clientCertificate(ca, 'admin', ['system:masters']);
@@ -96,7 +115,7 @@ export async function startKubernetes(plane: ControlPlane): Promise<void> {
   };
   writeFileSync(plane.kubeconfig, JSON.stringify(kubeconfig));
 
-  await plane.start(apiserverEtcd(), [`--data-dir=${plane.directory}/etcd`]);
+  await plane.start(apiserverEtcd(), [`--data-dir=${plane.directory}/etcd`, ...(flags.etcd ?? [])]);
   await plane.start(programPath('kube-apiserver'), [
     '--etcd-servers=http://127.0.0.1:2379',
     `--advertise-address=${nodeAddress}`,
@@ -108,14 +127,16 @@ export async function startKubernetes(plane: ControlPlane): Promise<void> {
     '--service-account-issuer=https://kubernetes.default.svc.cluster.local',
     '--service-cluster-ip-range=10.96.0.0/12',
     '--authorization-mode=Node,RBAC',
+    ...(flags.apiserver ?? []),
   ]);
   await plane.waitFor('get --raw /readyz');
   const component = [`--kubeconfig=${plane.kubeconfig}`, '--secure-port=0', '--leader-elect=false'];
-  await plane.start(programPath('kube-scheduler'), component);
+  await plane.start(programPath('kube-scheduler'), [...component, ...(flags.scheduler ?? [])]);
   await plane.start(programPath('kube-controller-manager'), [
     ...component,
     `--root-ca-file=${caFile}`,
     `--service-account-private-key-file=${accountKey}`,
     `--flex-volume-plugin-dir=${plane.directory}/flex`,
+    ...(flags.controllerManager ?? []),
   ]);
 }

@@ -1,0 +1,115 @@
+// This program plays the kubelets of many nodes against a control plane, and times what users wait for: Deployments, each with
+// a Service, become available, roll to a new image, and go with their namespaces. It prints one line of JSON for each phase.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"sync"
+	"time"
+)
+
+var (
+	server      = flag.String("server", "", "URL of the API server")
+	token       = flag.String("token", "", "bearer token")
+	nodes       = flag.Int("nodes", 500, "nodes")
+	deployments = flag.Int("deployments", 100, "Deployments")
+	replicas    = flag.Int("replicas", 50, "pods of each Deployment")
+	pids        = flag.String("pids", "", "the control plane's processes, for CPU time and memory")
+	idle        = flag.Duration("idle", 15*time.Second, "pause between the last node and the first Deployment")
+	limit       = flag.Duration("limit", 5*time.Minute, "longest phase")
+	lastPhase   = flag.String("last-phase", "down", "up, roll or down")
+	watchNodes  = flag.Bool("watch-nodes", false, "count the nodes that are marked NotReady or tainted")
+)
+
+const deploymentsPerNamespace = 20
+
+func namespaces() int { return (*deployments + deploymentsPerNamespace - 1) / deploymentsPerNamespace }
+
+func deploymentsPath(i int) string {
+	return fmt.Sprintf("/apis/apps/v1/namespaces/load%d/deployments", i%namespaces())
+}
+
+func createNamespace(i int) {
+	call("POST", "/api/v1/namespaces", fmt.Sprintf(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"load%d"}}`, i))
+}
+
+func deleteNamespace(i int) { call("DELETE", fmt.Sprint("/api/v1/namespaces/load", i), "") }
+
+func createApp(i int) {
+	call("POST", fmt.Sprintf("/api/v1/namespaces/load%d/services", i%namespaces()), fmt.Sprintf(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"a%d"},"spec":{"selector":{"app":"a%[1]d"},"ports":[{"port":80}]}}`, i))
+	call("POST", deploymentsPath(i), fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"a%d"},"spec":{"replicas":%d,"selector":{"matchLabels":{"app":"a%[1]d"}},"template":{"metadata":{"labels":{"app":"a%[1]d"}},"spec":{"containers":[{"name":"c","image":"app:1","resources":{"requests":{"cpu":"100m","memory":"128Mi"}}}]}}}}`, i, *replicas))
+}
+
+func rollApp(i int) {
+	call("PATCH", fmt.Sprint(deploymentsPath(i), "/a", i), `{"spec":{"template":{"spec":{"containers":[{"name":"c","image":"app:2"}]}}}}`)
+}
+
+type deploymentStatus struct{ Replicas, UpdatedReplicas, AvailableReplicas, ObservedGeneration int }
+
+// available maps the name of a Deployment to its last generation that was fully available.
+var available sync.Map
+
+func watchDeployments() {
+	watch("/apis/apps/v1/deployments", func(_ string, meta metadata, _ struct{}, status deploymentStatus) {
+		if status.Replicas == *replicas && status.UpdatedReplicas == *replicas && status.AvailableReplicas == *replicas {
+			available.Store(meta.Name, status.ObservedGeneration)
+		}
+	})
+}
+
+func allAvailableAt(generation int) func() bool {
+	return func() bool {
+		count := 0
+		available.Range(func(_, observed any) bool {
+			if observed.(int) == generation {
+				count++
+			}
+			return true
+		})
+		return count == *deployments
+	}
+}
+
+func allNamespacesGone() func() bool {
+	gone := 0
+	return func() bool {
+		for gone < namespaces() && call("GET", fmt.Sprint("/api/v1/namespaces/load", gone), "") == 404 {
+			gone++
+		}
+		return gone == namespaces()
+	}
+}
+
+func main() {
+	flag.Parse()
+	go runBystander()
+	go runSampler()
+	var health *nodeHealth
+	if *watchNodes {
+		health = watchNodeHealth()
+	}
+	immediately := func() bool { return true }
+	settle := func() {
+		go runPods()
+		go watchDeployments()
+		each(namespaces(), createNamespace)
+		time.Sleep(*idle)
+	}
+	phases := []struct {
+		name  string
+		start func()
+		done  func() bool
+	}{
+		{"nodes", func() { each(*nodes, registerNode) }, immediately},
+		{"idle", settle, immediately},
+		{"up", func() { each(*deployments, createApp) }, allAvailableAt(1)},
+		{"roll", func() { each(*deployments, rollApp) }, allAvailableAt(2)},
+		{"down", func() { each(namespaces(), deleteNamespace) }, allNamespacesGone()},
+	}
+	for _, phase := range phases {
+		if !measure(phase.name, health, phase.start, phase.done) || phase.name == *lastPhase {
+			return
+		}
+	}
+}

@@ -1,0 +1,111 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { withCleanUp } from '../common/clean-up.ts';
+import { apiUrl, ControlPlane, startBalsa, startKubernetes } from '../common/control-planes.ts';
+import { buildGoProgram, goFlags } from '../common/go.ts';
+import { sized } from '../common/size.ts';
+
+/** One line of the Go program's output. */
+export interface Phase {
+  readonly phase: 'nodes' | 'idle' | 'up' | 'roll' | 'down';
+  /** False if the time limit ended it. */
+  readonly finished: boolean;
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  readonly peakMiB: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  readonly failures: number;
+  readonly unhealthyNodes?: number;
+}
+
+export interface Load {
+  readonly nodes: number;
+  readonly deployments: number;
+  readonly replicas: number;
+  readonly lastPhase: Phase['phase'];
+  readonly limitSeconds: number;
+  readonly watchNodes: boolean;
+}
+
+export interface Run {
+  readonly phases: readonly Phase[];
+  /** Balsa's alone, by cause. */
+  readonly droppedEvents: ReadonlyMap<string, number>;
+}
+
+const token = 'bench';
+/** Has a /24 for each of 16,384 nodes. */
+const podCidr = '100.64.0.0/10';
+const noRateLimit = ['--kube-api-qps=5000', '--kube-api-burst=5000'];
+
+const starts = {
+  Balsa: (plane: ControlPlane, tokenFlag: string) => startBalsa(plane, [tokenFlag, `--pod-cidr=${podCidr}`]),
+  Kubernetes: (plane: ControlPlane, tokenFlag: string) =>
+    startKubernetes(plane, {
+      etcd: ['--quota-backend-bytes=8000000000'],
+      apiserver: [tokenFlag],
+      scheduler: noRateLimit,
+      controllerManager: [...noRateLimit, '--allocate-node-cidrs', `--cluster-cidr=${podCidr}`],
+    }),
+} as const;
+
+export function buildLoadProgram(): string {
+  const directory = fileURLToPath(new URL('.', import.meta.url));
+  const sources = readdirSync(directory).filter((name) => name.endsWith('.go'));
+  return buildGoProgram(
+    'cluster-load',
+    sources.map((name) => join(directory, name)),
+  );
+}
+
+function droppedEventsIn(metrics: string): Map<string, number> {
+  if (!metrics.includes('balsa_events_dropped_total')) throw new Error('/metrics has no balsa_events_dropped_total');
+  const counts = new Map<string, number>();
+  for (const [, cause = '', count] of metrics.matchAll(/^balsa_events_dropped_total\{.*="(\w+)"\} (\S+)$/gm))
+    counts.set(cause, (counts.get(cause) ?? 0) + Number(count));
+  return counts;
+}
+
+/** Starts a control plane, puts the load on it, and removes it. Each phase is shown on stderr as it ends. */
+export function runLoad(program: string, side: keyof typeof starts, load: Load): Promise<Run> {
+  return withCleanUp(async (scope) => {
+    const plane = ControlPlane.create(scope);
+    try {
+      await starts[side](plane, `--token-auth-file=${plane.file('tokens', `${token},admin,1,"system:masters"\n`)}`);
+      // A controller creates it, which shows that they are running.
+      await plane.waitFor('get serviceaccount default');
+      console.error(`${side}: processes ${plane.pids().join(', ')}; files in ${plane.directory}`);
+      const flags = goFlags({
+        server: apiUrl,
+        token,
+        pids: plane.pids().join(','),
+        nodes: load.nodes,
+        deployments: load.deployments,
+        replicas: load.replicas,
+        idle: sized('15s', '1s'),
+        limit: `${load.limitSeconds}s`,
+        'last-phase': load.lastPhase,
+        'watch-nodes': load.watchNodes,
+      });
+      const child = spawn(program, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+      scope.teardown(() => void child.kill('SIGKILL'));
+      const phases: Phase[] = [];
+      createInterface(child.stdout).on('line', (line) => {
+        console.error(`${side}: ${line}`);
+        phases.push(JSON.parse(line) as Phase);
+      });
+      const [code, signal] = await once(child, 'close');
+      if (code !== 0) throw new Error(`the load on ${side} ended with ${signal ?? code}`);
+      const droppedEvents = side === 'Balsa' ? droppedEventsIn(await plane.kubectl('get --raw /metrics')) : new Map();
+      return { phases, droppedEvents };
+    } catch (error) {
+      console.error(plane.logs());
+      throw error;
+    }
+  });
+}
