@@ -1,76 +1,91 @@
-import { join } from 'node:path';
-import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
-import { createTestNode, eventually } from '../integration/cluster/test-node.ts';
-import { figure, printHeader, printNote, printRow } from './common/markdown.ts';
-import { residentMebibytes, versionOf } from './common/processes.ts';
+// One node with real containers: Balsa's start and idle cost, then its agent beside the kubelet and kube-proxy.
+import { setTimeout as delay } from 'node:timers/promises';
+import { removePodCgroup } from '../../daemon/kubelet/container/cgroups.ts';
+import { hasCgroup2, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
+import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { type Scope, withCleanUp } from './common/clean-up.ts';
+import { nodeProgram } from './common/kubernetes-node.ts';
+import { figure, printComparison, printHeader, printNote, printRow } from './common/markdown.ts';
+import { Options } from './common/options.ts';
+import { versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
+import { shieldHost, Testbed } from './common/testbed.ts';
+import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
+import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
+import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 
-/**
- * A whole node: cold start to Ready, idle memory, and the time from `kubectl apply` of 30 replicas to all Ready, beside what
- * containerd alone needs for 30 sandboxes with a container each (`crictl`-like, through `ctr`), so that our share is seen.
- */
-const cleanUps: (() => Promise<void>)[] = [];
-const node = createTestNode({ teardown: (handler) => cleanUps.push(handler) });
+const options = new Options(['only', 'pods', 'idle']);
+const parts = options.choices('only', ['idle', 'balsa', 'kubelet']);
+const podCounts = options.counts('pods', sized([30, 110], [2]));
+/** A node is left alone for this long, and then measured for as long again. */
+const idleSeconds = options.count('idle', sized(30, 1));
 
-const replicas = sized(30, 2);
+// Downloads come first: the private network has no way out.
+const peer = parts.has('kubelet') ? `Kubernetes ${versionOf(nodeProgram('kubelet'))}, ` : '';
+enterPrivateNetwork(import.meta.url);
 
-const manifest = `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: bench }
-spec:
-  replicas: ${replicas}
-  selector: { matchLabels: { app: bench } }
-  template:
-    metadata: { labels: { app: bench } }
-    spec:
-      terminationGracePeriodSeconds: 0
-      containers: [{ name: main, image: 'balsa.local/demo:v1' }]
-`;
-
-/** Seconds that containerd and runc alone take to start a pause and a demo container for each replica, two at a time. */
-async function containerdAlone(): Promise<number> {
-  const socket = join(containerdStateDir(node.dataDir, node.runDir), 'containerd.sock');
-  const began = performance.now();
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    for (let index = next++; index < 2 * replicas; index = next++) {
-      const image = index % 2 === 0 ? 'balsa.local/pause:1' : 'balsa.local/demo:v1';
-      await node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', 'run', '--detach', image, `bench-${index}`]);
-    }
-  };
-  await Promise.all([worker(), worker()]);
-  const seconds = (performance.now() - began) / 1000;
-  for (let index = 0; index < 2 * replicas; index++)
-    await node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', 'tasks', 'rm', '--force', `bench-${index}`]);
-  return seconds;
+async function printIdle(scope: Scope): Promise<void> {
+  const testbed = new Testbed(scope);
+  const single = testbed.host('single');
+  const first = await single.start();
+  await single.stop();
+  const second = await single.start();
+  const agent = testbed.host('agent');
+  const server = await testbed.startServer();
+  const joined = await agent.start(undefined, server.joinFlags);
+  await agent.stop();
+  const rejoined = await agent.start();
+  await delay(idleSeconds * 1000);
+  const idle = await Promise.all([single, agent].map((host) => usageOver(idleSeconds, processesOf(host).agent)));
+  printHeader(['Balsa without pods', 'server and agent', 'agent']);
+  printRow(['first start to Ready, s', figure(first), figure(joined)]);
+  printRow(['restart to Ready, s', figure(second), figure(rejoined)]);
+  printRow(['idle, % of a core', ...idle.map((usage) => figure(usage.percentOfCore))]);
+  printRow(['idle, resident MiB', ...idle.map((usage) => figure(usage.mebibytes))]);
 }
 
-try {
-  const first = await node.start();
-  await node.stop();
-  const second = await node.start();
-  await new Promise((resolve) => setTimeout(resolve, sized(15_000, 0)));
-  const idle = residentMebibytes(node.pid);
-  const alone = await containerdAlone();
-  const began = performance.now();
-  await node.kubectl(['apply', '-f', '-'], { input: manifest });
-  await eventually(
-    'all replicas are Ready',
-    async () =>
-      (await node.kubectl(['get', 'deployment', 'bench', '-o', 'jsonpath={.status.readyReplicas}'])) ===
-      String(replicas),
-    180_000,
+/** Returns the figures by the row's title. */
+async function measurePods(scope: Scope, side: 'balsa' | 'kubelet'): Promise<Map<string, number>> {
+  const uids = new Set<string>();
+  if (side === 'kubelet') createCgroupRoot(scope);
+  else {
+    const cgroups = { systemd: usesSystemdCgroups(), cgroup2: hasCgroup2() };
+    scope.teardown(async () => void (await Promise.all([...uids].map((uid) => removePodCgroup(uid, cgroups)))));
+  }
+  const testbed = new Testbed(scope);
+  const server = await testbed.startServer();
+  const host = testbed.host(side);
+  if (side === 'kubelet') await startKubernetesNode(host, server);
+  else await host.start(undefined, server.joinFlags);
+  console.error(`${side}: processes ${processesOf(host).agent.join(', ')}; files in ${host.directory}`);
+
+  const rows = new Map<string, number>();
+  for (const [round, count] of podCounts.entries()) {
+    if (round > 0) await removePods(server.client);
+    await delay(sized(3000, 0));
+    const { agent } = processesOf(host);
+    const cpuBefore = totalCpuSeconds(agent);
+    rows.set(`${count} pods to Ready, s`, await startPods(server.client, count, uids));
+    rows.set(`${count} pods to Ready, CPU s of the agent`, totalCpuSeconds(agent) - cpuBefore);
+  }
+  await delay(idleSeconds * 1000);
+  const { agent, runtime } = processesOf(host);
+  const [ofAgent, ofRuntime] = await Promise.all([usageOver(idleSeconds, agent), usageOver(idleSeconds, runtime)]);
+  const idle = `idle with ${podCounts.at(-1)} probed pods`;
+  rows.set(`${idle}, % of a core`, ofAgent.percentOfCore);
+  rows.set(`${idle}, % of a core for containerd and its shims`, ofRuntime.percentOfCore);
+  rows.set(`${idle}, resident MiB`, ofAgent.mebibytes);
+  return rows;
+}
+
+await withCleanUp(async (scope) => {
+  shieldHost(scope);
+  if (parts.has('idle')) await withCleanUp(printIdle);
+  const balsa = parts.has('balsa') ? await withCleanUp((scope) => measurePods(scope, 'balsa')) : undefined;
+  const kubelet = parts.has('kubelet') ? await withCleanUp((scope) => measurePods(scope, 'kubelet')) : undefined;
+  if (balsa === undefined && kubelet === undefined) return;
+  printNote(
+    `${peer}containerd ${versionOf('containerd')}, runc ${versionOf('runc')}; one HTTP probe for each pod every ${probePeriodSeconds} s.`,
   );
-  const seconds = (performance.now() - began) / 1000;
-  printNote(`containerd ${versionOf('containerd')}, runc ${versionOf('runc')}.`);
-  printHeader(['one node', 'measured']);
-  printRow(['first start to Ready', `${first.toFixed(1)} s`]);
-  printRow(['restart to Ready', `${second.toFixed(1)} s`]);
-  printRow(['resident memory of balsad, idle', `${figure(idle)} MiB`]);
-  printRow([`resident memory of balsad with ${replicas} pods`, `${figure(residentMebibytes(node.pid))} MiB`]);
-  printRow([`${replicas} replicas, from \`kubectl apply\` to all Ready`, `${seconds.toFixed(1)} s`]);
-  printRow([`${2 * replicas} containers with containerd and runc alone`, `${alone.toFixed(1)} s`]);
-} finally {
-  for (const cleanUp of cleanUps) await cleanUp();
-}
+  printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
+});

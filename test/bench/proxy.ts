@@ -1,92 +1,34 @@
-// What Services cost: to write them to the kernel, to change one, and to connect through one when there are many. The peer is kube-proxy's
-// way: its chains, by iptables-restore (our own iptables backend), with the legacy and the nf_tables kernel side.
-
-import { pino } from 'pino';
-import { loadNetlink } from '../../daemon/netlink/netlink.ts';
-import { IptablesBackend } from '../../daemon/proxy/iptables/iptables-backend.ts';
-import { NftablesBackend } from '../../daemon/proxy/nftables/nftables-backend.ts';
-import { serviceRules } from '../../daemon/proxy/service-port-rules.ts';
-import type { RuleBackend, ServicePortRule, ServiceRules } from '../../daemon/proxy/service-rules.ts';
-import { type ServiceFixture, serviceOf, sliceOf } from '../integration/network-lab/fixtures.ts';
-import { Lab, nodeIp, podCidr } from '../integration/network-lab/lab.ts';
+// What Services cost: Balsa's agent beside kube-proxy, then Balsa's backends alone.
 import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
-import { figure, printHeader, printRow } from './common/markdown.ts';
+import { withCleanUp } from './common/clean-up.ts';
+import { nodeProgram } from './common/kubernetes-node.ts';
+import { printComparison, printNote } from './common/markdown.ts';
+import { Options } from './common/options.ts';
+import { versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
+import { shieldHost } from './common/testbed.ts';
+import { measureAgents } from './proxy/agents.ts';
+import { backendNames, printBackends } from './proxy/backends.ts';
 
+const options = new Options(['only', 'services']);
+const agents = ['balsa', 'kube-proxy'] as const;
+const parts = options.choices('only', [...agents, ...backendNames], [...agents, 'nftables']);
+const services = options.count('services', sized(10_000, 20));
+
+// Downloads come first: the private network has no way out.
+const peer = parts.has('kube-proxy')
+  ? `kube-proxy ${versionOf(nodeProgram('kube-proxy'))} with nft ${versionOf('nft')}; `
+  : '';
 enterPrivateNetwork(import.meta.url);
 
-const endpointsPerService = 3;
-const secondsOfConnecting = sized(3, 1);
-const changes = sized(20, 2);
-const serviceCounts = sized([100, 1000, 5000], [10]);
-const logger = pino({ level: 'silent' });
-const topology = { nodeName: 'node0', zone: '', nodeIps: [nodeIp] };
-
-function services(count: number): Map<string, ServicePortRule> {
-  const ports = new Map<string, ServicePortRule>();
-  for (let index = 0; index < count; index++) {
-    const clusterIp = `10.${96 + (index >> 16)}.${(index >> 8) & 255}.${index & 255}`;
-    // The last one is real; the others lead to pods that are not there.
-    const pods =
-      index === count - 1 ? [0, 1, 2] : Array.from({ length: endpointsPerService }, (_, n) => n + (index % 80) * 3);
-    const fixture: ServiceFixture = { name: `s${index}`, spec: { clusterIP: clusterIp }, pods };
-    for (const rule of serviceRules(serviceOf(fixture), [sliceOf(fixture)], topology)) ports.set(rule.key, rule);
-  }
-  return ports;
+const sides = agents.filter((side) => parts.has(side));
+if (sides.length > 0) {
+  const results = await withCleanUp((scope) => {
+    shieldHost(scope);
+    return measureAgents(scope, sides, services);
+  });
+  printNote(`${peer}three endpoints for each Service.`);
+  printComparison(['Services', 'Balsa', 'kube-proxy'], results.get('balsa'), results.get('kube-proxy'));
 }
-
-/** The same with another endpoint behind one Service. */
-function changed(rules: ServiceRules, round: number): ServiceRules {
-  const ports = new Map(rules.ports);
-  const fixture: ServiceFixture = { name: 's5', spec: { clusterIP: '10.96.0.5' }, pods: [round % 200, 201, 202] };
-  for (const rule of serviceRules(serviceOf(fixture), [sliceOf(fixture)], topology)) ports.set(rule.key, rule);
-  return { ports };
-}
-
-async function milliseconds(work: () => Promise<unknown>): Promise<number> {
-  const start = performance.now();
-  await work();
-  return performance.now() - start;
-}
-
-const median = (values: number[]) => values.sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
-
-const lab = await Lab.create(3);
-const options = { logger, clusterPodCidrs: [podCidr], nodeIps: [nodeIp], families: ['ip' as const] };
-const netlink = loadNetlink();
-const backends: [string, () => RuleBackend][] = [
-  ['nftables', () => new NftablesBackend({ ...options, netlink })],
-  ['iptables-legacy', () => new IptablesBackend({ ...options, variant: 'legacy' })],
-  ['iptables-nft', () => new IptablesBackend({ ...options, variant: 'nft' })],
-];
-const direct = await lab.pods[0]!.rate(Lab.podIp(1), 8080, secondsOfConnecting);
-printHeader([
-  'backend',
-  'Services',
-  'write all, ms',
-  'change one, ms',
-  'connections per second',
-  'connection p99, ms',
-  'failed',
-]);
-const connectionCells = ({ perSecond, high, failed }: typeof direct): string[] => [
-  figure(perSecond),
-  high === undefined ? '' : figure(high),
-  String(failed),
-];
-printRow(['directly to a pod', '', '', '', ...connectionCells(direct)]);
-for (const [name, create] of backends) {
-  for (const count of serviceCounts) {
-    const backend = create();
-    const rules = { ports: services(count) };
-    const all = await milliseconds(() => backend.sync(rules));
-    const ones: number[] = [];
-    for (let round = 0; round < changes; round++)
-      ones.push(await milliseconds(() => backend.sync(changed(rules, round))));
-    const lastIp = [...rules.ports.values()].at(-1)!.clusterIp;
-    const rate = await lab.pods[0]!.rate(lastIp, 80, secondsOfConnecting);
-    printRow([name, figure(count), figure(all), figure(median(ones)), ...connectionCells(rate)]);
-    await backend.cleanup();
-  }
-}
-await lab.stop();
+const backends = backendNames.filter((name) => parts.has(name));
+if (backends.length > 0) await withCleanUp((scope) => printBackends(scope, backends));

@@ -19,3 +19,15 @@ export function printHeader(columns: readonly string[]): void {
 export function printNote(text: string): void {
   console.log(`\n${text}`);
 }
+
+type Costs = ReadonlyMap<string, number> | undefined;
+
+/** Prints costs, by the row's title, of Balsa and of a peer. A side that was not measured stays empty. */
+export function printComparison(columns: readonly [string, string, string], ours: Costs, theirs: Costs): void {
+  printHeader([...columns, 'ratio']);
+  for (const title of (ours ?? theirs)?.keys() ?? []) {
+    const costs = [ours?.get(title), theirs?.get(title)];
+    const cells = costs.map((cost) => (cost === undefined ? '' : figure(cost)));
+    printRow([title, ...cells, ratio(costs[1] ?? 0, costs[0] ?? 0)]);
+  }
+}

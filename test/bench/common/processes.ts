@@ -9,15 +9,28 @@ export function residentMebibytes(pid: number): number {
   return Number(kibibytes) / 1024;
 }
 
-/** Returns the fields of /proc/PID/stat that follow the command's name, or undefined if the process has ended. */
-function statFields(pid: number): string[] | undefined {
+/** Returns /proc/PID/`name`, or undefined if the process has ended. */
+function procFile(pid: number, name: string): string | undefined {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    return text.slice(text.lastIndexOf(')') + 2).split(' ');
+    return readFileSync(`/proc/${pid}/${name}`, 'utf8');
   } catch (error) {
     if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
     throw error;
   }
+}
+
+/** Returns the fields of /proc/PID/stat that follow the command's name. */
+function statFields(pid: number): string[] | undefined {
+  const text = procFile(pid, 'stat');
+  return text?.slice(text.lastIndexOf(')') + 2).split(' ');
+}
+
+export const commandOf = (pid: number): string | undefined => procFile(pid, 'comm')?.trim();
+
+/** Returns the CPU time of a process and of its children that have ended. */
+export function cpuSeconds(pid: number): number {
+  const ticks = statFields(pid)?.slice(11, 15) ?? [];
+  return ticks.reduce((sum, field) => sum + Number(field), 0) / 100;
 }
 
 /** Returns `pids`, their children, the children of those, and so on. */
@@ -42,8 +55,13 @@ export interface ServerProcess {
 }
 
 /** Runs a server until it is stopped or this process ends, with its log in `directory`. */
-export async function startServer(program: string, args: readonly string[], directory: string): Promise<ServerProcess> {
-  const logPath = join(directory, `${basename(program)}.log`);
+export async function startServer(
+  program: string,
+  args: readonly string[],
+  directory: string,
+  name = basename(program),
+): Promise<ServerProcess> {
+  const logPath = join(directory, `${name}.log`);
   const log = openSync(logPath, 'w');
   const child = spawn(program, args, { stdio: ['ignore', log, log] });
   closeSync(log);
@@ -52,7 +70,7 @@ export async function startServer(program: string, args: readonly string[], dire
   process.once('exit', () => child.kill('SIGKILL'));
   return {
     pid: child.pid!,
-    tail: () => `--- ${basename(program)} ---\n${readFileSync(logPath, 'utf8').slice(-1500)}`,
+    tail: () => `--- ${name} ---\n${readFileSync(logPath, 'utf8').slice(-1500)}`,
     async stop() {
       child.kill('SIGKILL');
       await ended;

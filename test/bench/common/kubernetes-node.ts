@@ -1,0 +1,40 @@
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { condaEnvironment } from '../../../scripts/lib/conda.ts';
+import { originalVersion } from '../../differential/programs.ts';
+import type { TestNode } from '../../integration/cluster/test-node.ts';
+import { type ServerProcess, startServer } from './processes.ts';
+import type { Server } from './testbed.ts';
+
+/** High enough never to hold a request back. */
+export const noRateLimit = 5000;
+
+/** Fetches both if they are not in the cache. */
+export const nodeProgram = (name: 'kubelet' | 'kube-proxy'): string =>
+  join(condaEnvironment([`kubernetes-node=${originalVersion}`]), 'bin', name);
+
+/** Runs a program in the host's network namespace, with `config` as its configuration file. It ends with the host. */
+export function startOn(host: TestNode, program: string, config: string, ...flags: string[]): Promise<ServerProcess> {
+  const name = basename(program);
+  const configFile = join(host.directory, `${name}.config`);
+  writeFileSync(configFile, config);
+  return startServer(...host.namespace.enter([program, `--config=${configFile}`, ...flags]), host.directory, name);
+}
+
+/** Starts kube-proxy in nftables mode, with neither a rate limit nor a pause between two syncs. */
+export function startKubeProxy(host: TestNode, server: Server): Promise<ServerProcess> {
+  const config = {
+    apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',
+    kind: 'KubeProxyConfiguration',
+    mode: 'nftables',
+    hostnameOverride: host.name,
+    clusterCIDR: '10.244.0.0/16',
+    clientConnection: { kubeconfig: server.kubeconfig, qps: noRateLimit, burst: noRateLimit },
+    // Zero would mean the default of one second.
+    nftables: { minSyncPeriod: '1ms' },
+    // The size of the conntrack table is the host's.
+    conntrack: { maxPerCore: 0 },
+    oomScoreAdj: 0,
+  };
+  return startOn(host, nodeProgram('kube-proxy'), JSON.stringify(config));
+}

@@ -1,0 +1,114 @@
+import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { pino } from 'pino';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
+import { CGROUP_ROOT } from '../../../daemon/kubelet/container/cgroups.ts';
+import { hasCgroup2, lacksCapSysResource, renderContainerdConfig } from '../../../daemon/kubelet/containerd-config.ts';
+import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
+import {
+  imagesDirectory,
+  importLocalImages,
+  localImages,
+  pauseImage,
+} from '../../../daemon/kubelet/images/local-images.ts';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
+import type { TestNode } from '../../integration/cluster/test-node.ts';
+import type { Scope } from '../common/clean-up.ts';
+import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
+import type { Server } from '../common/testbed.ts';
+
+const cgroupRoot = `/balsa-bench-${process.pid}`;
+
+const subdirectories = (path: string): string[] =>
+  readdirSync(path, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map((entry) => join(path, entry.name));
+
+function removeCgroup(path: string): void {
+  if (!existsSync(path)) return;
+  for (const child of subdirectories(path)) removeCgroup(child);
+  rmdirSync(path);
+}
+
+/** Makes the cgroup that the kubelet keeps its pods in. Call it before the host is made, so that it is removed after it. */
+export function createCgroupRoot(scope: Scope): void {
+  for (const hierarchy of hasCgroup2() ? [CGROUP_ROOT] : subdirectories(CGROUP_ROOT)) {
+    const path = join(hierarchy, cgroupRoot);
+    mkdirSync(path);
+    // A killed process leaves its cgroup a moment later.
+    scope.teardown(async () => void (await eventually(`${path} is removed`, () => removeCgroup(path) ?? true)));
+  }
+}
+
+/** Starts containerd with Balsa's configuration, pod network and images, and returns its socket. */
+async function startRuntime(host: TestNode): Promise<string> {
+  const socket = join(host.runDir, 'containerd.sock');
+  const cniConfDir = join(host.dataDir, 'cni');
+  const ipamDir = join(host.dataDir, 'ipam');
+  await writeCniConfig({ confDir: cniConfDir, ipamDir, podCidrs: ['10.244.0.0/24'], mtu: 1450 });
+  const config = renderContainerdConfig({
+    root: join(host.dataDir, 'containerd'),
+    state: join(host.runDir, 'containerd'),
+    socket,
+    sandboxImage: pauseImage,
+    cniConfDir,
+    cniBinDir: defaultCniBinDir(),
+    snapshotter: 'overlayfs',
+    systemdCgroup: false,
+    restrictOomScoreAdj: lacksCapSysResource(),
+    registryConfigDirs: [],
+    runtimeHandlers: [],
+  });
+  await startOn(host, 'containerd', config);
+  const runtime = connectRuntime(`unix://${socket}`);
+  try {
+    await eventually('containerd answers', () => runtime.status());
+    const logger = pino({ level: 'silent' });
+    await importLocalImages({ runtime, socket, images: localImages(imagesDirectory()), logger });
+  } finally {
+    runtime.close();
+  }
+  return socket;
+}
+
+/** Starts containerd, the kubelet and kube-proxy, and resolves when their node is Ready. */
+export async function startKubernetesNode(host: TestNode, server: Server): Promise<void> {
+  const socket = await startRuntime(host);
+  const config = {
+    apiVersion: 'kubelet.config.k8s.io/v1beta1',
+    kind: 'KubeletConfiguration',
+    containerRuntimeEndpoint: `unix://${socket}`,
+    cgroupRoot,
+    cgroupDriver: 'cgroupfs',
+    clusterDNS: ['10.96.0.10'],
+    clusterDomain: 'cluster.local',
+    kubeAPIQPS: noRateLimit,
+    kubeAPIBurst: noRateLimit,
+    volumePluginDir: join(host.dataDir, 'flex'),
+    oomScoreAdj: 0,
+    failSwapOn: false,
+    // On a full disk it would evict the pods or delete their image.
+    evictionHard: { 'memory.available': '100Mi' },
+    imageGCHighThresholdPercent: 100,
+  };
+  const kubelet = await startOn(
+    host,
+    nodeProgram('kubelet'),
+    JSON.stringify(config),
+    `--kubeconfig=${server.kubeconfig}`,
+    `--hostname-override=${host.name}`,
+    `--node-ip=${host.namespace.address}`,
+    `--root-dir=${host.dataDir}/kubelet`,
+    `--cert-dir=${host.dataDir}/pki`,
+    `--containerd=${socket}`,
+  );
+  await eventually("the kubelet's node is Ready", async () => {
+    const { status } = await server.client.get(nodes, { name: host.name });
+    return status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
+  }).catch((error: Error) => {
+    throw new Error(`${error.message}\n${kubelet.tail()}`);
+  });
+  await startKubeProxy(host, server);
+}
