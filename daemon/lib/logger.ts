@@ -1,5 +1,6 @@
 import { type Logger, pino } from 'pino';
 
+import { limitRepeats } from './log-limit.ts';
 import { recentLines } from './recent-log-lines.ts';
 
 export type { Logger } from 'pino';
@@ -9,10 +10,15 @@ export type { Logger } from 'pino';
  * one (never a child of that with another: JSON would have the key twice). Key fields (`namespace`, `name`, `node`,
  * `revision`, `err`) keep the same name everywhere.
  *
- * Level: `BALSA_LOG_LEVEL` (trace, debug, info, warn, error, silent), `info` by default.
+ * Level: `BALSA_LOG_LEVEL` (trace, debug, info, warn, error, silent), `info` by default. Above `debug`, warnings and errors
+ * that repeat are limited.
  */
 export function createLogger(component?: string, level: string = process.env['BALSA_LOG_LEVEL'] ?? 'info'): Logger {
   const output = pino.destination({ fd: 2, sync: true });
+  const write = (line: string): void => {
+    output.write(line);
+    recentLines.add(line);
+  };
   const logger = pino(
     {
       level,
@@ -20,12 +26,7 @@ export function createLogger(component?: string, level: string = process.env['BA
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    {
-      write(line: string) {
-        output.write(line);
-        recentLines.add(line);
-      },
-    },
+    { write: level === 'debug' || level === 'trace' ? write : limitRepeats(write) },
   );
   return component === undefined ? logger : logger.child({ component });
 }
