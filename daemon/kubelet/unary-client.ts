@@ -1,12 +1,11 @@
-import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import type { ClientHttp2Session } from 'node:http2';
+import { connect } from 'node:net';
+import { errorMessage } from '../lib/errors.ts';
+import { GrpcError } from '../transport/grpc/status.ts';
+import { callGrpc, grpcSession } from './grpc-call.ts';
 import { RuntimeError, rpcCodes } from './runtime.ts';
 
-const channelOptions = {
-  'grpc.max_receive_message_length': 64 * 1024 * 1024,
-  'grpc.initial_reconnect_backoff_ms': 100,
-  'grpc.min_reconnect_backoff_ms': 100,
-  'grpc.max_reconnect_backoff_ms': 2000,
-};
+const maxResponseBytes = 64 * 1024 * 1024;
 
 /** One unary method of a generated service definition. */
 export interface Method<Request, Response> {
@@ -24,24 +23,34 @@ export interface UnaryClient {
 
 /** The service behind `endpoint` (`unix:///path`). Connects on the first call and again whenever the link is lost. */
 export function connectUnary(endpoint: string): UnaryClient {
-  const client = new Client(endpoint, credentials.createInsecure(), channelOptions);
+  const path = endpoint.replace(/^unix:(\/\/)?/, '');
+  let session: ClientHttp2Session | undefined;
+  let inFlight = 0;
+  let isClosed = false;
   return {
-    call: (method, request, timeoutMs) =>
-      new Promise((resolve, reject) => {
-        client.makeUnaryRequest(
-          method.path,
-          method.requestSerialize,
-          method.responseDeserialize,
-          request,
-          new Metadata(),
-          timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs },
-          (error, response) => {
-            if (error === null && response !== undefined) resolve(response);
-            else
-              reject(new RuntimeError(rpcCodes[error?.code ?? 2] ?? 'Unknown', error?.details || `${error?.message}`));
-          },
+    async call(method, request, timeoutMs) {
+      if (isClosed) throw new RuntimeError('Unavailable', 'the client is closed');
+      if (session === undefined || session.closed || session.destroyed)
+        session = grpcSession(connect(path), 'localhost');
+      // Only calls in flight keep the process alive.
+      inFlight++;
+      session.ref();
+      try {
+        const limits = { timeoutMs, maxResponseBytes };
+        return method.responseDeserialize(
+          await callGrpc(session, method.path, method.requestSerialize(request), limits),
         );
-      }),
-    close: () => client.close(),
+      } catch (error) {
+        const code = error instanceof GrpcError ? (rpcCodes[error.status] ?? 'Unknown') : 'Internal';
+        throw new RuntimeError(code, errorMessage(error));
+      } finally {
+        if (--inFlight === 0) session.unref();
+        if (isClosed && inFlight === 0) session.destroy();
+      }
+    },
+    close() {
+      isClosed = true;
+      if (inFlight === 0) session?.destroy();
+    },
   };
 }

@@ -1,11 +1,15 @@
 import { request as httpRequest, type RequestOptions } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { connect } from 'node:net';
-import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
+import { createSecureContext } from 'node:tls';
+import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { Container, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hostPort, unbracketHost } from '../../lib/host-port.ts';
+import { runningTimeout } from '../../lib/running-timeout.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
+import { callGrpc, grpcSession } from '../grpc-call.ts';
 import { type ContainerRuntime, isRuntimeError } from '../runtime.ts';
 
 export interface Finding {
@@ -57,20 +61,34 @@ export interface HttpAnswer {
   readonly location: string | undefined;
 }
 
+let httpsAgent: HttpsAgent | undefined;
+
+/** A new connection for each request. HTTPS requests share one TLS context, which costs more to make than a handshake. */
+function connectionOptions(url: URL, host: string, port: number): RequestOptions {
+  if (url.protocol !== 'https:') return { createConnection: () => connect(port, host) };
+  httpsAgent ??= new HttpsAgent({
+    secureContext: createSecureContext({ ca: [] }),
+    maxCachedSessions: 0,
+    rejectUnauthorized: false, // Who a container claims to be is not what a probe is about.
+  });
+  return { agent: httpsAgent };
+}
+
 function get(url: URL, headers: Record<string, string>, timeoutMs: number): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
-    const options: RequestOptions & { rejectUnauthorized: boolean } = {
-      method: 'GET',
+    const host = unbracketHost(url.hostname);
+    const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+    const options: RequestOptions = {
       headers,
-      agent: false,
-      rejectUnauthorized: false, // Who a container claims to be is not what a probe is about.
+      defaultPort: url.protocol === 'https:' ? 443 : 80,
+      ...connectionOptions(url, host, port),
     };
     const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
     const request = send(url, options, (response) => {
       let body = '';
       response.setEncoding('utf8');
       const done = (): void => {
-        clearTimeout(timer);
+        cancelTimeout();
         resolve({
           status: response.statusCode ?? 0,
           body: body.slice(0, MAX_OUTPUT),
@@ -86,13 +104,12 @@ function get(url: URL, headers: Record<string, string>, timeoutMs: number): Prom
       response.on('end', done);
       response.on('error', reject);
     });
-    const timer = setTimeout(() => {
+    const cancelTimeout = runningTimeout(timeoutMs, () => {
       request.destroy(new Error('context deadline exceeded (Client.Timeout exceeded while awaiting headers)'));
-    }, timeoutMs);
+    });
     request.on('error', (error: NodeJS.ErrnoException) => {
-      clearTimeout(timer);
-      const address = hostPort(unbracketHost(url.hostname), Number(url.port || (url.protocol === 'https:' ? 443 : 80)));
-      reject(new Error(`Get "${url.href}": ${dialError(error, address)}`));
+      cancelTimeout();
+      reject(new Error(`Get "${url.href}": ${dialError(error, hostPort(host, port))}`));
     });
     request.end();
   });
@@ -138,11 +155,11 @@ export function probeTcp(host: string, port: number, timeoutMs: number): Promise
     const address = hostPort(host, port);
     const socket = connect({ host, port });
     const finish = (finding: Finding): void => {
-      clearTimeout(timer);
+      cancelTimeout();
       socket.destroy();
       resolve(finding);
     };
-    const timer = setTimeout(() => finish(failure(`dial tcp ${address}: i/o timeout`)), timeoutMs);
+    const cancelTimeout = runningTimeout(timeoutMs, () => finish(failure(`dial tcp ${address}: i/o timeout`)));
     socket.on('connect', () => finish(success()));
     socket.on('error', (error: NodeJS.ErrnoException) => finish(failure(dialError(error, address))));
   });
@@ -166,46 +183,32 @@ export async function probeExec(
 }
 
 const servingStatus = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
-const IMPLEMENTS_NOTHING = 12;
+const HEALTH_CHECK = '/grpc.health.v1.Health/Check';
 
 /** grpc.health.v1.Health/Check; its two messages have one field each. */
-export function probeGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<Finding> {
+export async function probeGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<Finding> {
   const address = hostPort(host, port);
-  const name = Buffer.from(service);
-  const request = name.length === 0 ? Buffer.alloc(0) : Buffer.concat([Buffer.from([0x0a, name.length]), name]);
-  const client = new Client(address, credentials.createInsecure());
-  return new Promise((resolve) => {
-    const done = (error: ServiceError | null, status: number | undefined): void => {
-      client.close();
-      if (error?.code === IMPLEMENTS_NOTHING)
-        resolve(
-          failure(
-            `error: this server does not implement the grpc health protocol (grpc.health.v1.Health): ${error.details}`,
-          ),
-        );
-      else if (error !== null)
-        resolve(failure(`error: health rpc failed: rpc error: code = ${error.code} desc = ${error.details}`));
-      else if (status === 1) resolve(success('service healthy'));
-      else resolve(failure(`service unhealthy (responded with "${servingStatus[status ?? 0] ?? status}")`));
-    };
-    client.waitForReady(Date.now() + timeoutMs, (error) => {
-      if (error !== undefined) {
-        client.close();
-        resolve(
-          failure(
-            `timeout: failed to connect service "${address}" within ${timeoutMs / 1000}s: context deadline exceeded`,
-          ),
-        );
-        return;
-      }
-      client.makeUnaryRequest(
-        '/grpc.health.v1.Health/Check',
-        (value: Buffer) => value,
-        (bytes: Buffer) => (bytes[0] === 0x08 ? (bytes[1] ?? 0) : 0),
-        request,
-        { deadline: Date.now() + timeoutMs } as never,
-        done,
-      );
-    });
+  const request = service === '' ? Buffer.alloc(0) : new BinaryWriter().uint32(0x0a).string(service).finish();
+  const session = grpcSession(connect({ host, port, noDelay: true }), address);
+  let isConnected = false;
+  session.once('remoteSettings', () => {
+    isConnected = true;
   });
+  try {
+    const response = await callGrpc(session, HEALTH_CHECK, request, { timeoutMs, maxResponseBytes: MAX_OUTPUT });
+    const status = response[0] === 0x08 ? (response[1] ?? 0) : 0;
+    if (status === 1) return success('service healthy');
+    return failure(`service unhealthy (responded with "${servingStatus[status] ?? status}")`);
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error;
+    if (!isConnected)
+      return failure(`timeout: failed to connect service "${address}" within ${timeoutMs / 1000}s: ${error.message}`);
+    if (error.status === grpcStatus.unimplemented)
+      return failure(
+        `error: this server does not implement the grpc health protocol (grpc.health.v1.Health): ${error.message}`,
+      );
+    return failure(`error: health rpc failed: rpc error: code = ${error.status} desc = ${error.message}`);
+  } finally {
+    session.destroy();
+  }
 }

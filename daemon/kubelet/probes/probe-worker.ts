@@ -7,6 +7,10 @@ import { type Finding, probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } 
 import type { ProbeKind, ProbeOutcome } from './results.ts';
 
 const ATTEMPTS = 3;
+/** Probes are due at multiples of this, so that one wake-up of the process serves many. */
+const GRID_MS = 250;
+/** A network probe that outlasts its timeout by this much was held up by this process. */
+const STALL_MS = 500;
 
 export interface ProbeTarget {
   readonly pod: Pod;
@@ -45,6 +49,15 @@ async function probeOnce(options: ProbeWorkerOptions): Promise<Finding> {
   }
   if (probe.grpc !== undefined) return probeGrpc(podIp, probe.grpc.port, probe.grpc.service ?? '', seconds * 1000);
   throw new Error(`missing probe handler for ${target.pod.metadata?.name}:${container.name}`);
+}
+
+/** While this process stands still, a healthy server may give up on a connection without a request. Such a failure does not count. */
+async function probeAgainAfterStall(options: ProbeWorkerOptions): Promise<Finding> {
+  const { exec, timeoutSeconds = 1 } = options.probe;
+  const began = performance.now();
+  const finding = await probeOnce(options);
+  const wasStalled = exec === undefined && performance.now() - began > timeoutSeconds * 1000 + STALL_MS;
+  return finding.outcome === 'failure' && wasStalled ? probeOnce(options) : finding;
 }
 
 const initial: Readonly<Record<ProbeKind, ProbeOutcome>> = {
@@ -109,14 +122,16 @@ export class ProbeWorker {
     const began = performance.now();
     const finding = await this.#attempt();
     if (this.#stopped) return;
-    if (!this.#note(finding)) this.#schedule(Math.max(0, period - (performance.now() - began)));
+    if (this.#note(finding)) return;
+    const dueAt = period < 1000 ? began + period : Math.round((began + period) / GRID_MS) * GRID_MS;
+    this.#schedule(Math.max(0, Math.ceil(dueAt - performance.now())));
   }
 
   async #attempt(): Promise<Finding> {
     const { kind, target, events } = this.#options;
     let finding: Finding = { outcome: 'unknown', output: '' };
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      finding = await probeOnce(this.#options).catch(
+      finding = await probeAgainAfterStall(this.#options).catch(
         (error: unknown): Finding => ({ outcome: 'unknown', output: errorMessage(error) }),
       );
       if (finding.outcome !== 'unknown' || this.#stopped) break;

@@ -1,0 +1,66 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import type { AddressInfo, Server } from 'node:net';
+import t from 'tap';
+import type { Probe } from '../../apimachinery/types/core-v1.ts';
+import { until } from '../../lib/testing/eventually.ts';
+import { HollowRuntime } from '../testing/hollow-runtime.ts';
+import { probeGrpc, probeHttp, probeTcp } from './handlers.ts';
+import { ProbeWorker } from './probe-worker.ts';
+
+const container = { name: 'c' };
+const stall = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+t.test('a stall that outlasts the timeout fails no probe', async (t) => {
+  const port = await listen(createServer((_, response) => response.end()));
+  const grpcPort = await listen(
+    createHttp2Server((request, response) => {
+      request.resume().on('end', () => {
+        response.addTrailers({ 'grpc-status': '0' });
+        response.end(Buffer.from([0, 0, 0, 0, 2, 8, 1]));
+      });
+    }),
+  );
+  const findings = Promise.all([
+    probeHttp({ port }, container, '127.0.0.1', 1000),
+    probeTcp('127.0.0.1', port, 1000),
+    probeGrpc('127.0.0.1', grpcPort, '', 1000),
+  ]);
+  stall(1100);
+  t.same(
+    (await findings).map(({ outcome }) => outcome),
+    ['success', 'success', 'success'],
+  );
+});
+
+async function firstResult(probe: Probe) {
+  const worker = new ProbeWorker({
+    kind: 'liveness',
+    probe: { ...probe, failureThreshold: 1 },
+    target: { pod: { metadata: {} }, container, containerId: 'id', startedAtMs: 0, podIp: '127.0.0.1' } as never,
+    runtime: new HollowRuntime(),
+    events: { container() {} } as never,
+    started: () => true,
+    onChange() {},
+  });
+  await until(() => worker.counts.success + worker.counts.failure > 0);
+  worker.stop();
+  return worker.outcome;
+}
+
+t.test('a server that hangs up during a stall is asked again; one that hangs fails', async (t) => {
+  const impatient = createServer((_, response) => response.end()).once('connection', (socket) => {
+    socket.destroy();
+    stall(1600);
+  });
+  t.equal(await firstResult({ httpGet: { port: await listen(impatient) } }), 'success');
+  const hung = createServer(() => {});
+  t.equal(await firstResult({ httpGet: { port: await listen(hung) }, timeoutSeconds: 0.1 }), 'failure');
+});
