@@ -1,5 +1,4 @@
 import { mkdirSync } from 'node:fs';
-import { collectDefaultMetrics } from 'prom-client';
 import { claimDataFormat } from '../cluster/data-format.ts';
 import { joinedCluster } from '../cluster/join/join-client.ts';
 import { withMembership } from '../cluster/join/membership-file.ts';
@@ -11,6 +10,7 @@ import { ComponentManager } from '../lib/components/manager.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
+import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import { version } from '../lib/version.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { adminKubeconfigPath } from './server-api.ts';
@@ -31,7 +31,7 @@ function failedServerComponents(components: readonly ComponentStatus[]): string 
 export async function startNode(configured: Config, logger: Logger, startup: Startup = {}): Promise<Stoppable> {
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
-  if (metrics.getSingleMetric('process_cpu_seconds_total') === undefined) collectDefaultMetrics({ register: metrics });
+  collectProcessMetrics(metrics);
   mkdirSync(configured.dataDir, { recursive: true, mode: 0o700 });
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);

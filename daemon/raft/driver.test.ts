@@ -210,3 +210,25 @@ t.test('proposals wait while the leader is silent, and go to it when it is heard
   await settled();
   t.same(forwarded, ['at once', 'later']);
 });
+
+t.test('a single member has no timer, until its disk is full or another member is added', async (t) => {
+  const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+  const disk = new FakeDisk();
+  const { driver, events } = await single(disk);
+  t.teardown(() => driver.stop());
+  const others = timers();
+  const leading = once(events, 'leading');
+  driver.start();
+  await leading;
+  t.equal(timers(), others);
+
+  disk.makeRoom = () => 0;
+  driver.propose([Buffer.from('waits')]);
+  t.equal(timers(), others + 1);
+  disk.makeRoom = () => Number.POSITIVE_INFINITY;
+  await once(events, 'applied');
+  t.equal(timers(), others);
+
+  await driver.changeMembers('a', { transition: 'auto', steps: [{ type: 'addLearner', id: 2 }] }, undefined);
+  t.equal(timers(), others + 1);
+});

@@ -71,6 +71,7 @@ export class RaftDriver implements PeerHandler {
   #state: MemberState | undefined;
   #timer: NodeJS.Timeout | undefined;
   #lastTick: number;
+  #isStarted = false;
   #stopped = false;
   /** A write to disk is under way; the promise settles with it. */
   #busy = false;
@@ -123,7 +124,8 @@ export class RaftDriver implements PeerHandler {
 
   /** Begins to take part. */
   start(): void {
-    this.#timer = setInterval(() => this.#guarded(() => this.#tick()), this.#options.heartbeatInterval);
+    this.#isStarted = true;
+    this.#setTicking();
     this.#guarded(() => this.#pump());
     this.#campaignIfAlone();
   }
@@ -305,6 +307,7 @@ export class RaftDriver implements PeerHandler {
     if (this.#stopped) return;
     try {
       run();
+      this.#setTicking();
     } catch (error) {
       this.#fail(error);
     }
@@ -315,6 +318,20 @@ export class RaftDriver implements PeerHandler {
     this.#stopped = true;
     clearInterval(this.#timer);
     this.#options.onFatal(error);
+  }
+
+  /** The leader of a cluster of one has no heartbeat to send and no election to time, unless it waits for disk space. */
+  #setTicking(): void {
+    if (!this.#isStarted || this.#stopped) return;
+    const { raft } = this.node;
+    const isAlone = raft.role === 'leader' && raft.tracker.progress.size === 1;
+    if (isAlone && this.#state?.leading === true && this.#stalled === undefined && this.#proposals.isEmpty) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    } else if (this.#timer === undefined) {
+      this.#lastTick = performance.now();
+      this.#timer = setInterval(() => this.#guarded(() => this.#tick()), this.#options.heartbeatInterval);
+    }
   }
 
   #tick(): void {

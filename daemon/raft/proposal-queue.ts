@@ -17,6 +17,10 @@ export class ProposalQueue {
     this.#node = node;
   }
 
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0;
+  }
+
   add(datas: readonly Uint8Array[], now: number): void {
     this.#waiting.push({ since: now, datas });
   }

@@ -1,4 +1,5 @@
-import { readFile, statfs } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { diskEvictionThreshold, memoryEvictionThreshold } from './host-facts.ts';
 import type { Pressures } from './node-status.ts';
 
@@ -26,7 +27,8 @@ const pidsThreshold = 0.05;
 const full = { bytes: 16 << 20, inodes: 100 };
 
 type ReadText = (path: string) => Promise<string>;
-const readText: ReadText = (path) => readFile(path, 'utf8');
+/** Files of /proc never block, and each asynchronous read takes five round trips to the thread pool. */
+const readText: ReadText = async (path) => readFileSync(path, 'utf8');
 
 async function memory(read: ReadText): Promise<Shortage[]> {
   const kib = /^MemAvailable:\s+(\d+) kB$/m.exec(await read('/proc/meminfo'))?.[1];

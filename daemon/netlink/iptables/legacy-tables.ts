@@ -1,15 +1,13 @@
-import { readFile } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
 import type { IpFamily } from '../ip-families.ts';
 import { ipFamilies } from '../ip-families.ts';
 import type { Netlink } from '../netlink.ts';
 
 /** Whether iptables-legacy has the table. Unlike its programs, asking this way does not create it. */
 export async function hasLegacyTable(family: IpFamily, table: string): Promise<boolean> {
-  const names = await readFile(`/proc/net/${family}_tables_names`, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return '';
-    throw error;
-  });
-  return names.split('\n').includes(table);
+  const path = `/proc/net/${family}_tables_names`;
+  // Synchronous, because it is polled: /proc never blocks, and the thread pool would cost more than the read.
+  return existsSync(path) && readFileSync(path, 'utf8').split('\n').includes(table);
 }
 
 /** A text that changes when rules come or go in these tables of iptables-legacy. Starts no process. */
