@@ -14,6 +14,7 @@ import { catchUncaught, onUncaught } from './lib/uncaught-errors.ts';
 import { version } from './lib/version.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
 import { startFollowingAddress } from './node/follow-address.ts';
+import { releaseIdleMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
@@ -115,6 +116,7 @@ async function run(): Promise<void> {
     onFatal: failWith,
     logger,
   });
+  releaseIdleMemory(logger);
   let stopping = false;
   const stop = (signal: string): void => {
     if (stopping) {

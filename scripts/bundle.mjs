@@ -1,10 +1,19 @@
 // Programs of this project as users run them: each in one file, without a loader of sources.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
+/**
+ * V8 keeps a script's source in memory, at two bytes a character if one of them is beyond Latin-1. esbuild escapes those in strings
+ * and names, but leaves them in comments and regular expressions.
+ */
+const escapeNonAscii = (code) =>
+  code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
 /** `entryPoints`: the sources by the name of their bundle in `outdir`. */
-export function bundle(entryPoints, outdir) {
-  return build({
+export async function bundle(entryPoints, outdir) {
+  const { outputFiles } = await build({
     absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
     entryPoints,
     outdir,
@@ -19,5 +28,12 @@ export function bundle(entryPoints, outdir) {
       js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
     },
     logLevel: 'warning',
+    write: false,
   });
+  for (const { path, text } of outputFiles) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, path.endsWith('.map') ? text : escapeNonAscii(text), {
+      mode: text.startsWith('#!') ? 0o777 : 0o666,
+    });
+  }
 }

@@ -35,6 +35,8 @@ export interface Netlink {
   neighbourDelete(neighbour: NeighbourChange): Promise<void>;
   /** Sizes and offsets of a table of iptables-legacy: they change when rules come or go. Asking creates the table. */
   xtablesOutline(family: 'ip' | 'ip6', table: string): Promise<string>;
+  /** Returns the C library's free memory to the kernel. */
+  trimMalloc(): Promise<void>;
   /**
    * Reports changes by other programs until the returned function is called; changes of links are reported whoever made
    * them. Throws when the kernel refuses the subscription.

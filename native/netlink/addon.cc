@@ -10,6 +10,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   balsa::netlink::RegisterAnnounce(env, exports);
   balsa::netlink::RegisterMonitor(env, exports);
   balsa::netlink::RegisterXtables(env, exports);
+  balsa::netlink::RegisterMalloc(env, exports);
   return exports;
 }
 

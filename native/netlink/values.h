@@ -80,6 +80,7 @@ void RegisterConntrack(Napi::Env env, Napi::Object exports);
 void RegisterIpvs(Napi::Env env, Napi::Object exports);
 void RegisterAnnounce(Napi::Env env, Napi::Object exports);
 void RegisterMonitor(Napi::Env env, Napi::Object exports);
+void RegisterMalloc(Napi::Env env, Napi::Object exports);
 void RegisterXtables(Napi::Env env, Napi::Object exports);
 
 }  // namespace balsa::netlink

@@ -199,7 +199,7 @@ void AddMaintenanceMethods(std::vector<napi_property_descriptor>* methods) {
                   {Method("compactionFinished", CompactionFinished), Method("hashKv", HashKv),
                    Method("checkpoint", Checkpoint), Method("stats", Stats), Method("snapshot", Snapshot),
                    Method("installSnapshot", InstallSnapshot), Method("defragment", Simple<&Store::Defragment>),
-                   Method("flush", Simple<&Store::Flush>)});
+                   Method("flush", Simple<&Store::Flush>), Method("dropCaches", Simple<&Store::DropCaches>)});
 }
 
 }  // namespace balsa

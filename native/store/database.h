@@ -40,6 +40,7 @@ class Database {
   uint64_t LiveBytes() const;
   uint64_t Property(const char* name) const;
   uint64_t BlockCacheBytes() const { return cache_->GetUsage(); }
+  void DropBlockCache() { cache_->EraseUnRefEntries(); }
 
   /// The first failure; ok while healthy.
   rocksdb::Status health() const;

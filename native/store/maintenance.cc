@@ -107,6 +107,14 @@ void Store::Flush(Done done) {
   });
 }
 
+void Store::DropCaches(Done done) {
+  maintenance_.Post([this, done = std::move(done)] {
+    cache_.Clear();
+    database()->DropBlockCache();
+    done(rocksdb::Status::OK());
+  });
+}
+
 StoreStats Store::stats() const {
   auto database = this->database();
   StoreStats stats;

@@ -99,6 +99,8 @@ class Store : public std::enable_shared_from_this<Store> {
   void Checkpoint(const std::string& directory, Done done);
   void Defragment(Done done);
   void Flush(Done done);
+  /// Empties the record cache and the block cache, but for what is in use.
+  void DropCaches(Done done);
   StoreStats stats() const;
   /// Runs `task` on the maintenance thread.
   void PostMaintenance(std::function<void()> task) { maintenance_.Post(std::move(task)); }

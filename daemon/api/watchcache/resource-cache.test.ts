@@ -19,3 +19,19 @@ t.test('the history of a large object is as long as its bytes allow', async (t) 
   write(2000, 'x');
   t.equal(cache.since(5000)?.length, 2000, 'small ones have room again');
 });
+
+t.test("a burst's history expires without another write, and a small one stays", async (t) => {
+  const filled = (text: string) => {
+    const cache = new ResourceCache(row);
+    for (let revision = 1; revision <= 100; revision++)
+      cache.apply([{ key: 'a/a', revision, object: new StoredObject(row, 'a/a', revision, text) }], 0);
+    return cache;
+  };
+  const [large, small] = [filled('x'.repeat(200_000)), filled('x')];
+  large.expireHistory(60_000);
+  t.equal(large.since(0)?.length, 100, 'fresh history stays');
+  for (const cache of [large, small]) cache.expireHistory(80_000);
+  t.equal(large.since(90), undefined);
+  t.equal(large.since(97)?.length, 3);
+  t.equal(small.since(0)?.length, 100);
+});

@@ -32,6 +32,8 @@ const minHistory = 1024;
 const maxHistory = 50_000;
 /** Whatever their number: one large object that is written again and again would fill any heap. */
 export const maxHistoryBytes = 64 * 2 ** 20;
+/** Of history that is no longer fresh, `expireHistory` leaves at most so much. */
+const maxStaleBytes = 2 ** 20;
 /** What an event costs besides the text that it holds. */
 const eventOverheadBytes = 512;
 
@@ -219,6 +221,12 @@ export class ResourceCache {
   dropHistory(bytes: number): void {
     const wanted = Math.max(this.historyBytes - bytes, 0);
     while (this.historyBytes > wanted) this.#dropOldestRevision();
+  }
+
+  /** Drops what a burst has left in the history. Writes trim it too, but none may follow. */
+  expireHistory(now: number): void {
+    const isStale = (): boolean => this.#history[this.#historyStart]!.time <= now - freshMs;
+    while (this.historyBytes > maxStaleBytes && isStale()) this.#dropOldestRevision();
   }
 
   #takeUnreadable(key: string) {

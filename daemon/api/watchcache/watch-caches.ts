@@ -15,6 +15,7 @@ export const registryPrefix = '/registry/';
 const registryKey = Buffer.from(registryPrefix);
 const registryEnd = Buffer.from('/registry0');
 const reloadDelayMs = 200;
+const expireHistoryMs = 15_000;
 /** How often the store is asked whether what could not be decrypted can be now. */
 const decryptAgainMs = 5000;
 
@@ -57,6 +58,7 @@ export class WatchCaches {
   readonly #waiters: { readonly revision: number; readonly resolve: () => void }[] = [];
   readonly ownWrites: OwnWrites = new OwnWrites();
   readonly usage: CacheUsage;
+  #expiryTimer: NodeJS.Timeout | undefined;
   #decryptTimer: NodeJS.Timeout | undefined;
 
   constructor(store: Store, rows: readonly ResourceRow[], logger: Logger, usage: CacheUsage = new CacheUsage()) {
@@ -151,6 +153,9 @@ export class WatchCaches {
   async start(): Promise<void> {
     await this.#load();
     this.#decryptTimer = setInterval(() => void this.decryptAgain(), decryptAgainMs).unref();
+    this.#expiryTimer = setInterval(() => {
+      for (const cache of this.caches()) cache.expireHistory(performance.now());
+    }, expireHistoryMs).unref();
   }
 
   /** Loads the caches again if a key that was missing is back. One object is tried for each missing key. */
@@ -178,6 +183,7 @@ export class WatchCaches {
     this.#stopped = true;
     clearTimeout(this.#reloadTimer);
     clearInterval(this.#decryptTimer);
+    clearInterval(this.#expiryTimer);
     this.#watcher?.cancel();
   }
 

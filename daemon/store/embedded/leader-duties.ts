@@ -11,6 +11,9 @@ import type { RaftThreadSetup } from './raft-thread-protocol.ts';
 const leaseInterval = 500;
 /** How many leases are revoked, or checkpointed, at a time. */
 const leaseBatch = 500;
+/** A store with fewer revisions than this in the interval is idle, and drops its caches if they hold more than `idleCacheBytes`. */
+const idle = { intervalMs: 30_000, revisions: 100 };
+const idleCacheBytes = 4 << 20;
 
 interface Surroundings {
   readonly store: NativeStore;
@@ -19,17 +22,19 @@ interface Surroundings {
   propose(commands: readonly Uint8Array[]): void;
 }
 
-/** What only the leader does by itself: end leases that ran out, checkpoint long ones, compact old history. Any member: mind its disk space. */
+/** What only the leader does by itself: end leases that ran out, checkpoint long ones, compact old history. Any member: mind its disk space and memory. */
 export class LeaderDuties {
   readonly #around: Surroundings;
   readonly #compaction: AutoCompaction | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
   #leads = false;
+  #lastRevision = 0;
 
   constructor(around: Surroundings) {
     this.#around = around;
     this.#timers.push(setInterval(() => this.#mindLeases(), leaseInterval));
     this.#timers.push(setInterval(() => this.#mindSpace(), 2000));
+    this.#timers.push(setInterval(() => this.#dropIdleCaches(), idle.intervalMs));
     this.#compaction = autoCompaction(around.setup.autoCompaction);
     if (this.#compaction !== undefined) {
       this.#timers.push(setInterval(() => this.#compactHistory(), this.#compaction.interval));
@@ -95,6 +100,16 @@ export class LeaderDuties {
     logger.error({ dbSize, quotaBytes }, 'the store is over its space quota: writes are refused');
     const alarm = AlarmRequest.encode({ action: 1, memberID: self, alarm: 1 });
     propose([encodeCommand('alarm', alarm.finish())]);
+  }
+
+  #dropIdleCaches(): void {
+    const { store, logger } = this.#around;
+    const { revision } = store.state();
+    const isIdle = revision - this.#lastRevision < idle.revisions;
+    this.#lastRevision = revision;
+    const { recordCacheBytes, blockCacheBytes } = store.stats();
+    if (!isIdle || recordCacheBytes + blockCacheBytes <= idleCacheBytes) return;
+    store.dropCaches().catch((err: unknown) => logger.warn({ err }, "cannot drop the store's caches"));
   }
 
   #compactHistory(): void {

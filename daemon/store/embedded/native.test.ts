@@ -486,3 +486,13 @@ t.test('a thread may end at any moment with work under way and watchers open', a
   test.equal(store.get(bytes('k'))?.value.toString(), '4');
   store.close();
 });
+
+t.test('dropping the caches frees them and loses nothing', async (test) => {
+  const store = openFor(test);
+  apply(store, 'put', putRequest(bytes('k'), bytes('v')));
+  await store.flush();
+  test.ok(store.stats().recordCacheBytes > 0);
+  await store.dropCaches();
+  test.equal(store.stats().recordCacheBytes, 0);
+  test.equal(store.get(bytes('k'))?.value.toString(), 'v');
+});

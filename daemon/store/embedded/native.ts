@@ -169,6 +169,7 @@ interface RawStore {
   };
   defragment(): Promise<void>;
   flush(): Promise<void>;
+  dropCaches(): Promise<void>;
 }
 
 interface RawAddon {
@@ -497,6 +498,11 @@ export class NativeStore {
   /** Writes the memtables out, so that the next start has no write-ahead log to replay. */
   flush(): Promise<void> {
     return guardAsync(() => this.#raw.flush());
+  }
+
+  /** Frees the memory of the record cache and the block cache. */
+  dropCaches(): Promise<void> {
+    return guardAsync(() => this.#raw.dropCaches());
   }
 }
 
