@@ -4,7 +4,7 @@ import { removePodCgroup } from '../../daemon/kubelet/container/cgroups.ts';
 import { hasCgroup2, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
-import { nodeProgram } from './common/kubernetes-node.ts';
+import { prepareKubernetesNode } from './common/kubernetes-node.ts';
 import { figure, printComparison, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
 import { versionOf } from './common/processes.ts';
@@ -21,7 +21,7 @@ const podCounts = options.counts('pods', sized([30, 110], [2]));
 const idleSeconds = options.count('idle', sized(30, 1));
 
 // Downloads come first: the private network has no way out.
-const peer = parts.has('kubelet') ? `Kubernetes ${versionOf(nodeProgram('kubelet'))}, ` : '';
+const peer = parts.has('kubelet') ? `${prepareKubernetesNode()}, ` : '';
 enterPrivateNetwork(import.meta.url);
 
 async function printIdle(scope: Scope): Promise<void> {

@@ -1,10 +1,9 @@
 // What Services cost: Balsa's agent beside kube-proxy, then Balsa's backends alone.
 import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
-import { nodeProgram } from './common/kubernetes-node.ts';
+import { prepareKubernetesNode } from './common/kubernetes-node.ts';
 import { printComparison, printNote } from './common/markdown.ts';
 import { Options } from './common/options.ts';
-import { versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
 import { shieldHost } from './common/testbed.ts';
 import { measureAgents } from './proxy/agents.ts';
@@ -16,9 +15,7 @@ const parts = options.choices('only', [...agents, ...backendNames], [...agents, 
 const services = options.count('services', sized(10_000, 20));
 
 // Downloads come first: the private network has no way out.
-const peer = parts.has('kube-proxy')
-  ? `kube-proxy ${versionOf(nodeProgram('kube-proxy'))} with nft ${versionOf('nft')}; `
-  : '';
+const peer = parts.has('kube-proxy') ? `${prepareKubernetesNode()}; ` : '';
 enterPrivateNetwork(import.meta.url);
 
 const sides = agents.filter((side) => parts.has(side));

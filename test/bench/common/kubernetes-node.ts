@@ -1,9 +1,11 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { cached } from '../../../scripts/lib/cache.ts';
 import { condaEnvironment } from '../../../scripts/lib/conda.ts';
+import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import { originalVersion } from '../../differential/programs.ts';
 import type { TestNode } from '../../integration/cluster/test-node.ts';
-import { type ServerProcess, startServer } from './processes.ts';
+import { type ServerProcess, startServer, versionOf } from './processes.ts';
 import type { Server } from './testbed.ts';
 
 /** High enough never to hold a request back. */
@@ -12,6 +14,24 @@ export const noRateLimit = 5000;
 /** Fetches both if they are not in the cache. */
 export const nodeProgram = (name: 'kubelet' | 'kube-proxy'): string =>
   join(condaEnvironment([`kubernetes-node=${originalVersion}`]), 'bin', name);
+
+/** Returns a directory with Debian 13's `nft`, so that kube-proxy, which runs it for each change, is not held back by an old one. */
+function currentNftDirectory(): string {
+  const root = unpackPackages({ suite: 'trixie', packages: ['nftables'], withDependencies: true });
+  return cached('bench-nft', root, (draft) => {
+    const find = (directory: string, pattern: RegExp): string =>
+      join(directory, readdirSync(directory).find((name) => pattern.test(name)) ?? 'missing');
+    const libraries = find(join(root, 'usr/lib'), /-linux-gnu$/);
+    const command = `"${find(libraries, /^ld-linux/)}" --library-path "${libraries}" "${root}/usr/sbin/nft"`;
+    writeFileSync(join(draft, 'nft'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
+  });
+}
+
+/** Fetches the kubelet, kube-proxy and its `nft`, puts that on PATH, and returns their versions. */
+export function prepareKubernetesNode(): string {
+  process.env['PATH'] = `${currentNftDirectory()}:${process.env['PATH']}`;
+  return `Kubernetes ${versionOf(nodeProgram('kubelet'))}, nft ${versionOf('nft')}`;
+}
 
 /** Runs a program in the host's network namespace, with `config` as its configuration file. It ends with the host. */
 export function startOn(host: TestNode, program: string, config: string, ...flags: string[]): Promise<ServerProcess> {

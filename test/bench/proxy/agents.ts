@@ -19,10 +19,9 @@ import { clusterIpOf, createServices, endpointPort, liveEndpoints, setEndpoints 
 export type Side = 'balsa' | 'kube-proxy';
 
 const timeoutMs = 600_000;
-const changes = sized(7, 1);
-const pauseMs = sized(500, 100);
-/** Between two connections. They bound the error of the times. */
-const intervalsMs = { start: 20, change: 2 };
+const changes = sized(9, 1);
+/** A slow side is given three changes, and more only while they have taken less than this. */
+const changesBudgetMs = 20_000;
 
 function startCaller(scope: Scope, host: TestNode): (order: Order) => Promise<unknown> {
   const program = fileURLToPath(new URL('caller.ts', import.meta.url));
@@ -56,25 +55,25 @@ async function measure(scope: Scope, { host, start }: Subject, server: Server, l
   const rows = new Map<string, number>();
   const address = clusterIpOf(count - 1);
   const order = startCaller(scope, host);
+  const isQuiet = async (): Promise<boolean> => (await usageOver(0.5, processesOf(host).agent)).percentOfCore < 10;
+  const time = async (endpoints: readonly string[], cause: () => Promise<unknown>): Promise<number> => {
+    await order({ address });
+    const milliseconds = await timeUntilReached(listener, endpoints, cause);
+    await order({});
+    await eventually(`${host.name} is quiet`, isQuiet, timeoutMs, 0);
+    return milliseconds;
+  };
   await setEndpoints(server.client, count - 1, liveEndpoints[0]);
-  await order({ address, intervalMs: intervalsMs.start });
-  const written = await timeUntilReached(listener, liveEndpoints[0], start);
-  await order({});
-  const all = `${figure(count)} Services`;
-  rows.set(`from the process's start until ${all} are written, s`, written / 1000);
-
-  const isQuiet = async (): Promise<boolean> => (await usageOver(1, processesOf(host).agent)).percentOfCore < 10;
-  await eventually(`${host.name} has finished its start`, isQuiet, timeoutMs);
+  const written = await time(liveEndpoints[0], start);
+  rows.set(`from the process's start until ${figure(count)} Services are written, s`, written / 1000);
   rows.set('CPU s until it is quiet', totalCpuSeconds(processesOf(host).agent));
 
   const times: number[] = [];
-  await order({ address, intervalMs: intervalsMs.change });
-  for (let round = 1; round <= changes; round++) {
-    await delay(pauseMs);
-    const next = liveEndpoints[round % 2]!;
-    times.push(await timeUntilReached(listener, next, () => setEndpoints(server.client, count - 1, next)));
+  const hasTime = (): boolean => times.length < 3 || times.reduce((sum, ms) => sum + ms) < changesBudgetMs;
+  while (times.length < changes && hasTime()) {
+    const next = liveEndpoints[(times.length + 1) % 2]!;
+    times.push(await time(next, () => setEndpoints(server.client, count - 1, next)));
   }
-  await order({});
   console.error(`${host.name}: changes took ${times.map(figure).join(', ')} ms`);
   rows.set('from the API write until one is changed, ms', times.sort((a, b) => a - b)[times.length >> 1]!);
   rows.set('resident MiB', (await usageOver(0, processesOf(host).agent)).mebibytes);
