@@ -41,3 +41,9 @@ export interface SharedInformers {
   start(): Promise<void>;
   stop(): Promise<void>;
 }
+
+/** An informer that runs, or is about to. */
+export interface StartedInformer extends Informer<KubernetesObject> {
+  /** Resolves once it has synced or stopped. */
+  readonly synced: Promise<void>;
+}

@@ -90,7 +90,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   }
 
   start(): void {
-    this.#running ??= this.#run();
+    this.#running ??= this.#run().finally(this.#client.onInformer?.(this.#resource, this.#options, this));
   }
 
   async stop(): Promise<void> {

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeCheckpoint } from './checkpoint/files.ts';
 import { writeSecretFile } from './pki/pki.ts';
 
 /**
@@ -19,10 +20,12 @@ export const rejoinAdvice = 'run balsad --clean --keep-volumes on the node and j
 /** Its first line is the time; a second one may say why. */
 const fileOf = (dataDir: string): string => join(dataDir, 'removed');
 
+export const wasRemoved = (dataDir: string): boolean => existsSync(fileOf(dataDir));
+
 /** Marks the data of a node that belongs to no cluster any more, so that it is not started by mistake. */
 export function markRemoved(dataDir: string, why = ''): void {
-  if (!existsSync(fileOf(dataDir)))
-    writeSecretFile(fileOf(dataDir), `${new Date().toISOString()}\n${why && `${why}\n`}`);
+  if (!wasRemoved(dataDir)) writeSecretFile(fileOf(dataDir), `${new Date().toISOString()}\n${why && `${why}\n`}`);
+  removeCheckpoint(dataDir);
 }
 
 const inParentheses = (why: string): string => (why === '' ? '' : ` (${why})`);
@@ -38,7 +41,7 @@ export function endRemoved(dataDir: string, why = ''): void {
 
 /** Throws when this node was removed from its cluster. */
 export function refuseRemoved(dataDir: string): void {
-  if (!existsSync(fileOf(dataDir))) return;
+  if (!wasRemoved(dataDir)) return;
   const [since, why = ''] = readFileSync(fileOf(dataDir), 'utf8').trim().split('\n');
   throw new LeftClusterError(
     `this node left its cluster on ${since}${inParentheses(why)}: run balsad --clean --keep-volumes before it joins one again`,

@@ -185,6 +185,12 @@ export const optionGroups = {
   Pods: [
     { name: 'maxPods', kind: 'integer', fallback: 110, help: 'maximum number of pods on this node' },
     {
+      name: 'offlineStart',
+      kind: 'boolean',
+      fallback: true,
+      help: "keep a checkpoint of this node's pods and their Secrets on disk, and start from it when no server answers",
+    },
+    {
       name: 'podManifestPath',
       kind: 'path',
       help: 'directory of static pod manifests, such as /etc/kubernetes/manifests',

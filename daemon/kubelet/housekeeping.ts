@@ -18,6 +18,8 @@ import { LocalPathVolumes } from './volumes/local-path-reclaim.ts';
 interface Chore {
   readonly name: string;
   readonly everyMs: number;
+  /** It also runs from the checkpoint. */
+  readonly offline?: true;
   readonly run: () => Promise<void>;
 }
 
@@ -31,6 +33,8 @@ export interface HousekeepingOptions {
   readonly dataDir: string;
   /** Undefined with another runtime. */
   readonly containerdSocket: string | undefined;
+  /** The pods are those of the checkpoint, which is no ground for deleting anything. */
+  readonly isOffline?: boolean;
   readonly refreshNode: () => void;
   /** Starts to take down the runtime's pods that neither the API nor a manifest has. */
   readonly adoptOrphans: () => void;
@@ -87,16 +91,16 @@ export class Housekeeping {
     const chores: readonly Chore[] = [
       { name: 'pod directories', everyMs: 2000, run: () => this.#removeRemains() },
       { name: 'orphaned pods', everyMs: 20_000, run: async () => this.#options.adoptOrphans() },
-      { name: 'CPU shares', everyMs: 10_000, run: () => this.#shareCpu() },
-      { name: 'logs', everyMs: 10_000, run: () => rotateLogs(context.runtime) },
-      { name: 'log links', everyMs: 60_000, run: () => removeDeadLogLinks(context.paths) },
+      { name: 'CPU shares', everyMs: 10_000, offline: true, run: () => this.#shareCpu() },
+      { name: 'logs', everyMs: 10_000, offline: true, run: () => rotateLogs(context.runtime) },
+      { name: 'log links', everyMs: 60_000, offline: true, run: () => removeDeadLogLinks(context.paths) },
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
       { name: 'local volumes', everyMs: 5000, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
     ];
-    for (const chore of chores) this.#repeat(chore);
+    for (const chore of chores) if (chore.offline || !this.#options.isOffline) this.#repeat(chore);
   }
 
   async stop(): Promise<void> {

@@ -2,6 +2,7 @@ import type { Taint } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { OfflineOptions } from './components/offline.ts';
 import { type KubeletEnv, type KubeletParts, kubeletComponents } from './components/table.ts';
 import type { KubeletHost } from './host.ts';
 import type { ServingOptions } from './server/server.ts';
@@ -10,6 +11,8 @@ import type { StaticPodsOptions } from './static-pods/static-pods.ts';
 export interface KubeletOptions {
   /** Acts as `system:node:<nodeName>`. */
   readonly client: ApiClient;
+  /** Reads the ConfigMaps, Secrets, claims, volumes and tokens of pods. Default: `client`. */
+  readonly podObjects?: Pick<ApiClient, 'get' | 'createSubresource'> | undefined;
   readonly nodeName: string;
   readonly nodeIp: string;
   /** Its address of the other family, in a dual-stack cluster. */
@@ -32,6 +35,8 @@ export interface KubeletOptions {
   readonly allowedUnsafeSysctls?: readonly string[];
   /** Files of pods that run here whatever the API says. */
   readonly manifests?: Pick<StaticPodsOptions, 'directory' | 'decode' | 'complete'>;
+  /** Set while `client` answers from the node's checkpoint. */
+  readonly offline?: OfflineOptions;
   /** Gives up the start. */
   readonly signal?: AbortSignal;
 }

@@ -1,5 +1,6 @@
 import type { ApiClient } from '../client/api-client.ts';
 import { createHttpsClient } from '../client/https-client.ts';
+import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
 import { openAgentPki } from '../cluster/join/agent-pki.ts';
 import { learnSecondFamily } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
@@ -61,6 +62,13 @@ export function localAccess(
     serving: servingWith(config, pki.leaves.kubelet, () => pki.authorities.ca.cert, pki.renewals),
     renewals: pki.renewals,
   };
+}
+
+/** The same access, with clients that tell `recorder` what they read. */
+export function recorded(access: AgentAccess, recorder: Recorder | undefined): AgentAccess {
+  if (recorder === undefined) return access;
+  const clients = Object.entries(access.clients).map(([name, client]) => [name, recordingClient(client, recorder)]);
+  return { ...access, clients: Object.fromEntries(clients) };
 }
 
 export type AgentPki = Awaited<ReturnType<typeof openAgentPki>>;

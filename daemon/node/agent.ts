@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { completePod, decodePod } from '../api/resources/complete-pod.ts';
 import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
+import { fallbackClient } from '../cluster/checkpoint/fallback-client.ts';
 import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
 import { type Dns, startDns } from '../dns/dns.ts';
@@ -11,7 +12,7 @@ import type { Containerd } from '../kubelet/containerd.ts';
 import { startContainerd } from '../kubelet/containerd.ts';
 import { linuxHost } from '../kubelet/host.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
-import type { Kubelet } from '../kubelet/kubelet.ts';
+import type { Kubelet, KubeletOptions } from '../kubelet/kubelet.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -19,10 +20,16 @@ import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { ipamDirOf } from '../network/cni-config.ts';
 import { startNetwork } from '../network/network.ts';
 import { writeNetworkRecord } from '../network/network-record.ts';
-import { startNetworkPolicy } from '../network/policy/network-policy.ts';
+import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/policy/network-policy.ts';
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
+import type { AgentAccess } from './agent-access.ts';
+import type { NodeContext, NodeNeeds, NodeParts } from './components.ts';
+
+/* No more than this is asked for, because the same components also start from the checkpoint. */
+export type Clients = Pick<AgentAccess, 'clients'>;
+type Needs<Name extends keyof NodeParts = never> = NodeNeeds<Name> & { readonly access: Clients };
+type Context = Pick<NodeContext, 'config' | 'logger' | 'signal'>;
 
 export type Proxy = Awaited<ReturnType<typeof startProxy>>;
 
@@ -34,16 +41,16 @@ export function nodeIpsOf(config: Config): string[] {
 
 const cniConfDirOf = (config: Config): string => join(config.dataDir, 'cni/net.d');
 
-export function startOwnContainerd(_: unknown, { config, logger }: NodeContext): Promise<Containerd> {
+export function startOwnContainerd(_: unknown, { config, logger }: Context): Promise<Containerd> {
   const { dataDir, runDir, cniBinDir } = config;
   return startContainerd({ dataDir, runDir, cniConfDir: cniConfDirOf(config), cniBinDir, pauseImage, logger });
 }
 
-export function startNodeKubelet(
-  { access, addresses, containerd }: NodeNeeds<'access' | 'addresses' | 'containerd'>,
-  { config, logger, signal }: NodeContext,
-): Promise<Kubelet> {
-  return startKubelet({
+export function kubeletOptions(
+  { access, addresses, containerd }: Needs<'addresses' | 'containerd'>,
+  { config, logger, signal }: Context,
+): KubeletOptions {
+  return {
     client: access.clients.kubelet,
     nodeName: config.nodeName,
     nodeIp: config.nodeIp,
@@ -53,7 +60,6 @@ export function startNodeKubelet(
     maxPods: config.maxPods,
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,
     host: linuxHost(containerd?.endpoint ?? config.containerRuntimeEndpoint),
-    serving: access.serving,
     clusterDns: [config.clusterDns],
     clusterDomain: config.clusterDomain,
     ...(config.podManifestPath === undefined
@@ -62,10 +68,19 @@ export function startNodeKubelet(
     nodeLabels: { [servingLabel]: servesIngress(config) ? 'true' : null },
     signal,
     logger,
-  });
+  };
 }
 
-export function startPodNetwork({ access }: NodeNeeds<'access'>, { config, logger }: NodeContext): Promise<Stoppable> {
+export function startNodeKubelet(
+  needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'checkpoint'>,
+  context: Context,
+): Promise<Kubelet> {
+  const { access, checkpoint } = needs;
+  const podObjects = checkpoint && fallbackClient(access.clients.kubelet, checkpoint);
+  return startKubelet({ ...kubeletOptions(needs, context), serving: access.serving, podObjects });
+}
+
+export function startPodNetwork({ access }: Needs, { config, logger }: Context): Promise<Stoppable> {
   return startNetwork({
     // It follows every node's addresses, which a kubelet may not read.
     client: access.clients['kube-proxy'],
@@ -79,10 +94,7 @@ export function startPodNetwork({ access }: NodeNeeds<'access'>, { config, logge
   });
 }
 
-export function startPolicyEnforcement(
-  { access }: NodeNeeds<'access'>,
-  { config, logger }: NodeContext,
-): Promise<Stoppable> {
+export function startPolicyEnforcement({ access }: Needs, { config, logger }: Context): Promise<NetworkPolicyEnforcer> {
   return startNetworkPolicy({
     client: access.clients['balsa-network'],
     nodeName: config.nodeName,
@@ -91,8 +103,8 @@ export function startPolicyEnforcement(
 }
 
 export function startServiceProxy(
-  { access, addresses: nodeIps }: NodeNeeds<'access' | 'addresses'>,
-  { config, logger }: NodeContext,
+  { access, addresses: nodeIps }: Needs<'addresses'>,
+  { config, logger }: Context,
 ): Promise<Proxy> {
   return startProxy({
     client: access.clients['kube-proxy'],
@@ -106,7 +118,7 @@ export function startServiceProxy(
   });
 }
 
-export function startClusterDns({ access }: NodeNeeds<'access'>, { config, logger }: NodeContext): Promise<Dns> {
+export function startClusterDns({ access }: Needs, { config, logger }: Context): Promise<Dns> {
   return startDns({
     client: access.clients.coredns,
     runDir: config.runDir,
@@ -117,7 +129,7 @@ export function startClusterDns({ access }: NodeNeeds<'access'>, { config, logge
 }
 
 /** Tells `balsactl doctor` what this node's network should look like. */
-export function recordNetwork({ proxy }: NodeNeeds<'proxy'>, { config }: NodeContext): Promise<void> {
+export function recordNetwork({ proxy }: NodeNeeds<'proxy'>, { config }: Context): Promise<void> {
   return writeNetworkRecord(config.runDir, {
     pid: process.pid,
     podCidrs: config.podCidr.split(','),
@@ -129,8 +141,8 @@ export function recordNetwork({ proxy }: NodeNeeds<'proxy'>, { config }: NodeCon
 }
 
 export function startAddressAnnouncer(
-  { access, addresses: nodeIps, proxy }: NodeNeeds<'access' | 'addresses' | 'proxy'>,
-  { config, logger }: NodeContext,
+  { access, addresses: nodeIps, proxy }: Needs<'addresses' | 'proxy'>,
+  { config, logger }: Context,
 ): Promise<Stoppable> {
   return startAnnouncer({
     client: access.clients['kube-proxy'],
@@ -143,10 +155,7 @@ export function startAddressAnnouncer(
   });
 }
 
-export function startIngressProxy(
-  { access }: NodeNeeds<'access'>,
-  { config, logger }: NodeContext,
-): Promise<Stoppable> {
+export function startIngressProxy({ access }: Needs, { config, logger }: Context): Promise<Stoppable> {
   return startIngress({
     client: access.clients['balsa-ingress'],
     nodeName: config.nodeName,
@@ -163,10 +172,7 @@ export function startIngressProxy(
 const warnEveryMs = 10_000;
 
 /** Resolves when the API says that this node is Ready, however long that takes. */
-export async function waitUntilReady(
-  { access }: NodeNeeds<'access'>,
-  { config, logger, signal }: NodeContext,
-): Promise<void> {
+export async function waitUntilReady({ access }: Needs, { config, logger, signal }: Context): Promise<void> {
   const [client, name] = [access.clients.kubelet, config.nodeName];
   let warnAt = performance.now() + warnEveryMs;
   for (;;) {

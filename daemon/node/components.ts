@@ -2,6 +2,7 @@ import type { ApiServer } from '../api/api-server.ts';
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
+import type { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
 import type { NodeRemoval } from '../cluster/control/node-removal.ts';
 import type { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import type { Membership } from '../cluster/join/membership-file.ts';
@@ -16,7 +17,9 @@ import type { Component, ComponentContext, ComponentStatus, ComponentTable } fro
 import type { Logger } from '../lib/logger.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
+import * as checkpoint from './checkpoint.ts';
 import * as leader from './leader.ts';
+import { type OfflineMode, waitForServer } from './offline.ts';
 import * as api from './server-api.ts';
 import * as control from './server-control.ts';
 import * as store from './server-store.ts';
@@ -34,6 +37,7 @@ export interface NodeEnv {
     isLeader: boolean;
     /** Set while the API server runs. */
     removal: NodeRemoval | undefined;
+    readonly offline: OfflineMode;
     readonly components: () => readonly ComponentStatus[];
     readonly failedServerComponents: () => string | undefined;
   };
@@ -53,6 +57,7 @@ export interface NodeParts {
   leader: leader.Leader;
   informers: SharedInformers;
   'agent-certificates': access.AgentPki;
+  checkpoint: CheckpointWriter | undefined;
   access: access.AgentAccess;
   addresses: string[];
   proxy: agent.Proxy;
@@ -65,6 +70,7 @@ const isServer = ({ config }: NodeEnv): boolean => config.role.includes('server'
 const isAgent = ({ config }: NodeEnv): boolean => config.role.includes('agent');
 
 const places = {
+  any: (): boolean => true,
   server: isServer,
   /** The server whose store leads. */
   leader: (env: NodeEnv): boolean => isServer(env) && env.node.isLeader,
@@ -86,6 +92,7 @@ function on<Value, Needs extends keyof NodeParts = never>(
   return { ...row, place, enabled, ...(place === 'leader' ? { mode: 'background' } : {}) };
 }
 
+const startsOffline = (config: Config): boolean => config.offlineStart;
 const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
 
 /** Everything that starts and stops on a node, in the order of the start. */
@@ -101,6 +108,17 @@ export const nodeComponents = {
   certificates: on('server', { start: store.openCertificates }),
   'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
   store: on('server', { needs: ['certificates'], start: store.startStore }),
+  // Runs the pods while the rows below wait for a quorum or a server.
+  offline: on('agent', {
+    when: startsOffline,
+    mode: 'background',
+    needs: ['containerd', 'store'],
+    start(needs, context) {
+      const running = context.node.offline.start(needs, context);
+      return { stop: () => running.stop(), status: () => context.node.offline.status };
+    },
+    health: (offline) => offline.status(),
+  }),
   snapshots: on('server', {
     needs: ['store'],
     sources: ['cluster/backup/snapshot-schedule.ts'],
@@ -112,6 +130,7 @@ export const nodeComponents = {
   }),
   'membership-check': on('server', { needs: ['certificates', 'store'], start: store.checkServerMembership }),
   quorum: on('server', { needs: ['store', 'membership-check', 'secrets-encryption'], start: store.joinQuorum }),
+  online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
   api: on('server', {
     needs: ['certificates', 'store', 'secrets-encryption'],
     // The state that all requests share. The API server's own table restarts its other parts.
@@ -181,19 +200,31 @@ export const nodeComponents = {
 
   'agent-certificates': on('agent-only', { start: access.openAgentCertificates }),
   'agent-membership-check': on('agent-only', { needs: ['agent-certificates'], start: access.checkAgentMembership }),
+  checkpoint: on('agent', {
+    when: startsOffline,
+    needs: ['store'],
+    start: checkpoint.startCheckpoint,
+    health: (writer) => writer.problem,
+  }),
+  'checkpoint-off': on('any', {
+    when: (config) => !startsOffline(config) || !config.role.includes('agent'),
+    start: checkpoint.discardCheckpoint,
+  }),
   access: on('agent', {
-    needs: ['certificates', 'api', 'agent-certificates'],
-    start: (needs, context) => (isServer(context) ? access.localAccess : access.remoteAccess)(needs, context),
+    needs: ['certificates', 'api', 'agent-certificates', 'checkpoint'],
+    start: (needs, context) =>
+      access.recorded((isServer(context) ? access.localAccess : access.remoteAccess)(needs, context), needs.checkpoint),
   }),
   'agent-server-list': on('agent-only', {
     needs: ['agent-certificates', 'access'],
     start: access.followServersRemotely,
   }),
   'api-relay': on('agent', { needs: ['access'], sources: ['cluster/join/api-relay.ts'], start: access.startApiRelay }),
+  'agent-online': on('agent-only', { needs: ['access'], start: waitForServer }),
 
   addresses: on('agent', { start: (_, { config }) => agent.nodeIpsOf(config) }),
   kubelet: on('agent', {
-    needs: ['access', 'addresses', 'containerd'],
+    needs: ['access', 'addresses', 'containerd', 'checkpoint'],
     sources: ['kubelet/'],
     start: agent.startNodeKubelet,
     health: (kubelet) => kubelet.problem(),

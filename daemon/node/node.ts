@@ -13,6 +13,7 @@ import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import { version } from '../lib/version.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
+import { OfflineMode } from './offline.ts';
 import { adminKubeconfigPath } from './server-api.ts';
 
 /** How long a stop waits for a start that is in flight; components with a table of their own give up sooner. */
@@ -47,6 +48,7 @@ export async function startNode(configured: Config, logger: Logger, startup: Sta
     node: {
       isLeader: false,
       removal: undefined,
+      offline: new OfflineMode(config, logger.child({ component: 'offline' })),
       components: () => manager.status(),
       failedServerComponents: () => failedServerComponents(manager.status()),
     },

@@ -1,9 +1,9 @@
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import { nodeNameOf } from '../authorization/node.ts';
-import { referencesOf } from '../authorization/node-references.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';

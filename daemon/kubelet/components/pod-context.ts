@@ -21,6 +21,7 @@ import { recordingLocalPaths } from '../volumes/local-path-reclaim.ts';
 import { createObjectSources } from '../volumes/object-sources.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
+import { preferringLocalImages } from './offline.ts';
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
 const crashBackoffMs = { initial: 10_000, max: 300_000 };
@@ -41,7 +42,7 @@ export function createPodParts(
   { runtime: { cri: runtime, version, metrics, socket }, events }: KubeletNeeds<'runtime' | 'events'>,
   { options, later, onStop, signal }: KubeletComponentContext,
 ): PodParts {
-  const { client, nodeName, host, logger } = options;
+  const { client, podObjects = client, nodeName, host, logger } = options;
   const [node, podSources] = [later('node'), later('pod-sources')];
   const paths = {
     root: join(options.dataDir, 'kubelet'),
@@ -49,8 +50,8 @@ export function createPodParts(
   };
   // Its file system is measured before there is a pod.
   mkdirSync(paths.root, { recursive: true });
-  const tokens = new TokenManager(client);
-  const sources = createObjectSources(client, tokens);
+  const tokens = new TokenManager(podObjects);
+  const sources = createObjectSources(podObjects, tokens);
   const informers = createSharedInformers(client, logger, { signal });
   const podInformer = informers.informer(pods, { fieldSelector: `spec.nodeName=${nodeName}` });
   const serviceInformer = informers.informer(services);
@@ -67,7 +68,8 @@ export function createPodParts(
     logger,
     reportNode: () => node().registration.refresh(),
   });
-  const imageManager = createImageManager(runtime, sources, events, join(paths.root, 'image-pulls'));
+  const images = createImageManager(runtime, sources, events, join(paths.root, 'image-pulls'));
+  const imageManager = options.offline === undefined ? images : preferringLocalImages(images);
   const devices = new DeviceManager({
     directory: join(paths.root, 'device-plugins'),
     logger,

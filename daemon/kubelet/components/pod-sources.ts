@@ -49,7 +49,7 @@ export function adoptOrphans({ lifecycle, staticPods }: PodSources, workers: Pod
 /** Hands the API's pods of this node to their workers. Resolves when they are known. */
 export async function watchApiPods(
   { pods: { workers, informers, podInformer }, 'pod-sources': sources }: KubeletNeeds<'pods' | 'pod-sources'>,
-  { onStop }: KubeletComponentContext,
+  { onStop, options }: KubeletComponentContext,
 ): Promise<void> {
   podInformer.addHandler({
     onAdd: (pod: Pod) => {
@@ -66,6 +66,8 @@ export async function watchApiPods(
   onStop(() => informers.stop());
   await informers.start();
   sources.staticPods?.mirror();
+  // A pod that the checkpoint lacks is not known to be deleted.
+  if (options.offline !== undefined) return;
   sources.isSynced = true;
   adoptOrphans(sources, workers);
 }

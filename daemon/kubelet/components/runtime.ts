@@ -2,6 +2,7 @@ import { imagesDirectory, importLocalImages, localImages } from '../images/local
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import { createKubeletMetrics } from '../kubelet-metrics.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { keepingAddresses } from './offline.ts';
 import type { KubeletComponentContext } from './table.ts';
 
 export interface Runtime {
@@ -15,7 +16,7 @@ export interface Runtime {
 /** Connects to the container runtime, and imports the images that ship with Balsa if they are missing. */
 export async function openRuntime(
   _: unknown,
-  { options: { host, logger }, onStop }: KubeletComponentContext,
+  { options: { host, offline, logger }, onStop }: KubeletComponentContext,
 ): Promise<Runtime> {
   const metrics = createKubeletMetrics();
   const cri = host.connectRuntime(metrics.runtimeCalled);
@@ -24,5 +25,5 @@ export async function openRuntime(
   const { runtimeSocket: socket } = host;
   const isContainerd = version.runtimeName === 'containerd';
   if (isContainerd) await importLocalImages({ runtime: cri, socket, images: localImages(imagesDirectory()), logger });
-  return { cri, version, metrics, socket, isContainerd };
+  return { cri: offline === undefined ? cri : keepingAddresses(cri, offline), version, metrics, socket, isContainerd };
 }

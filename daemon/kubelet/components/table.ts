@@ -11,6 +11,7 @@ import type { KubeletOptions } from '../kubelet.ts';
 import type { KubeletServer } from '../server/server.ts';
 import { startKubeletServer } from '../server/server.ts';
 import { createNodeParts, type NodeParts } from './node.ts';
+import { eventsToLog } from './offline.ts';
 import { createPodParts, type PodParts } from './pod-context.ts';
 import { adoptOrphans, createPodSources, type PodSources, watchApiPods } from './pod-sources.ts';
 import { openRuntime, type Runtime } from './runtime.ts';
@@ -42,7 +43,8 @@ const row = componentsOf<KubeletParts, KubeletEnv>();
 export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   runtime: row({ start: openRuntime }),
   events: row({
-    start(_, { options: { client, nodeName, logger }, onStop }) {
+    start(_, { options: { client, nodeName, offline, logger }, onStop }) {
+      if (offline !== undefined) return createKubeletEvents(eventsToLog(logger), nodeName);
       const recorder = createEventRecorder(client, { component: 'kubelet', host: nodeName, logger });
       onStop(() => Promise.race([recorder.flush(), sleep(flushTimeoutMs, undefined, { ref: false })]));
       return createKubeletEvents(recorder, nodeName);
@@ -115,6 +117,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
     },
   }),
   lease: row({
+    enabled: ({ options }) => options.offline === undefined,
     needs: ['node'],
     start({ node: { lease } }) {
       lease.start();
@@ -124,7 +127,10 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   'api-pods': row({ needs: ['pods', 'pod-sources'], start: watchApiPods }),
   housekeeping: row({
     needs: ['runtime', 'pods', 'node', 'pod-sources', 'qos-cgroups'],
-    start({ runtime, pods, node, 'pod-sources': sources, 'qos-cgroups': tiers }, { options: { nodeName, dataDir } }) {
+    start(
+      { runtime, pods, node, 'pod-sources': sources, 'qos-cgroups': tiers },
+      { options: { nodeName, dataDir, offline } },
+    ) {
       const { context, workers, health, storage } = pods;
       const housekeeping = new Housekeeping({
         context,
@@ -135,6 +141,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
         nodeName,
         containerdSocket: runtime.isContainerd ? runtime.socket : undefined,
         dataDir,
+        isOffline: offline !== undefined,
         refreshNode: () => void node.registration.refresh(),
         adoptOrphans: () => adoptOrphans(sources, workers),
         releaseVolumes: () => storage.volumes.releaseUnused(),

@@ -17,7 +17,7 @@ interface Entry {
  * Reads the objects that pods name, one by one, as a node's permissions allow, and keeps each for a moment so that a
  * hundred pods of one Deployment cost one request.
  */
-export function createObjectSources(client: ApiClient, tokens: TokenManager): VolumeSources {
+export function createObjectSources(client: Pick<ApiClient, 'get'>, tokens: TokenManager): VolumeSources {
   const cache = new Map<string, Entry>();
 
   function read<T extends KubernetesObject>(resource: Resource<T>, name: string, namespace?: string): Promise<T> {

@@ -20,10 +20,10 @@ interface CachedToken extends BoundToken {
  * that is still valid is handed out.
  */
 export class TokenManager {
-  readonly #client: ApiClient;
+  readonly #client: Pick<ApiClient, 'createSubresource'>;
   readonly #tokens = new Map<string, CachedToken>();
 
-  constructor(client: ApiClient) {
+  constructor(client: Pick<ApiClient, 'createSubresource'>) {
     this.#client = client;
   }
 

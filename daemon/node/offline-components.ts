@@ -1,0 +1,71 @@
+import { once } from 'node:events';
+import type { CheckpointClient } from '../cluster/checkpoint/checkpoint-client.ts';
+import type { Config } from '../config/config.ts';
+import { servesIngress } from '../ingress/ingress.ts';
+import type { Containerd } from '../kubelet/containerd.ts';
+import { startKubelet } from '../kubelet/kubelet.ts';
+import { type ComponentTable, componentsOf } from '../lib/components/component.ts';
+import { withNextAddresses } from '../network/address-request.ts';
+import { ipamDirOf } from '../network/cni-config.ts';
+import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
+import * as agent from './agent.ts';
+
+export interface OfflineEnv {
+  readonly config: Config;
+  readonly client: CheckpointClient;
+  readonly containerd: Containerd | undefined;
+}
+
+interface OfflineParts {
+  access: agent.Clients;
+  addresses: string[];
+  'network-policy': NetworkPolicyEnforcer;
+  proxy: agent.Proxy;
+}
+
+const row = componentsOf<OfflineParts, OfflineEnv>();
+
+/**
+ * What runs from the checkpoint. Left out are the kubelet's HTTPS server, which cannot authorize anyone, and load balancer
+ * addresses, which the cluster may have moved to another node.
+ */
+export const offlineComponents: ComponentTable<OfflineParts, OfflineEnv> = {
+  access: row({
+    start: (_, { client }) => ({
+      clients: {
+        kubelet: client,
+        'kube-proxy': client,
+        coredns: client,
+        'balsa-network': client,
+        'balsa-ingress': client,
+      },
+    }),
+  }),
+  addresses: row({ start: (_, { config }) => agent.nodeIpsOf(config) }),
+  network: row({ needs: ['access'], start: agent.startPodNetwork }),
+  'network-policy': row({ needs: ['access'], start: agent.startPolicyEnforcement }),
+  proxy: row({ needs: ['access', 'addresses'], start: agent.startServiceProxy }),
+  'network-record': row({ needs: ['proxy'], start: agent.recordNetwork }),
+  dns: row({ needs: ['access'], start: agent.startClusterDns }),
+  ingress: row({
+    enabled: ({ config }) => servesIngress(config),
+    mode: 'background',
+    needs: ['access'],
+    start: agent.startIngressProxy,
+  }),
+  kubelet: row({
+    needs: ['access', 'addresses', 'network-policy'],
+    async start({ 'network-policy': policies, ...needs }, context) {
+      const { config, client, containerd, signal } = context;
+      // No pod starts before the policies are in the kernel.
+      if (client.hasPolicies) await Promise.race([policies.synced, once(signal, 'abort')]);
+      return startKubelet({
+        ...agent.kubeletOptions({ ...needs, containerd }, context),
+        offline: {
+          pods: client.ownPods,
+          withAddresses: (addresses, create) => withNextAddresses(ipamDirOf(config.dataDir), addresses, create),
+        },
+      });
+    },
+  }),
+};

@@ -1,0 +1,40 @@
+import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { unmountBelow } from './namespace.ts';
+import { eventually, type TestNode } from './test-node.ts';
+
+const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8' });
+
+/** Cuts a node's power: its processes, mounts, run directory and network namespace go. Its disk and its cable stay. */
+export async function cutPower(node: TestNode): Promise<void> {
+  await node.kill();
+  await eventually('all processes have ended', () => {
+    const left = node.ownProcesses();
+    // containerd first, as it has the lowest id: it must not see its containers end.
+    for (const pid of left.sort((a, b) => a - b)) {
+      try {
+        process.kill(pid, 'SIGKILL');
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+      }
+    }
+    return left.length === 0;
+  });
+  unmountBelow(node.directory);
+  rmSync(node.runDir, { recursive: true, force: true });
+
+  const { name, address } = node.namespace;
+  const spare = `${name}-off`;
+  ip('netns', 'add', spare);
+  try {
+    ip('-n', name, 'link', 'set', 'eth0', 'netns', spare);
+    ip('netns', 'del', name);
+    ip('netns', 'add', name);
+    ip('-n', spare, 'link', 'set', 'eth0', 'netns', name);
+  } finally {
+    ip('netns', 'del', spare);
+  }
+  ip('-n', name, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
+  for (const link of ['lo', 'eth0']) ip('-n', name, 'link', 'set', link, 'up');
+  ip('-n', name, 'route', 'add', 'default', 'via', address.replace(/\d+$/, '1'));
+}
