@@ -8,7 +8,7 @@ import type { ReadBarrier } from '../watchcache/read-barrier.ts';
 import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import { storePages } from '../watchcache/store-pages.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
-import { decodeKeyValue, registryPrefix, type WatchCaches } from '../watchcache/watch-caches.ts';
+import { decodeKeyValue, registryPrefix, storeKey, type WatchCaches } from '../watchcache/watch-caches.ts';
 import { type ContinueToken, decodeContinue, encodeContinue, justAfter } from './continue-token.ts';
 import { looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
 import { cacheKey, type StoredObject, viewOf, viewsOf } from './stored-object.ts';
@@ -51,9 +51,13 @@ export class Reads {
   }
 
   async get(row: ResourceRow, namespace: string, name: string, resourceVersion?: string): Promise<StoredObject> {
-    await this.reach(resourceVersion);
-    const cache = this.#hub.cacheOf(row);
     const key = cacheKey(namespace, name);
+    if (resourceVersion) await this.reach(resourceVersion);
+    else {
+      const revision = await this.#barrier.revision();
+      if (this.#hub.revision < revision && !(await this.#isCached(row, key, revision))) await this.#catchUp(revision);
+    }
+    const cache = this.#hub.cacheOf(row);
     const stored = cache.get(key);
     if (stored === undefined) throw cache.unreadableAt(key)?.error() ?? notFound(row.handle, name);
     return viewOf(stored, row);
@@ -101,10 +105,22 @@ export class Reads {
   /** Makes the caches as new as the store was at the time of the call. */
   async #fresh(): Promise<number> {
     const revision = await this.#barrier.revision();
-    if (this.#hub.revision < revision && !(await this.#hub.waitFor(revision, catchUpMs))) {
+    if (this.#hub.revision < revision) await this.#catchUp(revision);
+    return this.#hub.revision;
+  }
+
+  async #catchUp(revision: number): Promise<void> {
+    if (!(await this.#hub.waitFor(revision, catchUpMs))) {
       throw timeout('the caches did not catch up with the store in time', 1);
     }
-    return this.#hub.revision;
+  }
+
+  /** Whether the cache has the object as it was at `revision`, or newer. On a busy server it is always behind with other objects. */
+  async #isCached(row: ResourceRow, key: string, revision: number): Promise<boolean> {
+    const request = { key: storeKey(this.#hub.cacheOf(row).row, key), keysOnly: true, serializable: true };
+    const { kvs, revision: readAt } = await this.#store.range(request);
+    const cached = this.#hub.cacheOf(row).get(key);
+    return readAt >= revision && cached !== undefined && cached.revision === kvs[0]?.modRevision;
   }
 
   /** What is selected of the state at the time of the call. */

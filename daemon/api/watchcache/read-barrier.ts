@@ -1,3 +1,4 @@
+import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import type { Store } from '../../store/store.ts';
 
 const barrierKey = Buffer.from('/registry/health');
@@ -23,8 +24,8 @@ export class ReadBarrier {
   }
 
   async #ask(): Promise<number> {
-    // Whatever else arrives in this turn of the event loop joins; so does all that comes while one question is out.
-    await new Promise<void>((resolve) => setImmediate(resolve));
+    // The other requests of this batch join; so does all that comes while one question is out.
+    await new Promise<void>(afterMicrotasks);
     if (this.#running > 0 && this.#current !== undefined) await this.#current.catch(() => undefined);
     this.#next = undefined;
     this.#running++;
