@@ -43,7 +43,8 @@ export function planDeletion(
     // Whoever ends the object has still to hear of it.
     if (grace > 0) grace = 1;
   }
-  const next = copyJson(object);
+  // Only the metadata changes. What is converted for the store is changed in place, and may share nothing.
+  const next = row.stored === undefined ? { ...object, metadata: { ...metadata } } : copyJson(object);
   setFinalizers(next, finalizers);
   next.metadata!.deletionTimestamp = formatTime(new Date(end));
   next.metadata!.deletionGracePeriodSeconds = grace;

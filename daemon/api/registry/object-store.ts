@@ -56,7 +56,13 @@ export class ObjectStore {
     const stored = this.#hub.cacheOf(row).row;
     const result = await this.#call(() => this.#store.range({ key: storeKey(stored, key) }));
     const kv = result.kvs[0];
-    return kv === undefined ? undefined : decodeKeyValue(stored, key, kv);
+    return kv === undefined ? undefined : this.#decoded(stored, key, kv);
+  }
+
+  /** The cache nearly always has the revision that the store returns, and has decoded it. */
+  #decoded(row: ResourceRow, key: string, kv: KeyValue): StoredObject | UnreadableObject {
+    const cached = this.cached(row, key);
+    return cached?.revision === kv.modRevision && cached.row === row ? cached : decodeKeyValue(row, key, kv);
   }
 
   /** Stores a new object (of `row`'s version). Fails with `AlreadyExists`. */

@@ -232,7 +232,21 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   withRevision(revision: number): StoredObject<T> {
     const object = this.borrow();
     const copy = { ...object, metadata: { ...object.metadata, resourceVersion: String(revision) } };
-    return new StoredObject<T>(this.row, this.key, revision, encodeForStore(this.row, copy), copy);
+    return new StoredObject<T>(
+      this.row,
+      this.key,
+      revision,
+      this.#storedText() ?? encodeForStore(this.row, copy),
+      copy,
+    );
+  }
+
+  /** The text without the revision, if this process has encoded it and put the revision in. */
+  #storedText(): ByteText | undefined {
+    const prefix = prefixOf(this.row);
+    const head = `${prefix}"resourceVersion":"${this.revision}",`;
+    const text = this.#text;
+    return this.#isOwn && text.startsWith(head) ? prefix + text.slice(head.length) : undefined;
   }
 
   /** What a conversion elsewhere has made of this object for `row`. */
