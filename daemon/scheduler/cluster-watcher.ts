@@ -1,4 +1,5 @@
 import { isPodTerminal } from '../apimachinery/conditions.ts';
+import { equalJson } from '../apimachinery/json-value.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { Informer } from '../client/informer.ts';
 import type { NominatedPods } from './nominated-pods.ts';
@@ -143,7 +144,7 @@ function frees(pod: Pod, old: Pod): boolean {
     now.milliCpu !== before.milliCpu ||
     now.memory !== before.memory ||
     pod.metadata.deletionTimestamp !== old.metadata.deletionTimestamp ||
-    JSON.stringify(pod.metadata.labels) !== JSON.stringify(old.metadata.labels)
+    !equalJson(pod.metadata.labels, old.metadata.labels)
   );
 }
 

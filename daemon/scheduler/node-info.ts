@@ -1,10 +1,10 @@
 import type { HostPort } from '../apimachinery/host-ports.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
-import type { Node } from '../apimachinery/types/core-v1.ts';
-import { own } from '../lib/own-keys.ts';
+import type { Node, Taint } from '../apimachinery/types/core-v1.ts';
 import { type PodInfo, type Resources, resourcesOf } from './pod-info.ts';
 
-const noLabels: Readonly<Record<string, string>> = Object.freeze({});
+const noLabels: ReadonlyMap<string, string> = new Map();
+const noTaints: readonly Taint[] = [];
 
 /** A node and what the pods on it take, kept up to date pod by pod. */
 export class NodeInfo {
@@ -21,7 +21,10 @@ export class NodeInfo {
   readonly ports: Map<string, number>;
   /** Bytes by image name. */
   imageSizes: ReadonlyMap<string, number> = new Map();
-  #labels: Readonly<Record<string, string>> = noLabels;
+  /** Copied from the node: every pod asks them of hundreds of nodes, and decoded objects are slow to read. */
+  isUnschedulable = false;
+  taints: readonly Taint[] = noTaints;
+  #labels: ReadonlyMap<string, string> = noLabels;
 
   constructor(name: string, from?: NodeInfo) {
     this.name = name;
@@ -39,6 +42,8 @@ export class NodeInfo {
       this.nonZeroMilliCpu = from.nonZeroMilliCpu;
       this.nonZeroMemory = from.nonZeroMemory;
       this.imageSizes = from.imageSizes;
+      this.isUnschedulable = from.isUnschedulable;
+      this.taints = from.taints;
       this.#labels = from.#labels;
     }
   }
@@ -50,7 +55,9 @@ export class NodeInfo {
 
   setNode(node: Node): void {
     this.node = node;
-    this.#labels = node.metadata.labels ?? noLabels;
+    this.isUnschedulable = node.spec?.unschedulable === true;
+    this.taints = node.spec?.taints ?? noTaints;
+    this.#labels = new Map(Object.entries(node.metadata.labels ?? {}));
     this.allocatable = resourcesOf(node.status?.allocatable);
     this.allowedPods = unitsOf(node.status?.allocatable?.['pods']);
     const sizes = new Map<string, number>();
@@ -65,12 +72,14 @@ export class NodeInfo {
   /** The node is gone; pods that were on it may be known for a while yet. */
   clearNode(): void {
     this.node = undefined;
+    this.isUnschedulable = false;
+    this.taints = noTaints;
     this.#labels = noLabels;
     this.imageSizes = new Map();
   }
 
   label(key: string): string | undefined {
-    return own(this.#labels, key);
+    return this.#labels.get(key);
   }
 
   addPod(pod: PodInfo): void {

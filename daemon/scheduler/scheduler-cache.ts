@@ -1,3 +1,4 @@
+import { equalJson } from '../apimachinery/json-value.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { NodeInfo } from './node-info.ts';
 import { type PodInfo, podInfoOf } from './pod-info.ts';
@@ -113,7 +114,22 @@ export class SchedulerCache {
 
   /** A pod that the API has on a node: added, changed, or confirmed. */
   setPod(pod: Pod): void {
-    this.#place(podInfoOf(pod), pod.spec.nodeName ?? '', false);
+    const info = podInfoOf(pod);
+    const nodeName = pod.spec.nodeName ?? '';
+    const old = this.#pods.get(info.uid);
+    const staysPut = old?.nodeName === nodeName && old.info.priority === info.priority;
+    if (!staysPut || !equalJson(old.info.pod.metadata.labels, pod.metadata.labels)) {
+      this.#place(info, nodeName, false);
+      return;
+    }
+    // Most updates are of the status: the index of labels needs no work.
+    const node = this.#infoOf(nodeName);
+    node.removePod(info.uid);
+    node.addPod(info);
+    this.#pods.set(info.uid, { info, nodeName, assumed: false });
+    this.counts.podUpdated(info, old.info);
+    this.terms.podMoved(old.info, nodeName, -1);
+    this.terms.podMoved(info, nodeName, 1);
   }
 
   removePod(uid: string): void {

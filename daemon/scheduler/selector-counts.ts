@@ -6,7 +6,7 @@ import { type LabelOf, PodCounts } from './pod-counts.ts';
 import type { PodInfo } from './pod-info.ts';
 
 interface PlacedPod extends KubernetesObject {
-  readonly info: PodInfo;
+  info: PodInfo;
   readonly nodeName: string;
 }
 
@@ -70,6 +70,18 @@ export class SelectorCounts {
       for (const entry of tracked.values()) {
         count(entry, pod, nodeName, by);
       }
+    }
+  }
+
+  /** A newer version of a placed pod, with the same labels and node. */
+  podUpdated(pod: PodInfo, old: PodInfo): void {
+    const placed = this.#placed.get(pod.uid)!;
+    placed.info = pod;
+    if (isLeaving(pod) === isLeaving(old)) return;
+    for (const entry of this.#namespaces.get(pod.namespace)?.values() ?? []) {
+      if (entry.withLeaving) continue;
+      count(entry, old, placed.nodeName, -1);
+      count(entry, pod, placed.nodeName, 1);
     }
   }
 

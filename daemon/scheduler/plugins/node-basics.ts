@@ -25,9 +25,7 @@ export const nodeUnschedulable: SchedulerPlugin = {
   filterFor({ pod }) {
     const tolerated =
       pod.pod.spec.tolerations?.some((toleration) => tolerates(toleration, unschedulableTaint)) ?? false;
-    return tolerated
-      ? undefined
-      : { filter: (node) => (node.node?.spec?.unschedulable === true ? unschedulable : undefined) };
+    return tolerated ? undefined : { filter: (node) => (node.isUnschedulable ? unschedulable : undefined) };
   },
 };
 

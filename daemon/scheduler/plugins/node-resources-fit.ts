@@ -37,6 +37,15 @@ function misfit(pod: PodInfo, node: NodeInfo): Rejection | undefined {
   if (!full && !noCpu && !noMemory && !noStorage && scalar === undefined) {
     return undefined;
   }
+  return shortage(pod, node, { full, noCpu, noMemory, noStorage });
+}
+
+/** Apart from `misfit`, which then allocates nothing for a node that fits. */
+function shortage(
+  { requests: { milliCpu, memory, ephemeralStorage, scalar } }: PodInfo,
+  { allocatable, requested }: NodeInfo,
+  { full, noCpu, noMemory, noStorage }: Readonly<Record<'full' | 'noCpu' | 'noMemory' | 'noStorage', boolean>>,
+): Rejection | undefined {
   const names: string[] = [];
   let unresolvable = false;
   const note = (lacks: boolean, name: string, wanted: number, total: number): void => {

@@ -18,9 +18,8 @@ export const taintToleration: SchedulerPlugin = {
   filterFor({ pod }) {
     const { tolerations } = pod.pod.spec;
     return {
-      filter(node) {
-        const taints = node.node?.spec?.taints;
-        if (taints === undefined || taints.length === 0) {
+      filter({ taints }) {
+        if (taints.length === 0) {
           return undefined;
         }
         return untoleratedTaint(taints, tolerations, repellingEffects) === undefined ? undefined : untolerated;
@@ -28,7 +27,7 @@ export const taintToleration: SchedulerPlugin = {
     };
   },
   scorerFor({ pod }, nodes) {
-    if (!nodes.some((node) => node.node?.spec?.taints?.some(({ effect }) => effect === 'PreferNoSchedule') === true)) {
+    if (!nodes.some((node) => node.taints.some(({ effect }) => effect === 'PreferNoSchedule'))) {
       return undefined;
     }
     const tolerations = (pod.pod.spec.tolerations ?? []).filter(
@@ -36,7 +35,7 @@ export const taintToleration: SchedulerPlugin = {
     );
     return {
       score: (node) =>
-        (node.node?.spec?.taints ?? []).filter(
+        node.taints.filter(
           (taint) =>
             taint.effect === 'PreferNoSchedule' && !tolerations.some((toleration) => tolerates(toleration, taint)),
         ).length,
