@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Identity } from '../apimachinery/identity.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { backgroundWork } from '../lib/background-work.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import { httpsUrl, isWildcard } from '../lib/host-port.ts';
@@ -12,6 +13,7 @@ import type { Renewals } from '../transport/tls/renewals.ts';
 import type { TlsVersion } from '../transport/tls/versions.ts';
 import type { AccessOptions } from './access.ts';
 import { AuditedClient } from './audit/audited-client.ts';
+import { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import { InProcessClient } from './in-process-client.ts';
 import type { Fence } from './registry/fence.ts';
 import { type ApiEnv, type ApiParts, apiComponents } from './server/components.ts';
@@ -72,7 +74,7 @@ export interface ApiServer {
   /** Makes a token of these claims with the key of service accounts. */
   readonly signToken: (claims: Record<string, string>) => Promise<string>;
   readonly url: string;
-  /** A client in this process, as `identity`; its writes fail once another holds the fence. */
+  /** A client in this process, as `identity`. With the leader's fence its requests are background work, and its writes fail once another holds the fence. */
   clientFor(identity: Identity, fence?: Fence): ApiClient;
   /** The custom resources that are served now, each in one version. */
   customResources(): readonly Resource[];
@@ -104,7 +106,8 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     url,
     signToken: (claims) => parts.get('auth').tokens.signClaims(claims),
     clientFor(identity, fence) {
-      const client = new InProcessClient(parts.get('resources').api, identity, fence);
+      const flow = new InProcessFlow(parts.get('fairness'), identity, fence === undefined ? undefined : backgroundWork);
+      const client = new InProcessClient(parts.get('resources').api, identity, flow, fence);
       const audit = parts.get('audit');
       return audit === undefined ? client : new AuditedClient(client, audit);
     },

@@ -2,6 +2,7 @@ import t from 'tap';
 import { pods } from '../apimachinery/types/resources.ts';
 import { type Attributes, AuthorizerChain } from './authorization/authorizer.ts';
 import { parseRequest, selectedResource } from './filters/request-info.ts';
+import type { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import { InProcessClient } from './in-process-client.ts';
 import type { ResourceApi } from './resource-api.ts';
 
@@ -19,7 +20,7 @@ for (const [verb, [method, path, call]] of Object.entries(calls))
     const asked: Attributes[] = [];
     const authorizer = new AuthorizerChain([{ authorize: (attributes) => void asked.push(attributes) }]);
     const api = { authorizer, registry: { row: () => ({}) } } as unknown as ResourceApi;
-    await t.rejects(call(new InProcessClient(api, { name: 'user', groups: [] })), { code: 403 });
+    await t.rejects(call(new InProcessClient(api, { name: 'user', groups: [] }, {} as InProcessFlow)), { code: 403 });
     t.match(asked, [{ verb, resource: options }]);
     t.has(selectedResource(parseRequest(method, path)!), asked[0]!.resource!);
   });

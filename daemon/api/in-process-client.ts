@@ -21,8 +21,9 @@ import type {
 import { queryString, resourcePath } from '../client/resource-path.ts';
 import { inTurns } from '../lib/time-slices.ts';
 import { StoreError } from '../store/store.ts';
-import { type Attributes, selecting } from './authorization/authorizer.ts';
+import { type AuthorizedResource, selecting } from './authorization/authorizer.ts';
 import { decodeBody } from './codec/decode-body.ts';
+import type { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import type { Fence } from './registry/fence.ts';
 import { storeFailure } from './registry/object-store.ts';
 import { selectionOf } from './registry/selection.ts';
@@ -33,20 +34,26 @@ import { noSuchResource } from './status-errors.ts';
 import { objectOverheadBytes } from './watchcache/cache-usage.ts';
 import { costOf } from './watchcache/resource-cache.ts';
 
+interface Authorized {
+  readonly verb: string;
+  readonly resource: AuthorizedResource;
+}
+
 function metadataOf(object: KubernetesObject): KubernetesObject {
   const { annotations: _annotations, managedFields: _managedFields, ...metadata } = object.metadata ?? {};
   return { metadata };
 }
 
-/** An `ApiClient` straight on the registry: no sockets and no JSON text, the same authorization and admission. */
+/** An `ApiClient` straight on the registry: no sockets and no JSON text, the same authorization, flow control and admission. */
 export class InProcessClient implements ApiClient {
   readonly identity: Identity;
   readonly #api: ResourceApi;
-
+  readonly #flow: InProcessFlow;
   readonly #fence: Fence | undefined;
 
   /** `fence`: writes fail once another holds it. */
-  constructor(api: ResourceApi, identity: Identity, fence?: Fence) {
+  constructor(api: ResourceApi, identity: Identity, flow: InProcessFlow, fence?: Fence) {
+    this.#flow = flow;
     this.#api = api;
     this.identity = identity;
     this.#fence = fence;
@@ -54,18 +61,23 @@ export class InProcessClient implements ApiClient {
 
   async get<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey, options: GetOptions = {}): Promise<T> {
     const row = this.#api.registry.row(resource.group, resource.version, resource.resource);
-    this.#authorize('get', resource, key.namespace, key.name, options.subresource);
-    if (row === undefined) return (await this.#readUnstored(resource, key)) as T;
-    if (options.subresource === 'scale') {
-      return (await this.#api.scale.get(row, key.namespace ?? '', key.name)) as unknown as T;
-    }
-    const stored = await this.#api.registry.reads.get(row, key.namespace ?? '', key.name, options.resourceVersion);
-    return stored.object as T;
+    const request = this.#authorize('get', resource, key.namespace, key.name, options.subresource);
+    return this.#call(request, async () => {
+      if (row === undefined) return (await this.#readUnstored(resource, key)) as T;
+      if (options.subresource === 'scale') {
+        return (await this.#api.scale.get(row, key.namespace ?? '', key.name)) as unknown as T;
+      }
+      const stored = await this.#api.registry.reads.get(row, key.namespace ?? '', key.name, options.resourceVersion);
+      return stored.object as T;
+    });
   }
 
   async list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions = {}): Promise<ObjectList<T>> {
+    return this.#call(this.#authorizeList('list', resource, options), () => this.#list(resource, options));
+  }
+
+  async #list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions): Promise<ObjectList<T>> {
     const row = this.#api.registry.row(resource.group, resource.version, resource.resource);
-    this.#authorizeList('list', resource, options);
     if (row === undefined) return (await this.#readUnstored(resource, options)) as ObjectList<T>;
     const page = await this.#api.registry.reads.list({ ...options, selection: selectionOf(row, options) });
     const items: T[] = [];
@@ -156,8 +168,8 @@ export class InProcessClient implements ApiClient {
     const row = this.#row(resource);
     const namespace = row.handle.namespaced ? (object.metadata?.namespace ?? '') : '';
     // As over HTTP, the name of what is to be created does not count.
-    this.#authorize('create', resource, namespace, '', options.subresource);
-    return this.#call(async () => {
+    const request = this.#authorize('create', resource, namespace, '', options.subresource);
+    return this.#call(request, async () => {
       const stored = await this.#api.registry.writes.create(row, namespace, { value: object }, this.#write(options));
       return stored.object as T;
     });
@@ -167,8 +179,8 @@ export class InProcessClient implements ApiClient {
     const row = this.#row(resource);
     const { name = '', namespace = '' } = object.metadata ?? {};
     const subresource = options.subresource ?? '';
-    this.#authorize('update', resource, namespace, name, subresource);
-    return this.#call(async () => {
+    const request = this.#authorize('update', resource, namespace, name, subresource);
+    return this.#call(request, async () => {
       if (subresource === 'scale') {
         const scaled = await this.#api.scale.update(row, namespace, name, { value: object }, this.#write(options));
         return scaled as unknown as T;
@@ -187,8 +199,8 @@ export class InProcessClient implements ApiClient {
   ): Promise<T> {
     const row = this.#row(resource);
     const subresource = options.subresource ?? '';
-    this.#authorize('patch', resource, key.namespace, key.name, subresource);
-    return this.#call(async () => {
+    const request = this.#authorize('patch', resource, key.namespace, key.name, subresource);
+    return this.#call(request, async () => {
       const namespace = row.handle.namespaced ? (key.namespace ?? '') : '';
       if (subresource === 'scale') {
         const write = this.#write(options);
@@ -209,8 +221,8 @@ export class InProcessClient implements ApiClient {
     options: DeleteOptions = {},
   ): Promise<T | Status> {
     const row = this.#row(resource);
-    this.#authorize('delete', resource, key.namespace, key.name);
-    return this.#call(async () => {
+    const request = this.#authorize('delete', resource, key.namespace, key.name);
+    return this.#call(request, async () => {
       const namespace = row.handle.namespaced ? (key.namespace ?? '') : '';
       const write = this.#write({ dryRun: options.dryRun === true });
       const result = await this.#api.registry.deletion.delete(row, namespace, key.name, options, write);
@@ -224,8 +236,8 @@ export class InProcessClient implements ApiClient {
     options: DeleteOptions = {},
   ): Promise<void> {
     const row = this.#row(resource);
-    this.#authorizeList('deletecollection', resource, list);
-    await this.#call(() =>
+    const request = this.#authorizeList('deletecollection', resource, list);
+    await this.#call(request, () =>
       this.#api.registry.deleteCollection(
         { ...list, selection: selectionOf(row, list) },
         options,
@@ -242,10 +254,10 @@ export class InProcessClient implements ApiClient {
     options: WriteOptions = {},
   ): Promise<Out> {
     const row = this.#row(resource);
-    this.#authorize('create', resource, key.namespace, key.name, subresource);
+    const request = this.#authorize('create', resource, key.namespace, key.name, subresource);
     const handler = this.#api.subresources.get(`${resource.resource}/${subresource}`);
     if (handler === undefined) throw noSuchResource();
-    return this.#call(async () => {
+    return this.#call(request, async () => {
       const write = this.#write(options);
       const object = decodeBody<KubernetesObject>(handler.kind, { value: body }, write.fieldValidation, write.warn);
       const namespace = key.namespace ?? '';
@@ -256,11 +268,11 @@ export class InProcessClient implements ApiClient {
 
   async review<T extends KubernetesObject>(resource: Resource<T>, object: T): Promise<T> {
     const namespace = object.metadata?.namespace ?? '';
-    this.#authorize('create', resource, namespace, '');
+    const request = this.#authorize('create', resource, namespace, '');
     const handler = this.#api.virtual.get(`${resource.group}/${resource.version}/${resource.resource}`);
     if (handler?.create === undefined) throw noSuchResource();
     const { create } = handler;
-    return this.#call(async () => {
+    return this.#call(request, async () => {
       const write = this.#write({});
       const body = decodeBody<KubernetesObject>(handler.kind, { value: object }, write.fieldValidation, write.warn);
       return (await create({ api: this.#api, namespace, body, write })) as T;
@@ -285,8 +297,8 @@ export class InProcessClient implements ApiClient {
     return row;
   }
 
-  #authorize(verb: string, resource: Resource, namespace = '', name = '', subresource = ''): void {
-    this.#require(verb, {
+  #authorize(verb: string, resource: Resource, namespace = '', name = '', subresource = ''): Authorized {
+    return this.#require(verb, {
       group: resource.group,
       version: resource.version,
       resource: resource.resource,
@@ -296,16 +308,18 @@ export class InProcessClient implements ApiClient {
     });
   }
 
-  #authorizeList(verb: string, resource: Resource, options: ListOptions): void {
+  #authorizeList(verb: string, resource: Resource, options: ListOptions): Authorized {
     const { group, version } = resource;
     const { fieldSelector, labelSelector } = options;
     const namespace = resource.namespaced ? (options.namespace ?? '') : '';
     const wanted = { group, version, resource: resource.resource, subresource: '', namespace, name: '' };
-    this.#require(verb, selecting(verb, wanted, fieldSelector, labelSelector));
+    return this.#require(verb, selecting(verb, wanted, fieldSelector, labelSelector));
   }
 
-  #require(verb: string, resource: NonNullable<Attributes['resource']>): void {
-    this.#api.authorizer.require({ identity: this.identity, verb, resource });
+  #require(verb: string, resource: AuthorizedResource): Authorized {
+    const attributes = { identity: this.identity, verb, resource };
+    this.#api.authorizer.require(attributes);
+    return attributes;
   }
 
   #write(options: WriteOptions): WriteRequest {
@@ -319,12 +333,15 @@ export class InProcessClient implements ApiClient {
     };
   }
 
-  async #call<R>(call: () => Promise<R>): Promise<R> {
+  async #call<R>({ verb, resource }: Authorized, call: () => Promise<R>): Promise<R> {
+    const leave = await this.#flow.enter(verb, resource);
     try {
       return await call();
     } catch (error) {
       if (error instanceof StoreError) throw storeFailure(error);
       throw error;
+    } finally {
+      leave();
     }
   }
 }

@@ -41,6 +41,10 @@ export class IndexedCache<T extends KubernetesObject> implements Lister<T> {
     return list;
   }
 
+  countIn(namespace: string): number {
+    return this.#namespaces.get(namespace)?.size ?? 0;
+  }
+
   byIndex(name: string, value: string): readonly T[] {
     const objects = this.#indexed(name, value);
     return objects === undefined ? none : [...objects.values()];

@@ -11,6 +11,7 @@ export interface InformerHandler<T> {
 export interface Lister<T> {
   get(key: string): T | undefined;
   list(namespace?: string): readonly T[];
+  countIn(namespace: string): number;
   /** An object keeps its place when it is updated. */
   byIndex(index: string, value: string): readonly T[];
   countByIndex(index: string, value: string): number;

@@ -5,6 +5,7 @@ import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { inTurnsIfLong } from '../lib/time-slices.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from './informer.ts';
@@ -129,7 +130,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     if (this.#abort.signal.aborted) {
       return;
     }
-    this.#replace(list.items);
+    await this.#replace(list.items);
     this.#resourceVersion = list.metadata.resourceVersion ?? '';
     if (!this.#hasSynced) {
       this.#hasSynced = true;
@@ -222,12 +223,12 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   }
 
   /** Brings the cache to what a list says, telling handlers only of what differs. */
-  #replace(items: readonly T[]): void {
+  async #replace(items: readonly T[]): Promise<void> {
     const keys = new Set<string>();
-    for (const item of items) {
+    await inTurnsIfLong(items, (item) => {
       keys.add(keyOf(item));
       this.#set(item);
-    }
+    });
     if (keys.size < this.lister.size) {
       for (const object of [...this.lister.list()]) {
         if (!keys.has(keyOf(object))) {

@@ -212,3 +212,41 @@ t.test('a namespace that is being deleted causes no warning', async (t) => {
     t.same((await failingQueue(t, error)).lines, []);
   }
 });
+
+t.test('batched additions wait only while the thread is saturated', async (t) => {
+  const clock = new ManualClock();
+  const background = { isSaturated: false, turn: async () => {} };
+  const queue = createWorkQueue('test', { clock, background });
+  let runs = 0;
+  queue.run(async () => void runs++, 1);
+  queue.addBatched('a');
+  await turn();
+  t.equal(runs, 1);
+  background.isSaturated = true;
+  for (let i = 0; i < 9; i++) {
+    queue.addBatched('a');
+    clock.advance(100);
+    await turn();
+  }
+  t.equal(runs, 1);
+  clock.advance(100);
+  await turn();
+  t.equal(runs, 2, 'later additions do not put it off');
+  await queue.shutDown();
+});
+
+t.test('a reconcile waits for its time slice, and covers what was added meanwhile', async (t) => {
+  const slices: (() => void)[] = [];
+  const background = { isSaturated: false, turn: () => new Promise<void>((resolve) => slices.push(resolve)) };
+  const queue = createWorkQueue('test', { background });
+  let runs = 0;
+  queue.run(async () => void runs++, 1);
+  queue.add('a');
+  await turn();
+  queue.add('a');
+  t.equal(runs, 0);
+  slices[0]!();
+  await turn();
+  t.same([runs, slices.length], [1, 1]);
+  await queue.shutDown();
+});

@@ -1,6 +1,7 @@
 import { Counter, Gauge, Histogram } from 'prom-client';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
+import type { BackgroundWork } from '../lib/background-work.ts';
 import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { LimitedLog } from '../lib/limited-log.ts';
@@ -15,6 +16,8 @@ import { isNamespaceDeleted } from './namespace-errors.ts';
 export interface WorkQueue {
   add(key: string): void;
   addAfter(key: string, delayMs: number): void;
+  /** As `add`, but while the thread is saturated the key waits for `batchMs`, so that one reconcile covers many changes. */
+  addBatched(key: string, batchMs?: number): void;
   /** Adds after an exponential delay (5 ms to 1000 s) that grows with each failure of this key. */
   addRateLimited(key: string): void;
   /** The key succeeded: its delay starts from the beginning again. */
@@ -37,6 +40,8 @@ export interface WorkQueueOptions {
   readonly baseDelayMs?: number;
   /** Longest delay after failures, in ms; 1000 s unless told. */
   readonly maxDelayMs?: number;
+  /** Each reconcile waits for a time slice there. */
+  readonly background?: Pick<BackgroundWork, 'turn' | 'isSaturated'> | undefined;
 }
 
 const registers = [metrics];
@@ -81,6 +86,7 @@ class KeyedWorkQueue implements WorkQueue {
   readonly #warnings: LimitedLog;
   readonly #clock: Clock;
   readonly #backoff: BackoffLimits;
+  readonly #background: WorkQueueOptions['background'];
   /** Keys to handle, in order, with the time they were added. */
   readonly #ready = new Map<string, number>();
   readonly #running = new Set<string>();
@@ -104,6 +110,7 @@ class KeyedWorkQueue implements WorkQueue {
   constructor(name: string, options: WorkQueueOptions) {
     this.#name = name;
     this.#logger = options.logger;
+    this.#background = options.background;
     this.#clock = options.clock ?? systemClock;
     this.#warnings = new LimitedLog(this.#logger, this.#clock);
     this.#backoff = { initialMs: options.baseDelayMs ?? 5, maxMs: options.maxDelayMs ?? 1_000_000 };
@@ -153,6 +160,10 @@ class KeyedWorkQueue implements WorkQueue {
       this.add(key);
     });
     this.#waiting.set(key, { at, cancel });
+  }
+
+  addBatched(key: string, batchMs = 1000): void {
+    this.addAfter(key, this.#background?.isSaturated === true ? batchMs : 0);
   }
 
   addRateLimited(key: string): void {
@@ -225,7 +236,9 @@ class KeyedWorkQueue implements WorkQueue {
 
   async #handle(key: string, reconcile: (key: string) => Promise<void>): Promise<void> {
     // Leaves the caller of add() first: handlers of informers must not run a reconcile in their midst.
-    await undefined;
+    await this.#background?.turn(this.#name);
+    // The reconcile will see what has changed meanwhile.
+    this.#again.delete(key);
     const start = performance.now();
     try {
       await reconcile(key);

@@ -1,6 +1,7 @@
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
+import type { BackgroundWork } from '../lib/background-work.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
@@ -40,6 +41,8 @@ export interface ControllersOptions {
   /** What the API serves, custom resources included; the built-in resources unless told. */
   readonly resources?: () => readonly Resource[];
   readonly clock?: Clock;
+  /** Where reconciles wait for their time slice; absent: they start at once. */
+  readonly background?: BackgroundWork;
   /** Which controllers run; all of the table unless told. */
   readonly rows?: readonly ControllerRow[];
 }
@@ -66,6 +69,7 @@ export async function startControllers(options: ControllersOptions): Promise<Con
       logger: options.logger.child({ controller: row.name }),
       settings,
       clock,
+      background: options.background,
     });
     row.start(controller, row.workers);
     return controller;

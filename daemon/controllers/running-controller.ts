@@ -4,6 +4,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder, type EventRecorder } from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
+import type { BackgroundWork } from '../lib/background-work.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { ControllerContext, ControllerSettings, EventType } from './controller-context.ts';
@@ -17,6 +18,7 @@ export interface RunningControllerOptions {
   readonly logger: Logger;
   readonly settings: ControllerSettings;
   readonly clock: Clock;
+  readonly background?: BackgroundWork | undefined;
 }
 
 interface Reconciler {
@@ -33,6 +35,7 @@ export class RunningController implements ControllerContext {
   readonly settings: ControllerSettings;
   readonly clock: Clock;
   readonly #informers: SharedInformers;
+  readonly #background: BackgroundWork | undefined;
   readonly #recorder: EventRecorder;
   readonly #reconcilers: Reconciler[] = [];
   readonly #stops: (() => void)[] = [];
@@ -44,6 +47,7 @@ export class RunningController implements ControllerContext {
     this.settings = options.settings;
     this.clock = options.clock;
     this.#informers = options.informers;
+    this.#background = options.background;
     this.#recorder = createEventRecorder(options.client, {
       component: options.eventSource,
       logger: options.logger,
@@ -79,7 +83,7 @@ export class RunningController implements ControllerContext {
   }
 
   reconciler(name: string, workers: number, reconcile: (key: string) => Promise<void>): WorkQueue {
-    const queue = createWorkQueue(name, { logger: this.logger, clock: this.clock });
+    const queue = createWorkQueue(name, { logger: this.logger, clock: this.clock, background: this.#background });
     this.#reconcilers.push({ queue, workers, reconcile });
     return queue;
   }

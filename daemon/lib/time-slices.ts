@@ -40,6 +40,14 @@ export async function inTurns<T>(items: readonly T[], visit: (item: T) => void):
   }
 }
 
+const longList = 1000;
+
+/** As `inTurns` for a long list. A shorter one is visited at once, however long that takes. */
+export async function inTurnsIfLong<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
+  if (items.length > longList) await inTurns(items, visit);
+  else for (const item of items) visit(item);
+}
+
 let waiting: (() => void)[] = [];
 let isWorking = false;
 

@@ -10,6 +10,7 @@ import { showLeader } from '../cluster/leader-lease.ts';
 import { startControllers } from '../controllers/controllers.ts';
 import { builtInResources } from '../controllers/served-resources.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
+import { backgroundWork } from '../lib/background-work.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { startLoadBalancerController } from '../loadbalancer/load-balancer-controller.ts';
 import { startScheduler } from '../scheduler/scheduler.ts';
@@ -95,6 +96,7 @@ export function startLeaderControllers(
   return startControllers({
     clientFor: (controller) => leader.clientFor(serviceAccount(controller)),
     informers,
+    background: backgroundWork,
     rootCa,
     signingCa: pki.authorities.ca,
     signToken: api.signToken,

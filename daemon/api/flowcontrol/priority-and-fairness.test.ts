@@ -1,5 +1,6 @@
 import { request } from 'node:https';
 import t from 'tap';
+import { configmaps as configmapResource } from '../../apimachinery/types/resources.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
@@ -125,4 +126,37 @@ t.test('a level without room refuses, and says when to come back', async (t) => 
   t.match(text, /^apiserver_request_terminations_total\{verb="LIST",.*resource="configmaps",.*code="429"\} 1$/m);
   late.end(body.slice(5));
   t.equal(await code, 201);
+});
+
+t.test('an in-process client waits in the queue of its level like any other', async (t) => {
+  await http.post(`${flowControl}/prioritylevelconfigurations`, {
+    metadata: { name: 'narrow' },
+    spec: {
+      type: 'Limited',
+      limited: { nominalConcurrencyShares: 0, borrowingLimitPercent: 0, limitResponse: { type: 'Queue', queuing: {} } },
+    },
+  });
+  await http.post(`${flowControl}/flowschemas`, {
+    metadata: { name: 'narrow' },
+    spec: {
+      matchingPrecedence: 9,
+      priorityLevelConfiguration: { name: 'narrow' },
+      rules: [
+        {
+          subjects: [{ kind: 'User', user: { name: 'slow' } }],
+          resourceRules: [{ verbs: ['create'], apiGroups: [''], resources: ['configmaps'], namespaces: ['default'] }],
+        },
+      ],
+    },
+  });
+  // A consistent list returns once the caches have both.
+  await http.get(`${flowControl}/flowschemas`);
+  const client = server.api.clientFor({ name: 'slow', groups: ['system:authenticated'] });
+  const create = (index: number) =>
+    client.create(configmapResource, { metadata: { name: `queued-${index}`, namespace: 'default' } });
+  await Promise.all([0, 1, 2, 3, 4].map(create));
+  const { text } = await http.get('/metrics');
+  const flow = 'priority_level="narrow",flow_schema="narrow"';
+  t.match(text, `apiserver_flowcontrol_request_wait_duration_seconds_count{${flow},execute="true"} 5`);
+  t.match(text, `apiserver_flowcontrol_request_wait_duration_seconds_bucket{le="0",${flow},execute="true"} 1`);
 });

@@ -1,0 +1,90 @@
+import { afterMicrotasks } from './after-microtasks.ts';
+
+/** How long background work runs in one turn of the event loop: longer when the rest of the turn was, so that it is not starved. */
+const sliceMs = { least: 4, most: 25, shareOfTheRest: 1 / 3 };
+/** Tasks that start together run the same code in step, which suits the CPU's caches. */
+const batchSize = 8;
+/** The thread is saturated when it was this busy for this long. */
+const saturation = { utilization: 0.9, windowMs: 250 };
+
+interface Lane {
+  readonly waiting: (() => void)[];
+  /** Thread time that the lane's tasks have taken. */
+  usedMs: number;
+}
+
+/**
+ * Keeps the scheduler and the controllers from holding up their thread, which also serves the API and the node. Their tasks
+ * start in a short slice of each turn of the event loop. The lane that has used least time goes first.
+ */
+export class BackgroundWork {
+  readonly #lanes = new Map<string, Lane>();
+  /** The used time of the lane served last. A lane that was idle starts from here, so idling earns no credit. */
+  #floorMs = 0;
+  #isRunning = false;
+  #sample = performance.eventLoopUtilization();
+  #sampledAt = 0;
+  #isSaturated = false;
+  readonly #now: () => number;
+
+  constructor(now: () => number = () => performance.now()) {
+    this.#now = now;
+  }
+
+  /** Resolves when the caller may start. What it does until it next waits for I/O is charged to `lane`, one of a few names. */
+  turn(name: string): Promise<void> {
+    const lane = this.#lanes.get(name) ?? { waiting: [], usedMs: 0 };
+    this.#lanes.set(name, lane);
+    if (lane.waiting.length === 0) lane.usedMs = Math.max(lane.usedMs, this.#floorMs);
+    if (!this.#isRunning) this.#runInNextTurn();
+    return new Promise((resolve) => lane.waiting.push(resolve));
+  }
+
+  /** Whether the thread has had almost no idle time lately. */
+  get isSaturated(): boolean {
+    const now = this.#now();
+    if (now - this.#sampledAt >= saturation.windowMs) {
+      const sample = performance.eventLoopUtilization();
+      this.#isSaturated = performance.eventLoopUtilization(sample, this.#sample).utilization > saturation.utilization;
+      this.#sample = sample;
+      this.#sampledAt = now;
+    }
+    return this.#isSaturated;
+  }
+
+  #runInNextTurn(): void {
+    this.#isRunning = true;
+    const since = this.#now();
+    setImmediate(() => {
+      const now = this.#now();
+      const share = (now - since) * sliceMs.shareOfTheRest;
+      this.#run(now, now + Math.min(Math.max(share, sliceMs.least), sliceMs.most));
+    });
+  }
+
+  #run(now: number, until: number): void {
+    const lane = this.#nextLane();
+    if (lane === undefined) this.#isRunning = false;
+    else if (now >= until) this.#runInNextTurn();
+    else {
+      this.#floorMs = lane.usedMs;
+      for (const start of lane.waiting.splice(0, batchSize)) start();
+      afterMicrotasks(() => {
+        const end = this.#now();
+        lane.usedMs += end - now;
+        this.#run(end, until);
+      });
+    }
+  }
+
+  #nextLane(): Lane | undefined {
+    let next: Lane | undefined;
+    for (const lane of this.#lanes.values()) {
+      if (lane.waiting.length > 0 && (next === undefined || lane.usedMs < next.usedMs)) next = lane;
+    }
+    return next;
+  }
+}
+
+/** That of this thread. */
+export const backgroundWork: BackgroundWork = new BackgroundWork();
