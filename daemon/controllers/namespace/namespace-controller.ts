@@ -1,6 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Namespace } from '../../apimachinery/types/core-v1.ts';
-import { namespaces } from '../../apimachinery/types/resources.ts';
+import { namespaces, pods } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { deletionConditions } from './namespace-conditions.ts';
 import { deleteAllContent } from './namespace-content.ts';
@@ -16,6 +16,13 @@ export function startNamespaceController(context: ControllerContext, workers: nu
     if (namespace.metadata.deletionTimestamp !== undefined) queue.addAfter(namespace.metadata.name ?? '', graceMs);
   };
   const informer = context.watch(namespaces, { onAdd: changed, onUpdate: changed });
+  // The rest of a namespace waits for its pods: go on as soon as the last is gone, not when their grace period would end.
+  const podInformer = context.watch(pods, {
+    onDelete({ metadata: { namespace = '' } }) {
+      const isTerminating = informer.lister.get(namespace)?.metadata.deletionTimestamp !== undefined;
+      if (isTerminating && podInformer.lister.countIn(namespace) === 0) queue.addAfter(namespace, graceMs);
+    },
+  });
 
   async function reconcile(name: string): Promise<void> {
     const cached = informer.lister.get(name);

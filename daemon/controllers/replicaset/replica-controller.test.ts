@@ -137,3 +137,20 @@ t.test('replication controllers are kept the same way', async (t) => {
   t.equal((await cluster.all(pods))[0]?.metadata.ownerReferences?.[0]?.kind, 'ReplicationController');
   await cluster.stop();
 });
+
+t.test('tries one pod in a namespace that is being deleted, and reports no failure', async (t) => {
+  const cluster = new TestCluster({ controllers: ['replicaset-controller'] });
+  let attempts = 0;
+  cluster.client.react(({ verb, resource }) => {
+    if (verb !== 'create' || resource !== 'pods') return;
+    attempts++;
+    throw apiError('Forbidden', 'being terminated', { causes: [{ reason: 'NamespaceTerminating' }] });
+  });
+  cluster.client.seed(replicasets, replicaSet(50));
+  await cluster.start();
+  await cluster.advance(5);
+  t.equal(attempts, 2, 'at the start, and after its own status write');
+  t.equal((await cluster.get(replicasets, 'default/web')).status?.conditions, undefined);
+  t.same(await cluster.eventTexts(), []);
+  await cluster.stop();
+});

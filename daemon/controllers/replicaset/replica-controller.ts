@@ -116,18 +116,13 @@ class ReplicaController<T extends KubernetesObject> {
     if (template === undefined) return undefined;
     this.#expectations.expectCreations(key, count);
     const createPod = async (): Promise<void> => {
-      try {
-        await this.#podControl.create(owner, podFromTemplate(template, owner, this.#kind.resource));
-      } catch (error) {
-        if (!isNamespaceTerminating(error)) throw error;
-        this.#expectations.creationObserved(key);
-      }
+      await this.#podControl.create(owner, podFromTemplate(template, owner, this.#kind.resource));
     };
     const largestBatch = Math.ceil(batchBytes / JSON.stringify(template).length);
     const { successes, error } = await slowStart(count, createPod, largestBatch);
     // Neither those that failed nor those never tried will be seen by the informer.
     for (let i = successes; i < count; i++) this.#expectations.creationObserved(key);
-    return error;
+    return isNamespaceTerminating(error) ? undefined : error;
   }
 
   async #delete(key: string, owner: T, active: readonly Pod[], count: number): Promise<unknown> {
