@@ -1,6 +1,5 @@
 import { isIPv6 } from 'node:net';
 import { isPodReady } from '../../apimachinery/conditions.ts';
-import { stableStringify } from '../../apimachinery/hash.ts';
 import type { EndpointAddress, EndpointPort, EndpointSubset, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import {
   addressTypesOf,
@@ -28,10 +27,10 @@ export function endpointSubsets(service: Service, pods: readonly Pod[]): Subsets
   const tolerateUnready = service.spec?.publishNotReadyAddresses === true;
   const byPort = new Map<string, { port: EndpointPort | undefined; members: Map<string, Member> }>();
   const add = (port: EndpointPort | undefined, member: Member): void => {
-    const key = stableStringify(port ?? null);
+    const key = `${port?.name} ${port?.port} ${port?.protocol} ${port?.appProtocol}`;
     const entry = byPort.get(key) ?? { port, members: new Map<string, Member>() };
     byPort.set(key, entry);
-    entry.members.set(stableStringify([member.address.ip, member.address.targetRef?.uid]), member);
+    entry.members.set(`${member.address.ip} ${member.address.targetRef?.uid}`, member);
   };
   for (const pod of pods) {
     const address = belongsInEndpoints(pod, tolerateUnready) ? addressOf(pod, service) : undefined;
@@ -81,7 +80,10 @@ function groupPorts(
 ): EndpointSubset[] {
   const groups = new Map<string, { ports: EndpointPort[]; members: readonly Member[] }>();
   for (const { port, members } of entries) {
-    const key = stableStringify([...members].map(([name, { ready }]) => `${name} ${ready}`).sort());
+    const key = [...members]
+      .map(([name, { ready }]) => `${name} ${ready}`)
+      .sort()
+      .join();
     const group = groups.get(key) ?? { ports: [], members: [...members.values()] };
     groups.set(key, group);
     if (port !== undefined) group.ports.push(port);

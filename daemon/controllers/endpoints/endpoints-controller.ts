@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { stableStringify } from '../../apimachinery/hash.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf, splitKey } from '../../apimachinery/object-key.ts';
 import type { Endpoints, Service } from '../../apimachinery/types/core-v1.ts';
 import { endpoints, services } from '../../apimachinery/types/resources.ts';
@@ -18,17 +18,19 @@ const managedBy = 'endpoint-controller';
 const overCapacityAnnotation = 'endpoints.kubernetes.io/over-capacity';
 /** On Endpoints that are really locks of leader elections, which no Service explains. */
 const leaderAnnotation = 'control-plane.alpha.kubernetes.io/leader';
+/** Longer than for EndpointSlices, which are what routes traffic. */
+const batchMs = 3000;
 
 /** Keeps the Endpoints object of each Service with a selector: the older form of EndpointSlices. */
 export function startEndpointsController(context: ControllerContext, workers: number): void {
   const queue = context.reconciler('endpoint', workers, reconcile);
-  const sources = watchServices(context, (key) => queue.add(key));
+  const sources = watchServices(context, (key) => queue.addBatched(key, batchMs));
   const triggerTimes = new TriggerTimes();
   const informer = context.watch(endpoints, {
     onUpdate: (object, old) => {
       const key = keyOf(object);
       const hasService = sources.services.lister.get(key) !== undefined;
-      if (hasService && stableStringify(object.subsets) !== stableStringify(old.subsets)) queue.add(key);
+      if (hasService && !equalJson(object.subsets, old.subsets)) queue.addBatched(key, batchMs);
     },
     onDelete: (object) => queue.add(keyOf(object)),
   });
@@ -110,14 +112,15 @@ function desired(
   };
 }
 
+/** Whatever the order of the subsets, of which `b` has no two alike. */
 function sameEndpoints(a: Endpoints, b: Endpoints): boolean {
-  const facts = ({ metadata, subsets }: Endpoints): string =>
-    stableStringify([
-      metadata.labels ?? {},
-      metadata.annotations?.[overCapacityAnnotation],
-      [...(subsets ?? [])].map((subset) => stableStringify(subset)).sort(),
-    ]);
-  return facts(a) === facts(b);
+  const [has, wanted] = [a.subsets ?? [], b.subsets ?? []];
+  return (
+    equalJson(a.metadata.labels ?? {}, b.metadata.labels ?? {}) &&
+    a.metadata.annotations?.[overCapacityAnnotation] === b.metadata.annotations?.[overCapacityAnnotation] &&
+    has.length === wanted.length &&
+    wanted.every((subset) => has.some((other) => equalJson(subset, other)))
+  );
 }
 
 function withTrigger(object: Endpoints, trigger: number | undefined): Endpoints {

@@ -1,4 +1,5 @@
 import { stableStringify } from '../../apimachinery/hash.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Endpoint, EndpointPort, EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 
 export const maxEndpointsPerSlice = 100;
@@ -22,9 +23,10 @@ export interface SliceContent {
 }
 
 /** Identity of an endpoint across changes of its conditions. */
-function endpointKey(endpoint: Endpoint): string {
-  const { kind, namespace, name, uid } = endpoint.targetRef ?? {};
-  return stableStringify([[...endpoint.addresses].sort(), endpoint.hostname, kind, namespace, name, uid]);
+function endpointKey({ addresses, hostname, targetRef }: Endpoint): string {
+  const { kind, namespace, name, uid } = targetRef ?? {};
+  const ips = addresses.length === 1 ? addresses[0] : [...addresses].sort().join();
+  return `${ips} ${hostname} ${kind} ${namespace} ${name} ${uid}`;
 }
 
 /** Slices are grouped by their ports, whatever the order. */
@@ -37,10 +39,14 @@ export function groupByPorts(
   members: Iterable<{ readonly ports: readonly EndpointPort[]; readonly endpoint: Endpoint }>,
 ): PortGroup[] {
   const groups = new Map<string, { ports: readonly EndpointPort[]; endpoints: Endpoint[] }>();
+  let group: { ports: readonly EndpointPort[]; endpoints: Endpoint[] } | undefined;
   for (const { ports, endpoint } of members) {
-    const key = portsKey(ports);
-    const group = groups.get(key) ?? { ports, endpoints: [] };
-    groups.set(key, group);
+    // Nearly always all have the same ports, and comparing costs less than a key.
+    if (group === undefined || !equalJson(group.ports, ports)) {
+      const key = portsKey(ports);
+      group = groups.get(key) ?? { ports, endpoints: [] };
+      groups.set(key, group);
+    }
     group.endpoints.push(endpoint);
   }
   return [...groups.values()];
@@ -105,7 +111,7 @@ function planGroup(
       if (desired === undefined) continue;
       kept.push(desired);
       missing.delete(key);
-      touched ||= stableStringify(desired) !== stableStringify(endpoint);
+      touched ||= !equalJson(desired, endpoint);
     }
     if (kept.length === 0) emptied.push(slice);
     else if (touched || kept.length !== before.length) changed.set(slice, kept);

@@ -23,12 +23,12 @@ const maxSlicePrefix = 63 - 5;
 
 export function startEndpointSliceController(context: ControllerContext, workers: number): void {
   const queue = context.reconciler('services', workers, reconcile);
-  const sources = watchServices(context, (key) => queue.add(key));
+  const sources = watchServices(context, (key) => queue.addBatched(key));
   const triggerTimes = new TriggerTimes();
   const written = new WrittenSlices(() => context.now());
   const sliceChanged = (slice: EndpointSlice): void => {
     const service = serviceKeyOf(slice);
-    if (service !== undefined) queue.add(service);
+    if (service !== undefined) queue.addBatched(service);
   };
   const slices = context.watch(endpointslices, {
     onAdd: sliceChanged,

@@ -145,7 +145,8 @@ class NodeLifecycle {
     const zones = new Map<string, { node: Node; status: Readiness }[]>();
     for (const [node, status] of readiness) {
       const zone = zoneOf(node);
-      zones.set(zone, [...(zones.get(zone) ?? []), { node, status }]);
+      if (!zones.has(zone)) zones.set(zone, []);
+      zones.get(zone)!.push({ node, status });
     }
     const limits = this.#context.settings.evictionLimits;
     const states = new Map(

@@ -3,6 +3,7 @@ import { isConditionTrue, isPodTerminal, withCondition } from '../../apimachiner
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { LimitedLog } from '../../lib/limited-log.ts';
+import { inTurnsIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';
@@ -21,13 +22,24 @@ export function startPodGarbageCollector(context: ControllerContext): void {
   const missingSince = new Map<string, number>();
   const queue = context.reconciler('pod_gc', 1, async () => {
     queue.addAfter(key, periodMs);
-    const all = podInformer.lister.list();
+    const all = await candidates();
     await collectFinished(all);
     await collectOutOfService(all);
     await collectOrphans(all);
     await collectUnscheduled(all);
   });
   queue.add(key);
+
+  /** The pods that one of the rules below may apply to: in a large cluster, few. */
+  async function candidates(): Promise<Pod[]> {
+    const found: Pod[] = [];
+    await inTurnsIfLong(podInformer.lister.list(), (pod) => {
+      const nodeName = pod.spec?.nodeName ?? '';
+      const lacksNode = nodeName !== '' && nodeInformer.lister.get(nodeName) === undefined;
+      if (lacksNode || isPodTerminal(pod) || isTerminating(pod)) found.push(pod);
+    });
+    return found;
+  }
 
   async function collectFinished(all: readonly Pod[]): Promise<void> {
     const threshold = context.settings.terminatedPodThreshold;

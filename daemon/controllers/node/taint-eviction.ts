@@ -1,6 +1,6 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
 import { withCondition } from '../../apimachinery/conditions.ts';
-import { stableStringify } from '../../apimachinery/hash.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
@@ -17,10 +17,11 @@ export function startTaintEvictionController(context: ControllerContext, workers
   const scheduled = new Set<string>();
 
   const podInformer = context.watch(pods, {
-    onAdd: (pod) => queue.add(keyOf(pod)),
+    onAdd: (pod) => queueIfTainted(pod),
     onUpdate: (pod, old) => {
-      const facts = (p: Pod): string => stableStringify([p.spec?.nodeName, p.spec?.tolerations]);
-      if (facts(pod) !== facts(old)) queue.add(keyOf(pod));
+      const isSame =
+        pod.spec?.nodeName === old.spec?.nodeName && equalJson(pod.spec?.tolerations, old.spec?.tolerations);
+      if (!isSame) queueIfTainted(pod);
     },
     onDelete: (pod) => scheduled.delete(keyOf(pod)),
   });
@@ -31,9 +32,15 @@ export function startTaintEvictionController(context: ControllerContext, workers
   const nodeInformer = context.watch(nodes, {
     onAdd: queuePodsOn,
     onUpdate: (node, old) => {
-      if (stableStringify(node.spec?.taints) !== stableStringify(old.spec?.taints)) queuePodsOn(node);
+      if (!equalJson(node.spec?.taints, old.spec?.taints)) queuePodsOn(node);
     },
   });
+
+  /** A node that appears, or is tainted later, queues its pods itself. */
+  function queueIfTainted(pod: Pod): void {
+    const taints = nodeInformer.lister.get(pod.spec?.nodeName ?? '')?.spec?.taints ?? [];
+    if (taints.length > 0) queue.add(keyOf(pod));
+  }
 
   async function reconcile(key: string): Promise<void> {
     const pod = podInformer.lister.get(key);

@@ -34,10 +34,11 @@ export function startResourceQuotaController(context: ControllerContext, workers
   const changed = (object: KubernetesObject): void => changedIn(object.metadata?.namespace);
   const others = new CountedKinds(context, changedIn);
   // Kinds of which more than the number counts, and that come and go most.
-  const cached = new Map<string, () => readonly KubernetesObject[]>();
+  const cached = new Map<string, (namespace: string) => readonly KubernetesObject[]>();
   const follow = <T extends KubernetesObject>(resource: Resource<T>): void => {
     const informer = context.watch(resource, {
       onUpdate: (object, old) => {
+        if (quotas.lister.countIn(object.metadata?.namespace ?? '') === 0) return;
         const before = usageOf(resource, old, context.now());
         const usage = usageOf(resource, object, context.now());
         // Only what takes less: more has been charged on admission.
@@ -45,7 +46,7 @@ export function startResourceQuotaController(context: ControllerContext, workers
       },
       onDelete: changed,
     });
-    cached.set(resource.resource, () => informer.lister.list());
+    cached.set(resource.resource, (namespace) => informer.lister.list(namespace));
   };
   follow(pods);
   follow(services);
@@ -80,7 +81,7 @@ export function startResourceQuotaController(context: ControllerContext, workers
 
   async function objectsOf(resource: Resource, namespace = ''): Promise<readonly KubernetesObject[]> {
     const all = resource.group === '' ? cached.get(resource.resource) : undefined;
-    if (all !== undefined) return all().filter((object) => object.metadata?.namespace === namespace);
+    if (all !== undefined) return all(namespace);
     await others.follow(resource);
     try {
       return (await context.client.list(resource, { namespace })).items;

@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { copyJson } from '../../apimachinery/json-value.ts';
 import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
@@ -25,7 +26,7 @@ export function podFromTemplate(template: PodTemplateSpec, owner: KubernetesObje
       ...(finalizers === undefined ? {} : { finalizers: [...finalizers] }),
       ownerReferences: [makeControllerReference(ownerResource, owner)],
     },
-    spec: structuredClone(template.spec ?? { containers: [] }),
+    spec: copyJson(template.spec ?? { containers: [] }),
   };
 }
 

@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { LabelMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
@@ -73,7 +74,7 @@ export function watchPodsOf<T extends KubernetesObject>(
       const reference = controllerOf(pod);
       const oldReference = controllerOf(old);
       const changedHands = reference?.uid !== oldReference?.uid;
-      const labelsChanged = JSON.stringify(pod.metadata.labels ?? {}) !== JSON.stringify(old.metadata.labels ?? {});
+      const labelsChanged = !equalJson(pod.metadata.labels ?? {}, old.metadata.labels ?? {});
       if (isTerminating(pod)) {
         removed(pod);
         if (changedHands || labelsChanged) removed(old);

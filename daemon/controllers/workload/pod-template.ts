@@ -1,4 +1,5 @@
-import { computeHash, stableStringify } from '../../apimachinery/hash.ts';
+import { computeHash } from '../../apimachinery/hash.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 
 export const podTemplateHashLabel = 'pod-template-hash';
@@ -10,7 +11,7 @@ export function templateHash(template: PodTemplateSpec, collisionCount?: number)
 
 /** Templates are equal apart from the pod-template-hash label that a ReplicaSet's copy has been given. */
 export function equalIgnoringHash(a: PodTemplateSpec | undefined, b: PodTemplateSpec | undefined): boolean {
-  return stableStringify(withoutHash(a)) === stableStringify(withoutHash(b));
+  return equalJson(withoutHash(a), withoutHash(b));
 }
 
 function withoutHash(template: PodTemplateSpec | undefined): unknown {

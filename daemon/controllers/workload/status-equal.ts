@@ -1,4 +1,4 @@
-import { stableStringify } from '../../apimachinery/hash.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 
 /**
  * Drops members that a Go client would not have written (zero numbers, empty strings and lists, absent values), so that two
@@ -23,5 +23,5 @@ function withoutZeros(value: unknown): unknown {
 }
 
 export function sameStatus(a: object | undefined, b: object | undefined): boolean {
-  return stableStringify(withoutZeros(a ?? {})) === stableStringify(withoutZeros(b ?? {}));
+  return equalJson(withoutZeros(a ?? {}), withoutZeros(b ?? {}));
 }
