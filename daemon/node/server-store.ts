@@ -81,8 +81,8 @@ export async function startStore(
     autoCompaction: 0,
     // Nothing can be acknowledged any more: better no daemon than one that lies. systemd starts it again.
     onFatal(error) {
-      logger.fatal({ err: error }, 'the store has failed');
-      process.stderr.write(`balsad: the store has failed: ${error.message}\n`);
+      logger.fatal({}, error.message);
+      process.stderr.write(`balsad: ${error.message}\n`);
       process.exit(1);
     },
     onRemoved: () => endRemoved(config.dataDir),

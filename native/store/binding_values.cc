@@ -24,7 +24,7 @@ void DeleteString(napi_env, void*, void* hint) { delete static_cast<std::string*
 }  // namespace
 
 napi_value ThrowStatus(napi_env env, const rocksdb::Status& status) {
-  napi_throw_error(env, CodeOf(status), status.getState() != nullptr ? status.getState() : status.ToString().c_str());
+  napi_throw(env, MakeError(env, status));
   return nullptr;
 }
 
@@ -38,6 +38,8 @@ napi_value MakeError(napi_env env, const rocksdb::Status& status) {
   napi_value code = FromString(env, CodeOf(status));
   napi_value message = FromString(env, status.getState() != nullptr ? status.getState() : status.ToString());
   napi_create_error(env, code, message, &error);
+  napi_value yes = nullptr;
+  if (status.IsCorruption() && napi_get_boolean(env, true, &yes) == napi_ok) SetProperty(env, error, "isDamaged", yes);
   return error;
 }
 

@@ -129,8 +129,10 @@ rocksdb::Status Store::OpenDirectory() {
     if (status.ok()) status = WriteActive(path_, active);
     if (!status.ok()) return status;
   }
+  // Loading skips blocks, such as those of compacted log entries. Damage there would end the store later, when RocksDB compacts them.
+  status = database->db()->VerifyChecksum();
   Loaded loaded;
-  status = Load(database.get(), options_, &loaded);
+  if (status.ok()) status = Load(database.get(), options_, &loaded);
   if (status.ok()) status = log_.Open(database.get());
   if (!status.ok()) return status;
   LogState log = log_.state();

@@ -8,7 +8,7 @@ import t from 'tap';
 import { findNonLinearizable } from '../simulation/linearizability.ts';
 import { type Namespace, Switch } from './cluster/namespace.ts';
 import type { Progress, Report } from './cluster/store-clients.ts';
-import { flipBit, largest, tables } from './cluster/store-files.ts';
+import { flipBit, inFirstBlock, largest, recover, tables } from './cluster/store-files.ts';
 import type { Joining } from './cluster/store-member.ts';
 
 // Three members on hosts of their own, under load all the time: cut off from each other in every way, stopped, killed, with a disk that
@@ -61,7 +61,7 @@ t.teardown(() => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
 });
 
-let progress: Progress = { type: 'progress', answered: 0, leader: undefined, healthy: [] };
+let progress: Progress = { type: 'progress', answered: 0, leader: undefined, healthy: [], watchedTo: [] };
 const ended = once(clients, 'exit').then(() => {
   throw new Error('the clients have ended');
 });
@@ -163,11 +163,12 @@ async function changeMembers(
 async function replace(member: number, others: readonly number[]): Promise<void> {
   const peerUrl = `http://${hosts[member]!.address}:2380`;
   const at = (members: readonly Member[]) => members.find(({ peerUrls }) => peerUrls.includes(peerUrl));
-  const { members: before } = await changeMembers(others, [], () => true);
-  await changeMembers(others, ['member', 'remove', at(before)!.id.toString(16)], (list) => at(list) === undefined);
+  const old = at((await changeMembers(others, [], () => true)).members)!.id;
+  await changeMembers(others, ['member', 'remove', old.toString(16)], (list) => at(list) === undefined);
   for (const name of readdirSync(disks[member]!)) rmSync(join(disks[member]!, name), { recursive: true });
   const add = ['member', 'add', 'replacement', `--peer-urls=${peerUrl}`];
-  const after = await changeMembers(others, add, (list) => at(list) !== undefined);
+  // A member lists what it has applied, which may be the old one still.
+  const after = await changeMembers(others, add, (list) => (at(list)?.id ?? old) !== old);
   restart(member, { ...after, memberId: at(after.members)!.id });
 }
 
@@ -175,6 +176,14 @@ async function replace(member: number, others: readonly number[]): Promise<void>
 async function endOf(member: number, reason: RegExp): Promise<void> {
   await once(members[member]!, 'close');
   if (!reason.test(lastWords[member]!)) throw new Error(`it should have told ${reason}: ${lastWords[member]}`);
+}
+
+/** Has a damaged member read all its revisions. A call that times out on a slow machine may not have reached it. */
+async function hashUntilEnded(member: number): Promise<void> {
+  while (members[member]!.exitCode === null && members[member]!.signalCode === null) {
+    const hash = await etcdctl([member], ['endpoint', 'hashkv']).catch(() => undefined);
+    if (hash !== undefined) throw new Error(`it should have refused: ${hash}`);
+  }
 }
 
 /** Has a member write what its log holds into tables, if it has none: it does so when it starts. */
@@ -266,26 +275,25 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
     for (const member of [0, 1, 2]) restart(member);
   },
   'a bit of a follower’s table has changed': async (leader, [follower]) => {
-    await intoTables(follower);
     await kill(follower);
+    recover(join(disks[follower]!, 'store'));
     const file = largest(join(disks[follower]!, 'store'), '.sst');
     flipBit(file, Math.floor(statSync(file).size / 2));
     restart(follower);
-    await endOf(follower, /damaged.*\.sst/);
+    await endOf(follower, /cannot open the store .* it is damaged.*\.sst.*join it again/);
     await moreAnswers(100);
     await replace(follower, [leader, 3 - leader - follower]);
   },
   'a bit of each of the leader’s tables changes while it leads': async (leader, others) => {
     await intoTables(leader);
+    // A watch that is behind would read the tables too, and be cancelled.
+    const newest = Math.max(...progress.watchedTo);
+    await until(() => progress.watchedTo[leader]! > newest);
     await letLead(leader);
-    for (const file of tables(join(disks[leader]!, 'store'))) flipBit(file, Math.floor(statSync(file).size / 2));
-    // Somebody has to read them.
-    const read = etcdctl([leader], ['endpoint', 'hashkv']).then(
-      (hash) => Promise.reject(new Error(`it should have refused: ${hash}`)),
-      () => undefined,
-    );
-    await endOf(leader, /checksum mismatch.*\.sst/);
-    await read;
+    // No cache holds the oldest revisions, and the hash reads them.
+    for (const file of tables(join(disks[leader]!, 'store'))) flipBit(file, inFirstBlock);
+    const told = /^the store has failed: it is damaged \(block checksum mismatch.*\.sst.*join it again\n$/;
+    await Promise.all([endOf(leader, told), hashUntilEnded(leader)]);
     await until(() => others.some((other) => other === progress.leader));
     await moreAnswers(100);
     await replace(leader, others);

@@ -14,9 +14,10 @@ import type { Store } from '../store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
+import { recoveryAdvice, StoreDamagedError } from './failure.ts';
 import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomToken, saveIdentity } from './identity.ts';
 import type { MembershipChanges } from './membership.ts';
-import { openStore } from './native.ts';
+import { type NativeStore, openStore } from './native.ts';
 import { RaftThread } from './raft-thread.ts';
 import type { PeerSetup } from './raft-thread-protocol.ts';
 
@@ -108,7 +109,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   const identity = establish(options);
   const directory = join(dataDir, 'db');
-  const native = openStore(directory, options.quotaBytes === undefined ? {} : { quotaBytes: options.quotaBytes });
+  const native = openOrAdvise(directory, options);
   native.setIdentity(identity.clusterId, BigInt(identity.memberId));
 
   let store: EmbeddedStore | undefined;
@@ -144,7 +145,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
         store?.leadershipChanged(led);
       },
       onFatal: (message) => {
-        const error = new Error(`the store cannot go on: ${message}`);
+        const error = new Error(`the store has failed: ${message}`);
         if (options.onFatal === undefined) throw error;
         options.onFatal(error);
       },
@@ -201,6 +202,15 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       native.close();
     },
   };
+}
+
+/** Opens the store. The error for a damaged one says how to recover. */
+function openOrAdvise(directory: string, { quotaBytes }: EmbeddedStoreOptions): NativeStore {
+  try {
+    return openStore(directory, quotaBytes === undefined ? {} : { quotaBytes });
+  } catch (error) {
+    throw error instanceof StoreDamagedError ? new StoreDamagedError(`${error.message}: ${recoveryAdvice}`) : error;
+  }
 }
 
 /** The store's thread passes all of this on to `connectPeers`. */

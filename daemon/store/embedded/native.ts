@@ -3,6 +3,7 @@ import type { DiskEntry } from '../../raft/disk-log.ts';
 import { decodeLog, packLog } from '../../raft/packed-log.ts';
 import { type KeyValue, type RangeRequest, type RangeResult, StoreError, type StoreErrorCode } from '../store.ts';
 import { storeError } from '../store-error-table.ts';
+import { StoreDamagedError } from './failure.ts';
 import {
   type AppliedCommand,
   decodeApplied,
@@ -205,6 +206,7 @@ async function guardAsync<T>(call: () => Promise<T>): Promise<T> {
 function asStoreError(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error) || typeof error.code !== 'string') return error;
   if (!storeAddon().errorCodes.includes(error.code as StoreErrorCode)) return error;
+  if ('isDamaged' in error) return new StoreDamagedError(error.message);
   return new StoreError(error.code as StoreErrorCode, error.message);
 }
 

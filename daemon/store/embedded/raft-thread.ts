@@ -9,6 +9,7 @@ import { startWorker } from '../../lib/worker-thread.ts';
 import type { MemberState } from '../../raft/driver.ts';
 import type { StoreError } from '../store.ts';
 import { storeError } from '../store-error-table.ts';
+import { describeFailure } from './failure.ts';
 import type { AppliedCommand, NativeStore, RequestKind } from './native.ts';
 import { encodeCommand } from './native.ts';
 import {
@@ -95,7 +96,7 @@ export class RaftThread {
     this.#stopped = new Promise((resolve) => this.#worker.once('exit', () => resolve()));
     this.#worker.on('error', (error) => {
       failed(error);
-      this.#fail(error.stack ?? error.message);
+      this.#fail(describeFailure(error));
     });
     this.#worker.on('exit', () => this.#rejectAll(this.#failed ?? storeError('unavailable')));
     this.#worker.on('message', (message: FromRaftThread) => {

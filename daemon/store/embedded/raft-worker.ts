@@ -13,6 +13,7 @@ import { askUntilAnswered, notLeading } from '../../raft/leader-question.ts';
 import type { PeerServer } from '../../raft/peer-transport.ts';
 import { storeCallStatus, storeError } from '../store-error-table.ts';
 import { CorruptionCheck } from './corruption-check.ts';
+import { describeFailure } from './failure.ts';
 import { LeaderDuties } from './leader-duties.ts';
 import { encodeCommand, openStore } from './native.ts';
 import { anyMine } from './native-packing.ts';
@@ -144,11 +145,7 @@ async function run(): Promise<void> {
       belonged ||= member;
     },
     describeChange,
-    onFatal: (error) => {
-      const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      logger.fatal({ err: error }, 'fatal store error');
-      tell({ type: 'fatal', message });
-    },
+    onFatal: (error) => tell({ type: 'fatal', message: describeFailure(error) }),
   });
   duties = new LeaderDuties({
     store,

@@ -13,6 +13,8 @@ export interface Progress {
   readonly leader: number | undefined;
   /** The members that answer a linearizable read right now. */
   readonly healthy: readonly number[];
+  /** The revision that the watch through each member has reached. */
+  readonly watchedTo: readonly number[];
 }
 
 /** After `stop`: everything that was seen. */
@@ -139,6 +141,7 @@ async function report(): Promise<void> {
     await tell({
       type: 'progress',
       answered,
+      watchedTo,
       leader: leader < 0 ? undefined : leader,
       healthy: healthy.flatMap((well, index) => (well ? [index] : [])),
     });

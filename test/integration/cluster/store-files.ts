@@ -1,5 +1,6 @@
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { openStore } from '../../../daemon/store/embedded/native.ts';
 
 export function flipBit(path: string, at: number): void {
   const file = openSync(path, 'r+');
@@ -19,3 +20,9 @@ function files(dataDir: string, extension: string): string[] {
 
 export const largest = (dataDir: string, extension: '.log' | '.sst'): string => files(dataDir, extension)[0]!;
 export const tables = (dataDir: string): string[] => files(dataDir, '.sst');
+
+/** An offset in the first data block of any table: its oldest records. */
+export const inFirstBlock = 10;
+
+/** Opens and closes the store of a killed member: its log goes into tables, and no table is left that a start would delete unread. */
+export const recover = (dataDir: string): void => openStore(join(dataDir, 'db')).close();

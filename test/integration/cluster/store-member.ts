@@ -24,5 +24,9 @@ await startEmbeddedStore({
   heartbeatInterval: 50,
   electionTimeout: 500,
   autoCompaction: 0,
+  onFatal(error) {
+    process.stderr.write(`${error.message}\n`);
+    process.exit(1);
+  },
   logger: createLogger('member', process.env['BALSA_LOG_LEVEL'] ?? 'fatal'),
 });

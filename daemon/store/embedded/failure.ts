@@ -1,0 +1,22 @@
+import { errorMessage } from '../../lib/errors.ts';
+import { StoreError } from '../store.ts';
+
+/** The store's files fail a checksum or do not hold what they should. Other failures of the disk are plain `corrupt` errors. */
+export class StoreDamagedError extends StoreError {
+  /** An error that crosses threads keeps its properties, but not its class. */
+  readonly isDamaged = true;
+
+  constructor(message: string) {
+    super('corrupt', message);
+  }
+}
+
+export const recoveryAdvice =
+  'if this is the only server, run balsactl snapshot restore --replace <file>; otherwise remove this server and join it again';
+
+/** Returns why a running store has stopped: one line for damage and disk errors, the stack for a bug. */
+export function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) return errorMessage(error);
+  if ('isDamaged' in error) return `it is damaged (${error.message}): ${recoveryAdvice}`;
+  return 'code' in error && error.code === 'corrupt' ? error.message : (error.stack ?? error.message);
+}
