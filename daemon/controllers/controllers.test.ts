@@ -212,6 +212,8 @@ t.test('a deployment behind a service comes up, is updated across a restart, and
 
 t.test('a namespace with some of everything in it goes, and leaves nothing behind', async (t) => {
   await admin.create(namespaces, { metadata: { name: 'full' }, spec: {} });
+  // Pods are forbidden until it is there.
+  await eventually('service account', () => admin.get(serviceaccounts, { namespace: 'full', name: 'default' }));
   const metadata = { name: 'web', namespace: 'full' };
   const selector = { matchLabels: labels };
   await admin.create(statefulsets, {
@@ -235,7 +237,10 @@ t.test('a namespace with some of everything in it goes, and leaves nothing behin
     async () => (await admin.get(statefulsets, metadata)).status?.availableReplicas === 2,
   );
   await eventually('daemon pod', async () => (await admin.get(daemonsets, metadata)).status?.numberAvailable === 1);
-  await eventually('job', async () => (await admin.get(jobs, metadata)).status?.succeeded === 2);
+  await eventually('job', async () => {
+    const { status } = await admin.get(jobs, metadata);
+    return status?.succeeded === 2 && status.completionTime !== undefined;
+  });
   t.match(
     (await admin.get(jobs, metadata)).status?.conditions?.map(({ type }) => type),
     ['SuccessCriteriaMet', 'Complete'],

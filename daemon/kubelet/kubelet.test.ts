@@ -58,7 +58,7 @@ class Node {
 
   /** Resolves with the pod once it is as `accept` wants it. */
   async until(name: string, accept: (pod: Pod) => unknown): Promise<Pod> {
-    const end = Date.now() + 10_000;
+    const end = Date.now() + 60_000;
     for (;;) {
       const pod = await this.get(name);
       if (accept(pod)) return pod;

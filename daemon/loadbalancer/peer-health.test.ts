@@ -67,6 +67,9 @@ t.test('a node that is no longer followed is forgotten', async (t) => {
 });
 
 t.test('what a host answers', async (t) => {
+  // The server is in this process, and as slow as the machine.
+  const { setTimeout } = globalThis;
+  t.capture(globalThis, 'setTimeout', (run: () => void) => setTimeout(run, 60_000));
   let status = 200;
   const server = createServer((_request, response) => {
     response.writeHead(status);

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
@@ -165,8 +166,9 @@ await t.test('an image that does not exist, a container that crashes', async (t)
     ]),
     '3',
   );
-  t.match(
-    await node.kubectl(['describe', 'pod', 'crashing']),
+  await eventuallyMatches(
+    t,
+    () => node.kubectl(['describe', 'pod', 'crashing']),
     /Warning +BackOff .*Back-off restarting failed container/,
   );
   await node.kubectl(['delete', 'pod', 'missing', 'crashing', '--grace-period=0', '--force']);
@@ -206,5 +208,5 @@ await t.test('a data directory that cannot be used is one clear line at start', 
     () => '',
     (error: Error) => error.message,
   );
-  t.match(corrupt, /balsad: .*(corrupt|damaged)/i);
+  t.match(corrupt, /balsad: .*it is damaged.*snapshot restore/);
 });

@@ -4,6 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
 /** The daily work with balsactl alone, against a real node: no kubectl in sight. */
@@ -42,6 +43,8 @@ await t.test('another version, its history, and back', async (t) => {
   t.match(await balsactl('rollout', 'history', 'deployment/web'), /^REVISION +CHANGE-CAUSE\n1 +<none>\n2 +<none>$/m);
   t.equal(await balsactl('rollout', 'undo', 'deployment/web'), 'deployment.apps/web rolled back\n');
   t.match(await balsactl('get', 'deploy', 'web', '-o', 'yaml'), 'image: balsa.local/demo:v1');
+  // The controller gives the revision its new number.
+  await balsactl('rollout', 'status', 'deployment/web');
   t.match(
     await balsactl('rollout', 'undo', 'deployment/web', '--to-revision', '3'),
     /skipped rollback \(current template already matches revision 3\)/,
@@ -71,7 +74,10 @@ await t.test('events and describe', async (t) => {
 });
 
 await t.test('into containers, and out of them', async (t) => {
-  const pod = (await balsactl('get', 'pods', '-l', 'app=web', '-o', 'jsonpath={.items[0].metadata.name}')).trim();
+  const pod = await eventually('the old pods are gone', async () => {
+    const { items } = JSON.parse(await balsactl('get', 'pods', '-l', 'app=web', '-o', 'json'));
+    return items.every(({ metadata }) => metadata.deletionTimestamp === undefined) && items[0].metadata.name;
+  });
   const ended = await node.balsactl('exec', pod, '--', 'sh', '-c', 'echo out; echo err >&2; exit 7');
   t.same(ended, { code: 7, stdout: 'out\n', stderr: 'err\n' });
   const [program, args] = node.namespace.enter([process.execPath, balsactlProgram, `--kubeconfig=${node.kubeconfig}`]);
@@ -110,8 +116,12 @@ await t.test('what is there, and what it means', async (t) => {
   t.match(refused.stderr, "'tier' already has a value (front), and --overwrite is false");
   t.equal(await balsactl('get', 'deploy/web', '-o', 'jsonpath={.metadata.labels.tier}'), 'front');
   t.match(await balsactl('explain', 'deployment.spec.replicas'), /^FIELD: replicas <integer>$/m);
-  t.match(await balsactl('top', 'nodes'), new RegExp(`^${node.name} +\\d+m +\\d+% +\\d+Mi +\\d+%$`, 'm'));
-  t.match(await balsactl('top', 'pods'), /^web-\S+ +\d+m +\d+Mi$/m);
+  await eventuallyMatches(
+    t,
+    () => balsactl('top', 'nodes'),
+    new RegExp(`^${node.name} +\\d+m +\\d+% +\\d+Mi +\\d+%$`, 'm'),
+  );
+  await eventuallyMatches(t, () => balsactl('top', 'pods'), /^web-\S+ +\d+m +\d+Mi$/m);
   t.match(await balsactl('cert', 'list'), /^apiserver +certificate +OU=\S+, CN=kube-apiserver +CN=kubernetes +\d+d$/m);
   t.match(await balsactl('daemon', 'logs', '--tail', '2000'), `node is Ready node="${node.name}"`);
   t.match(await balsactl('compact'), /^compacted revision \d+$/m);

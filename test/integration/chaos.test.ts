@@ -21,9 +21,14 @@ await t.test('kubectl that knows one address goes on when the server that led is
   };
   t.match(await kubectl('config', 'view', '--minify'), `server: https://${cluster.apiAddress}:6443`);
   const leader = leaderOf(cluster.nodes);
-  await kubectl('create', 'configmap', 'before');
+  // A create that times out may have been done.
+  const create = (name: string) =>
+    kubectl('create', 'configmap', name).catch(
+      (error: Error) => error.message.includes('already exists') || Promise.reject(error),
+    );
+  await eventually('the address answers', () => create('before'));
   leader.namespace.connect(false);
-  await eventually('another answers there', () => kubectl('create', 'configmap', 'without'));
+  await eventually('another answers there', () => create('without'));
   leader.namespace.connect(true);
   const own = `--server=https://${leader.namespace.address}:6443`;
   await eventually('it is back', () => leader.kubectl(['get', 'configmap', 'without', own]));

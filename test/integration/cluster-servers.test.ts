@@ -3,6 +3,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { writePair } from '../../daemon/cluster/pki/pki.ts';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNodes, eventually, kubectls, requireRoot, type TestNode } from './cluster/test-node.ts';
 
@@ -86,7 +87,11 @@ await t.test('an agent joins at any of them', async (t) => {
 await t.test('the lead is handed over', async (t) => {
   const moved = await first.balsactl('leader', 'transfer', second.name);
   t.equal(moved.code, 0, moved.stderr);
-  t.match((await third.balsactl('member', 'list')).stdout, new RegExp(`^${second.name} +\\w+ +leader`, 'm'));
+  await eventuallyMatches(
+    t,
+    async () => (await third.balsactl('member', 'list')).stdout,
+    new RegExp(`^${second.name} +\\w+ +leader`, 'm'),
+  );
   await third.kubectl(['apply', '-f', '-'], { input: deployment('handed-over', third) });
   await third.kubectl(['rollout', 'status', 'deployment/handed-over', '--timeout=60s']);
 });

@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { bracketHost } from '../../daemon/lib/host-port.ts';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { announcingNode } from '../../daemon/loadbalancer/announcing-node.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from './cluster/test-node.ts';
 
@@ -235,8 +236,8 @@ await t.test('a file on the agent is a pod there, which the API can show but not
   });
   writeFileSync(join(manifests, 'fixed.json'), text);
   await eventually('its log', async () => (await server.kubectl(['logs', pod])) === 'from a file\n');
-  const [mirror, ran] = [await uid(), await eventually('its container', container)];
-  t.match(await server.kubectl(['describe', 'pod', pod]), /Controlled By: +Node\/[\s\S]+ Started +/);
+  const [mirror, ran] = [await uid(), await eventually('its container', async () => (await container()) || undefined)];
+  await eventuallyMatches(t, () => server.kubectl(['describe', 'pod', pod]), /Controlled By: +Node\/[\s\S]+ Started +/);
   await server.kubectl(['delete', 'pod', pod]);
   await eventually('another mirror', async () => (await uid()) !== mirror);
   await eventually('of the same container', async () => (await container()) === ran);

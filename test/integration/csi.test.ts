@@ -74,7 +74,7 @@ t.test('a volume is made, attached, staged and published', async (t) => {
     );
   });
   await apply(provisioned(uid));
-  await eventually('the attacher is asked', () => get('volumeattachment', '{..metadata.name}'));
+  await eventually('the attacher is asked', async () => (await get('volumeattachment', '{..metadata.name}')) !== '');
   t.equal(await get('pod first', '{.status.phase}'), 'Pending', 'the pod waits for its volume');
   await attach(agent);
   await server.kubectl(['wait', 'pod/first', '--for=condition=Ready', '--timeout=60s']);
@@ -129,7 +129,7 @@ t.test('a volume goes to another node when its own has died', async (t) => {
   await apply(consumer('second', server.name));
   const refusals = (): Promise<string> =>
     get('events --field-selector=reason=FailedAttachVolume', '{.items[*].message}');
-  await eventually('the pod is told what keeps it', refusals);
+  await eventually('the pod is told what keeps it', async () => (await refusals()) !== '');
   t.match(await refusals(), /^Multi-Attach error for volume "pvc-.*" Volume is already used by pod\(s\) first$/);
 
   await server.kubectl(['delete', 'pod', 'first', '--force']);

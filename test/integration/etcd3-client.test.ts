@@ -122,7 +122,8 @@ const scenarios: Record<string, (client: Etcd3) => Promise<unknown>> = {
     await client.delete().key('p/1');
     await client.put('p/2').value('b');
     const seen: string[] = [];
-    const watcher = await client.watch().prefix('p/').only('put').startRevision(header.revision).create();
+    // Not `create`: the events may come with the answer that it waits for.
+    const watcher = client.watch().prefix('p/').only('put').startRevision(header.revision).watcher();
     await new Promise<void>((resolve) => {
       watcher.on('put', (kv) => {
         seen.push(kv.value.toString());

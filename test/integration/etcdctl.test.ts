@@ -368,6 +368,7 @@ async function printed(side: Side, command: string, input: string, last: string)
     env: environmentOf(side),
     stdio: ['pipe', 'pipe', 'ignore'],
   });
+  const closed = new Promise((resolve) => child.once('close', resolve));
   child.stdin.write(input);
   let said = '';
   for await (const chunk of child.stdout) {
@@ -375,6 +376,8 @@ async function printed(side: Side, command: string, input: string, last: string)
     if (said.includes(last)) break;
   }
   child.kill('SIGINT');
+  // A lock or an election deletes its key as it ends.
+  await closed;
   return withoutNames(said.slice(0, said.indexOf(last) + last.length), side);
 }
 
@@ -408,14 +411,15 @@ t.test('a mirror, each of the other', async (t) => {
     const args = ['make-mirror', '--prefix=from/', '--dest-prefix=to/', other];
     return spawn('etcdctl', args, { env: environmentOf(side), stdio: 'ignore' });
   });
+  const mirrored = async (keys: string) => {
+    for (const side of sides)
+      await eventually('the mirror', async () => (await run(side, 'get to/ --prefix', '')).stdout === keys);
+  };
+  // A mirror that started after the deletion would write less, and the revisions of the sides would differ from here on.
+  await mirrored('to/1\na\n');
   await everywhere('put from/2 b');
   await everywhere('del from/1');
-  for (const side of sides) {
-    await eventually('the mirror', async () => {
-      const { stdout } = await run(side, 'get to/ --prefix', '');
-      return stdout === 'to/2\nb\n';
-    });
-  }
+  await mirrored('to/2\nb\n');
   for (const mirror of mirrors) mirror.kill();
   t.pass('holds what the original does');
 });

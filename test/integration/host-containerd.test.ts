@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { lacksCapSysResource, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
-import { createTestNode, requireRoot } from './cluster/test-node.ts';
+import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
 /** A containerd that the host has already, with Debian's configuration and the file that the package ships for it. */
 requireRoot();
@@ -52,6 +52,7 @@ await t.test('pods run in the containerd of the host', async (t) => {
     await once(containerd, 'exit');
   });
   await node.start(120_000, [`--container-runtime-endpoint=unix://${socket}`]);
+  await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
   await node.kubectl(['run', 'one', '--image=balsa.local/demo']);
   await node.kubectl(['wait', '--for=condition=Ready', 'pod/one', '--timeout=90s']);
   t.match(await node.kubectl(['exec', 'one', '--', 'id', '-u']), /^0$/m);

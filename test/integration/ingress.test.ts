@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { isRunning } from '../../daemon/lib/processes.ts';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
@@ -73,6 +74,9 @@ const get = (host: string, path: string): Promise<string> =>
   curl('-H', `Host: ${host}`, `http://${namespace.address}${path}`);
 const haproxyPid = (): string => readFileSync(join(node.runDir, 'ingress/haproxy.pid'), 'utf8').trim();
 
+/** HAProxy empties the file and writes it, and may serve before that. */
+const anotherHaproxy = (before: string) => eventually('another HAProxy', () => !['', before].includes(haproxyPid()));
+
 await t.test('nothing runs until there is an Ingress', async (t) => {
   await node.start();
   await eventually('the class', async () =>
@@ -102,9 +106,9 @@ await t.test('the default class was filled in, the status has the address, and e
     (await node.kubectl(['get', 'ingress', 'shop'])).includes(`${namespace.address} `),
   );
   t.match(await node.kubectl(['get', 'ingress', 'shop']), /shop +balsa +/);
-  const described = await node.kubectl(['describe', 'ingress', 'shop']);
-  t.match(described, /Warning +ServiceNotFound .*service default\/nobody does not exist/);
-  t.match(described, /Warning +InvalidTLSSecret .*default\/shop/);
+  const described = () => node.kubectl(['describe', 'ingress', 'shop']);
+  await eventuallyMatches(t, described, /Warning +ServiceNotFound .*service default\/nobody does not exist/);
+  await eventuallyMatches(t, described, /Warning +InvalidTLSSecret .*default\/shop/);
 });
 
 await t.test('TLS with the certificate of the secret', async (t) => {
@@ -166,7 +170,7 @@ await t.test('no request is lost when the rules change', async (t) => {
   await eventually('the new rule', async () => /two-/.test(await get('shop.example', '/second')));
   going = false;
   await load;
-  t.not(haproxyPid(), before);
+  await anotherHaproxy(before);
   t.same([...codes.keys()], ['200']);
 });
 
@@ -174,7 +178,7 @@ await t.test('a killed HAProxy is started again', async (t) => {
   const before = haproxyPid();
   process.kill(Number(before), 'SIGKILL');
   await eventually('an answer', async () => /one-[\s\S]*200$/.test(await get('shop.example', '/')));
-  t.not(haproxyPid(), before);
+  t.ok(await anotherHaproxy(before));
 });
 
 await t.test('a killed daemon leaves HAProxy serving, and the next one takes over from it', async (t) => {
@@ -182,7 +186,7 @@ await t.test('a killed daemon leaves HAProxy serving, and the next one takes ove
   await node.kill();
   t.match(await get('shop.example', '/'), /one-[\s\S]*200$/);
   await node.start();
-  await eventually('another process', async () => haproxyPid() !== before);
+  await anotherHaproxy(before);
   t.match(await get('shop.example', '/'), /one-[\s\S]*200$/);
   await eventually('the old one gone', async () => !existsSync(`/proc/${before}`));
 });
@@ -216,7 +220,11 @@ await t.test('LoadBalancer Services get addresses of the pool, and the node answ
     );
     await eventually('an answer', async () => /one-[\s\S]*200$/.test(await curl(`http://${address}/`)));
   }
-  t.match(await node.kubectl(['describe', 'service', 'any']), /Normal +EnsuredLoadBalancer .*Ensured load balancer/);
+  await eventuallyMatches(
+    t,
+    () => node.kubectl(['describe', 'service', 'any']),
+    /Normal +EnsuredLoadBalancer .*Ensured load balancer/,
+  );
 });
 
 await t.test('the pool is finite, and what is given back is given away', async (t) => {

@@ -92,7 +92,8 @@ const everywhere: readonly Step[] = [
   ['apply --server-side -f two.yaml', /conflict with "kubectl-edit" using apps\/v1: \.spec\.replicas/, 1],
   ['apply --server-side --force-conflicts -f two.yaml', /^deployment.apps\/applied serverside-applied\n/],
   ['patch deployment web -p \'{"spec":{"replicas":1}}\'', 'deployment.apps/web patched\n'],
-  ['patch deployment web --type=merge -p \'{"spec":{"replicas":1}}\'', 'deployment.apps/web patched (no change)\n'],
+  // kubectl compares what it read with what it gets back: nobody else may be writing the object.
+  ['patch configmap named --type=merge -p \'{"data":{"a":"b"}}\'', 'configmap/named patched (no change)\n'],
   [
     'patch deployment web --type=json -p \'[{"op":"replace","path":"/spec/replicas","value":2}]\'',
     'deployment.apps/web patched\n',

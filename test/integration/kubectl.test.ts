@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { createTestNode, eventually, kubectls, requireRoot } from './cluster/test-node.ts';
 
 /** The commands people use every day, with every kubectl there is: the current one, and Debian's, which is years old. */
@@ -51,14 +52,18 @@ for (const { name, program } of kubectls) {
     t.match(await kubectl(['rollout', 'status', 'deployment/web', '--timeout=90s']), 'successfully rolled out');
     t.match(await kubectl(['get', 'pods', '-o', 'wide']), /(web-\S+ +1\/1 +Running +0 +\S+ +10\.244\.\S+ .*\n){3}/);
     t.match(await kubectl(['describe', 'deployment', 'web']), /NewReplicaSet: +web-\S+ \(3\/3 replicas created\)/);
-    t.match(await kubectl(['describe', 'service', 'web']), /Endpoints: +10\.244\.\d+\.\d+:8080,/);
+    await eventuallyMatches(t, () => kubectl(['describe', 'service', 'web']), /Endpoints: +10\.244\.\d+\.\d+:8080,/);
     t.match(
       await kubectl(['describe', 'node', node.name]),
       /Ready +True .*KubeletReady +kubelet is posting ready status/,
     );
     t.match(await kubectl(['get', 'deployment', 'web', '-o', 'yaml']), /^apiVersion: apps\/v1\nkind: Deployment\n/m);
     t.match(await kubectl(['explain', 'deployment.spec.replicas']), /replicas\s+<integer>|FIELD: replicas <integer>/);
-    t.match(await kubectl(['top', 'node']), /^NAME +CPU\(cores\) +CPU.* +MEMORY\(bytes\) +MEMORY.*\n\S+ +\d+m /);
+    await eventuallyMatches(
+      t,
+      () => kubectl(['top', 'node']),
+      /^NAME +CPU\(cores\) +CPU.* +MEMORY\(bytes\) +MEMORY.*\n\S+ +\d+m /,
+    );
     const [pod = ''] = (await kubectl(['get', 'pods', '-o', 'name'])).split('\n');
     for (const target of [pod.replace('pod/', 'pods/'), 'services/web']) {
       t.match(await kubectl(['get', '--raw', `/api/v1/namespaces/default/${target}/proxy/`]), /hello/i, target);

@@ -117,7 +117,7 @@ async function survives(damages: readonly string[]): Promise<void> {
 
 await t.test('with FORWARD DROP from the start, traffic flows and NetworkPolicy holds', async (t) => {
   await allPathsWork();
-  await node.namespace.exec(curl(`http://${isolatedIp}:8080`));
+  await node.namespace.exec([...curl(`http://${isolatedIp}:8080`), '-m', '30']);
   await policyHolds();
   t.match(await doctor(), /^OK +firewall +iptables-nft denies by default in FORWARD; pods are accepted$/m);
 });
@@ -157,7 +157,9 @@ await survives([
 ]);
 
 await t.test("the administrator's rule about one address holds for pods", async (t) => {
-  await sh(`iptables-nft -F FORWARD; iptables-nft -A FORWARD -d ${outside.address} -j DROP`);
+  // In one transaction: balsad would put its own rule back between two commands, and so before this one.
+  const input = `*filter\n-F FORWARD\n-A FORWARD -d ${outside.address} -j DROP\nCOMMIT\n`;
+  await node.namespace.exec(['iptables-nft-restore', '--noflush'], { input });
   await eventually('pods reach the LAN', () => inClient('ping', '-c1', '-W1', '10.100.5.5'), restoreTimeoutMs);
   await t.rejects(paths['pod to LAN']());
   await sh('iptables-nft -D FORWARD 1');

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
 import { Switch } from './cluster/namespace.ts';
 import { requireRoot, TestNode } from './cluster/test-node.ts';
@@ -170,8 +171,8 @@ await t.test('the unpacked balsad becomes Ready, says so to systemd, and answers
   const status = await node.balsactl('status');
   t.equal(status.code, 0, status.stdout + status.stderr);
   t.match(status.stdout, new RegExp(`^${node.name} +Ready `, 'm'));
+  await eventuallyMatches(t, () => notified, /WATCHDOG=1/);
   t.equal(await node.stop(), 0);
+  await eventuallyMatches(t, () => notified, /STOPPING=1/);
   t.match(notified, `READY=1\nSTATUS=node ${node.name} is Ready`);
-  t.match(notified, 'WATCHDOG=1');
-  t.match(notified, 'STOPPING=1');
 });

@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -27,6 +25,7 @@ import {
   AuthRoleGetResponse,
   AuthRoleGrantPermissionRequest,
 } from '../../proto/generated/etcd/messages.ts';
+import { freePorts } from './cluster/free-ports.ts';
 
 // Members of one cluster over gRPC on loopback: each with its own thread, disk and listener.
 
@@ -38,14 +37,6 @@ t.setTimeout(600_000);
  */
 const patient = { heartbeatInterval: 100, electionTimeout: 2_000 } as const;
 const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) } as const;
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  for (const server of servers) server.close();
-  return ports;
-}
 
 interface TestMember {
   readonly name: string;
@@ -111,7 +102,7 @@ class TestCluster {
       peerUrls,
     }));
     const join = { memberId: Number(added.id), clusterId: leader.clusterId, members };
-    const member = { name, options: this.#options(name, port!, { join }), running: undefined };
+    const member = { name, options: this.#options(name, port!, { ...patient, join }), running: undefined };
     this.members.push(member);
     await this.startMember(member);
     return member;
@@ -260,7 +251,7 @@ async function falsify(dataDir: string): Promise<void> {
 }
 
 t.test('a member that holds other data than the rest is found, and then nothing is written', async (t) => {
-  const cluster = await TestCluster.start(3, { corruptionCheck: 1 });
+  const cluster = await TestCluster.start(3, { ...patient, corruptionCheck: 1 });
   t.teardown(() => cluster.stop());
   const value = Buffer.from('right');
   const key = Buffer.from('k');
@@ -280,7 +271,7 @@ t.test('a member that holds other data than the rest is found, and then nothing 
 });
 
 t.test('members come and go', async (t) => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await TestCluster.start(1, patient);
   t.teardown(() => cluster.stop());
   const first = await cluster.leader();
   const value = Buffer.alloc(1000, 'x');

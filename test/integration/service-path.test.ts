@@ -93,7 +93,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const { status, body } = await get('http://127.0.0.1:10256/healthz');
     t.equal(status, 200);
     t.match(JSON.parse(body), { lastUpdated: String, currentTime: String, nodeEligible: true });
-    const check = await get('http://127.0.0.1:31999/');
+    const check = await lastAnswer(
+      () => get('http://127.0.0.1:31999/'),
+      (answer) => JSON.parse(answer.body).localEndpoints === 1,
+    );
     t.equal(check.status, 200);
     t.same(JSON.parse(check.body), {
       service: { namespace: 'default', name: 'web' },

@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { eventuallyMatches } from '../../daemon/lib/testing/eventually.ts';
 import { builtPrograms, createTestNode, eventually, requireRoot } from './cluster/test-node.ts';
 
 /** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
@@ -52,12 +53,13 @@ await t.test('a StatefulSet whose pods have volumes of their own', async (t) => 
   t.match(directory, /\/pvc-[0-9a-f-]+_default_data-db-[01]$/);
 
   await node.kubectl(['delete', 'statefulset', 'db', '--wait=true']);
-  await node.kubectl(['wait', '--for=delete', 'pod', '-l', 'app=db', '--timeout=60s']);
+  await eventually('the pods are gone', async () => (await node.kubectl(['get', 'pods', '-o', 'name'])) === '');
   t.ok(existsSync(directory), 'data outlives the pods');
   await node.kubectl(['delete', 'pvc', '--all', '--timeout=60s']);
   await eventually('the volumes are gone', async () => (await node.kubectl(['get', 'pv', '-o', 'name'])) === '');
   await eventually('the directories are gone', async () => !existsSync(directory), 90_000);
-  t.same(readdirSync(join(node.dataDir, 'kubelet/local-path-volumes')), [], 'nothing is remembered of them');
+  const records = join(node.dataDir, 'kubelet/local-path-volumes');
+  await eventually('nothing is remembered of them', () => readdirSync(records).length === 0);
 });
 
 const writer = (name: string, volumeMounts: object[] = [{ name: 'data', mountPath: '/data' }]): string =>
@@ -104,7 +106,7 @@ await t.test('a retained volume outlives its object, until balsactl removes it',
   await node.kubectl(['delete', 'pod/retained', 'pvc/retained', `pv/${volume}`]);
   await eventually('it is listed', async () => (await node.balsactl('volume', 'list')).stdout.includes('Orphaned'));
   t.equal(readFileSync(join(directory, 'file'), 'utf8'), 'precious\n');
-  t.match(readFileSync(node.log, 'utf8'), 'has no PersistentVolume and is kept');
+  await eventuallyMatches(t, () => readFileSync(node.log, 'utf8'), /has no PersistentVolume and is kept/);
   t.equal((await node.balsactl('volume', 'remove', 'pvc-other')).code, 3);
   t.match(await node.balsactl('volume', 'remove', volume), { code: 0, stdout: /removed/ });
   t.notOk(existsSync(directory));

@@ -10,6 +10,19 @@ const { store } = await startEmbeddedStore({
   autoCompaction: 0,
   logger: createLogger('crash-writer', 'error'),
 });
+
+/** Writes synchronously, so that nothing said is lost with the process. The pipe does not block, and is full when the reader is slow. */
+function say(line: string): void {
+  for (;;) {
+    try {
+      writeSync(1, line);
+      return;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+    }
+  }
+}
+
 let next = 0;
 const { id: lease } = await store.leaseGrant(3600, BigInt(round!) + 1n);
 await Promise.all(
@@ -17,8 +30,7 @@ await Promise.all(
     for (;;) {
       const name = `${round}/${next++}`;
       const { revision } = await store.put({ key: Buffer.from(name), value: Buffer.from(name.repeat(50)), lease });
-      // Synchronously, so that nothing said is lost with the process.
-      writeSync(1, `${name} ${revision}\n`);
+      say(`${name} ${revision}\n`);
     }
   }),
 );

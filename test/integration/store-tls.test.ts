@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
@@ -11,6 +10,7 @@ import { createLogger } from '../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../daemon/store/embedded/embedded.ts';
 import { ExternalStore } from '../../daemon/store/external/external.ts';
 import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
+import { freePorts } from './cluster/free-ports.ts';
 
 // Both listeners with mutual TLS: members find each other, clients need a certificate of the store's own authority.
 
@@ -25,11 +25,7 @@ const pair = await issue(authority, { commonName: 'member', names, usages, days:
 const foreign = await issue(stranger, { commonName: 'nobody', names, usages, days: 1 }, now);
 const tls = { cert: pair.cert, key: pair.key, ca: authority.cert };
 
-const servers = Array.from({ length: 4 }, () => createServer().listen(0, '127.0.0.1'));
-await Promise.all(servers.map((server) => once(server, 'listening')));
-const ports = servers.map((server) => (server.address() as { port: number }).port);
-for (const server of servers) server.close();
-
+const ports = await freePorts(4);
 const initialMembers = [0, 1].map((index) => ({ name: `m${index}`, peerUrls: [`https://127.0.0.1:${ports[index]}`] }));
 const members = await Promise.all(
   [0, 1].map((index) =>
@@ -41,8 +37,7 @@ const members = await Promise.all(
       peerListen: { host: '127.0.0.1', port: ports[index]!, tls },
       peerUrls: [`https://127.0.0.1:${ports[index]}`],
       clientListen: { host: '127.0.0.1', port: ports[index + 2]!, tls },
-      heartbeatInterval: 20,
-      electionTimeout: 200,
+
       logger,
     }),
   ),
@@ -63,14 +58,13 @@ t.test('etcdctl gets in with a certificate, and only with one', async (t) => {
     writeFileSync(join(directory, name), text);
   }
   const file = (name: string) => join(directory, name);
+  const patient = ['--dial-timeout=60s', '--command-timeout=60s'];
+  // One that is not let in tries until its time is up.
+  const hasty = ['--dial-timeout=2s', '--command-timeout=2s'];
   const etcdctl = (...args: string[]) =>
-    promisify(execFile)(
-      'etcdctl',
-      [`--endpoints=${endpoint}`, `--cacert=${file('ca')}`, '--dial-timeout=2s', ...args],
-      {
-        env: { ...process.env, ETCDCTL_API: '3' },
-      },
-    );
+    promisify(execFile)('etcdctl', [`--endpoints=${endpoint}`, `--cacert=${file('ca')}`, ...patient, ...args], {
+      env: { ...process.env, ETCDCTL_API: '3' },
+    });
   const { stdout } = await etcdctl(`--cert=${file('cert')}`, `--key=${file('key')}`, 'get', 'a', '--print-value-only');
   t.equal(stdout.trim(), '1');
   // Members make themselves known soon after they start; then clients find all of them through one.
@@ -81,8 +75,11 @@ t.test('etcdctl gets in with a certificate, and only with one', async (t) => {
       .split('\n')
       .filter((line) => line.startsWith('https://')).length;
   }
-  await t.rejects(etcdctl('get', 'a'), 'no certificate');
-  await t.rejects(etcdctl(`--cert=${file('foreignCert')}`, `--key=${file('foreignKey')}`, 'get', 'a'), 'a stranger’s');
+  await t.rejects(etcdctl(...hasty, 'get', 'a'), 'no certificate');
+  await t.rejects(
+    etcdctl(...hasty, `--cert=${file('foreignCert')}`, `--key=${file('foreignKey')}`, 'get', 'a'),
+    'a stranger’s',
+  );
 });
 
 t.test('the external store reaches it', async (t) => {

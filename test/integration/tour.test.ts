@@ -112,6 +112,7 @@ await t.test('balsactl speaks the control API', async (t) => {
   t.equal(status.code, 0, status.stderr);
   t.match(status.stdout, new RegExp(`${node.name} +Ready`));
   t.match((await node.balsactl('get', 'deploy')).stdout, /^NAME +READY +UP-TO-DATE +AVAILABLE +AGE\nweb +2\/2/);
+  await eventually('the old pods are gone', async () => (await podNames()).length === 2);
   const [pod = ''] = await podNames();
   t.equal((await node.balsactl('logs', pod, '--tail', '1')).code, 0);
   const missing = await node.balsactl('get', 'pods', 'nobody');

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { encode } from 'dns-packet';
 import t from 'tap';
+import { seed, seededTest } from './seed.ts';
 
 /** The DNS responder under the address and undefined-behaviour sanitizers, and its fuzzer. */
 
@@ -29,7 +30,11 @@ t.test('queries, responses and zone files, fuzzed', async (t) => {
   mkdirSync(join(cwd, 'corpus'));
   writeFileSync(join(cwd, 'corpus/query'), encode({ questions, additionals: [{ type: 'OPT', name: '.' }] }));
   writeFileSync(join(cwd, 'corpus/response'), encode({ type: 'response', questions, answers }));
-  const { stderr } = await run(join(built, 'message_fuzz'), ['-runs=200000', '-max_len=1024', 'corpus'], { cwd });
+  const { stderr } = await run(
+    join(built, 'message_fuzz'),
+    [`-seed=${seed}`, '-runs=200000', '-max_len=1024', 'corpus'],
+    { cwd },
+  );
   t.match(stderr, /^Done 200000 runs/m);
 });
 
@@ -37,7 +42,7 @@ t.test('the tests of the responder, with this build of it', async (t) => {
   const env = { ...process.env, BALSA_TEST_DNS_PROGRAM: join(built, 'balsa-dns'), TAP_TIMEOUT: '1200' };
   for (const name of ['records', 'responder']) {
     const file = join(root, 'daemon/dns', `${name}.test.ts`);
-    const { stdout } = await run(process.execPath, ['--import=tsx', file], { cwd: root, env });
+    const { stdout } = await run(process.execPath, seededTest(file), { cwd: root, env });
     t.notMatch(stdout, /^ *not ok/m, name);
   }
 });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { seed } from './seed.ts';
 
 /** The netlink addon's C++ tests, and the pod network and the proxy with the addon in an ASan build. */
 
@@ -13,7 +14,7 @@ t.setTimeout(3_600_000);
 
 t.test('native netlink tests under address and undefined-behaviour sanitizers', async (t) => {
   await run('make', ['-s', '-f', 'native/netlink/tests.mk', 'VARIANT=asan'], { cwd: root });
-  const { stdout } = await run(join(root, 'native/build/tests/asan/netlink_test'), [], { cwd: root });
+  const { stdout } = await run(join(root, 'native/build/tests/asan/netlink_test'), [String(seed)], { cwd: root });
   t.match(stdout, /\nok\n$/, stdout);
 });
 

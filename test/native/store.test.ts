@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { seed, seededTest } from './seed.ts';
 
 /** The store's C++ tests under each sanitizer, its fuzzers for a bounded while, and the addon's own tests in an ASan build. */
 
@@ -50,7 +51,12 @@ t.test('fuzzers of every decoder, each for a bounded number of inputs', async (t
   const fuzzers = readdirSync(directory).filter((name) => name.endsWith('_fuzz'));
   test.ok(fuzzers.length >= 4);
   for (const fuzzer of fuzzers) {
-    await passes(join(directory, fuzzer), ['-runs=200000', '-max_len=4096', `-artifact_prefix=${findings}/`], {}, test);
+    await passes(
+      join(directory, fuzzer),
+      [`-seed=${seed}`, '-runs=200000', '-max_len=4096', `-artifact_prefix=${findings}/`],
+      {},
+      test,
+    );
   }
 });
 
@@ -61,7 +67,8 @@ t.test('the addon in Node under the address sanitizer', async (test) => {
     LD_PRELOAD: stdout.trim(),
     // Node itself is not built for leak checking.
     ASAN_OPTIONS: 'detect_leaks=0',
+    TAP_TIMEOUT: '1200',
     BALSA_NATIVE_DIR: join(root, 'native/build/asan/Release'),
   };
-  await passes(process.execPath, ['--import=tsx', 'daemon/store/embedded/native.test.ts'], env, test);
+  await passes(process.execPath, seededTest('daemon/store/embedded/native.test.ts'), env, test);
 });

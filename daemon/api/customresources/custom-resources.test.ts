@@ -485,13 +485,11 @@ t.test('custom resources', async (t) => {
     const late = await http.post(widgets, widget('late', { size: 3 }));
     t.equal(late.code, 403);
     t.match(late.body.message, /create not allowed while custom resource definition is terminating$/);
-    const gone = (async () => {
-      for await (const { type } of http.watch(`${crds}?watch=true&fieldSelector=metadata.name=widgets.example.com`)) {
-        if (type === 'DELETED') return;
-      }
-    })();
+    const events = http.watch(`${crds}?watch=true&fieldSelector=metadata.name=widgets.example.com`);
+    // The watch is open before the CRD can go.
+    await events.next();
     await http.patch(`${widgets}/one`, 'merge-patch+json', { metadata: { finalizers: null } });
-    await gone;
+    for await (const { type } of events) if (type === 'DELETED') break;
     const left = await server.store.range({
       key: Buffer.from('/registry/example.com/widgets/'),
       rangeEnd: Buffer.from('/registry/example.com/widgets0'),

@@ -46,8 +46,8 @@ t.test('connections go to servers that are ready, and end when theirs is not any
     await once(socket, 'connect');
     return socket;
   };
-  const held = await Promise.all(Array.from({ length: 16 }, open));
-  const closed = held.map((socket) => once(socket, 'close'));
+  const held = await Promise.all(Array.from({ length: 40 }, open));
+  const closed = held.map((socket) => new Promise((resolve) => socket.once('close', resolve)));
   ready[0] = false;
   // Which of them went to the first server is left to chance; that all of them did not is as good as certain.
   await Promise.race(closed);

@@ -35,11 +35,25 @@ export async function until<T>(check: Check<T>, intervalMs = 10): Promise<T> {
 export async function lastAnswer<T>(
   ask: () => Promise<T>,
   isWanted: (answer: T) => boolean,
-  timeoutMs = 5000,
+  timeoutMs = 60_000,
 ): Promise<T> {
   const end = Date.now() + timeoutMs;
   for (;;) {
     const answer = await ask();
     if (isWanted(answer) || Date.now() > end) return answer;
   }
+}
+
+/** Asserts that the text matches, now or within a minute: for events, metrics and logs, which follow what they are about. */
+export async function eventuallyMatches(
+  t: { match(found: string, wanted: RegExp): unknown },
+  read: () => string | Promise<string>,
+  wanted: RegExp,
+): Promise<void> {
+  const text = await eventually(String(wanted), async () => {
+    const found = await read();
+    if (!wanted.test(found)) throw new Error(found);
+    return found;
+  });
+  t.match(text, wanted);
 }

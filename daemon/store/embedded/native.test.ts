@@ -444,12 +444,13 @@ t.test('two threads have one store', async (test) => {
       },
     },
   );
+  const ended = new Promise((resolve) => worker.once('exit', resolve));
   await all;
   test.same(
     values,
     Array.from({ length: 500 }, (_, i) => `${i}`),
   );
-  const ended = new Promise((resolve) => worker.once('exit', resolve));
+
   test.equal(await ended, 0);
   test.equal(shared.get(bytes('k9'))?.value.toString(), '499');
 });

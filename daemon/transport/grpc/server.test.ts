@@ -68,6 +68,9 @@ t.teardown(async () => {
   await server.stop();
 });
 
+/** Unlike `once`, does not reject when the connection is reset. */
+const closeOf = (socket) => new Promise((resolve) => socket.once('close', resolve));
+
 interface Answer {
   readonly messages: readonly Buffer[];
   readonly status: string | undefined;
@@ -159,7 +162,7 @@ t.test('whatever a client sends, others are served on', async (t) => {
       });
       socket.end(Buffer.concat([greets ? preface : Buffer.alloc(0), bytes]));
       socket.resume();
-      await once(socket, 'close');
+      await closeOf(socket);
     }),
     { numRuns: 100 },
   );
@@ -180,7 +183,7 @@ t.test('a server stops though a client has connected and says nothing', async (t
     // It may be reset.
   });
   await once(silent, 'connect');
-  const closed = once(silent, 'close');
+  const closed = closeOf(silent);
   silent.resume();
   await other.stop();
   await closed;

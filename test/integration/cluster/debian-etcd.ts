@@ -1,23 +1,16 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
+import { freePorts } from './free-ports.ts';
 
 // Whoever compares with etcd gets Debian 12's etcd and etcdctl (3.4) on every host, since versions differ from each other.
 const debian12 = unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] });
 process.env['PATH'] = `${join(debian12, 'usr/bin')}:${process.env['PATH']}`;
 
-/** Ports of loopback that nobody listens on now. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
+export { freePorts };
 
 export interface DebianEtcd {
   /** `host:port` */

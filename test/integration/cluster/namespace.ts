@@ -1,4 +1,4 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { type ChildProcess, execFile, execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
 
@@ -19,6 +19,14 @@ export interface Namespace {
 }
 
 const ip = (...args: string[]): void => void execFileSync('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] });
+
+/** Ends a child's input. It may have ended before it has read any; its exit code then tells. */
+export function feed({ stdin }: ChildProcess, input: string | undefined): void {
+  stdin?.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+  });
+  stdin?.end(input);
+}
 
 /** Processes whose network namespace is the one that `name` stands for. */
 function processesInside(name: string): number[] {
@@ -85,8 +93,7 @@ export class Switch {
       async exec(command, options = {}) {
         const [program, args] = enter(command);
         const child = run(program, args, { timeout: options.timeout ?? 60_000, maxBuffer: 64 << 20, encoding: 'utf8' });
-        if (options.input !== undefined) child.child.stdin?.end(options.input);
-        else child.child.stdin?.end();
+        feed(child.child, options.input);
         return (await child).stdout;
       },
       connect: (connected) => ip('-n', this.name, 'link', 'set', `port${port}`, connected ? 'up' : 'down'),

@@ -1,13 +1,15 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import {
-  createWriteStream,
+  closeSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
+  writeSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +18,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
-import { type Namespace, Switch, unmountBelow } from './namespace.ts';
+import { feed, type Namespace, Switch, unmountBelow } from './namespace.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const run = promisify(execFile);
@@ -54,6 +56,16 @@ export const builtPrograms: Programs = {
   balsactl: [process.execPath, join(root, 'dist/balsactl.js')],
 };
 
+/** Appends the child's output to `file` as it arrives. Resolves when the child has ended and its last output is there. */
+async function logUntilEnded(child: ChildProcess, file: string): Promise<void> {
+  const log = openSync(file, 'a');
+  for (const output of [child.stdout, child.stderr]) output?.on('data', (chunk: Buffer) => writeSync(log, chunk));
+  const closed = new Promise((resolve) => child.once('close', resolve)).then(() => closeSync(log));
+  await new Promise((resolve) => child.once('exit', resolve));
+  // A process that it has left behind may hold the pipes open.
+  await Promise.race([closed, delay(10_000, undefined, { ref: false })]);
+}
+
 /** One balsad with its own containerd, directories and network namespace. */
 export class TestNode {
   readonly namespace: Namespace;
@@ -65,6 +77,8 @@ export class TestNode {
   #flags: readonly string[];
   readonly #programs: Programs;
   #process: ChildProcess | undefined;
+  /** Resolves when the process has ended and the log holds all that it said. */
+  #ended: Promise<void> = Promise.resolve();
   #detectsAddress = false;
 
   constructor(namespace: Namespace, flags: readonly string[] = [], programs = builtPrograms) {
@@ -120,8 +134,8 @@ export class TestNode {
     // nsenter execs, so this pid is balsad's own.
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
     this.#process = child;
-    const log = createWriteStream(this.log, { flags: 'a' });
-    child.stderr?.pipe(log);
+    const ended = logUntilEnded(child, this.log);
+    this.#ended = ended;
     await new Promise<void>((resolve, reject) => {
       const timer = setTimeout(
         () => reject(new Error(`${this.name} is not Ready after ${timeoutMs} ms\n${this.tail()}`)),
@@ -130,14 +144,14 @@ export class TestNode {
       let output = '';
       child.stdout?.on('data', (chunk: Buffer) => {
         output += chunk.toString();
-        log.write(chunk);
         if (!output.includes('is Ready after')) return;
         clearTimeout(timer);
         resolve();
       });
-      child.once('exit', (code, signal) => {
+      void ended.then(() => {
         clearTimeout(timer);
-        reject(new Error(`${this.name} ended with ${signal ?? code} before it was Ready\n${this.tail()}`));
+        const how = child.signalCode ?? child.exitCode;
+        reject(new Error(`${this.name} ended with ${how} before it was Ready\n${this.tail()}`));
       });
     });
     return (performance.now() - began) / 1000;
@@ -155,10 +169,9 @@ export class TestNode {
   /** Sends a signal to balsad and resolves with its exit code once it is gone. */
   async signal(signal: NodeJS.Signals): Promise<number | null> {
     const child = this.#process;
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return child?.exitCode ?? null;
-    const ended = new Promise<number | null>((resolve) => child.once('exit', (code) => resolve(code)));
-    child.kill(signal);
-    return ended;
+    child?.kill(signal);
+    await this.#ended;
+    return child?.exitCode ?? null;
   }
 
   async stop(): Promise<number | null> {
@@ -185,7 +198,7 @@ export class TestNode {
       encoding: 'utf8',
       env: { ...process.env, HOME: this.directory },
     });
-    child.child.stdin?.end(options.input ?? '');
+    feed(child.child, options.input);
     try {
       return { code: 0, ...(await child) };
     } catch (error) {

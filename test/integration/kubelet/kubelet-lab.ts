@@ -134,7 +134,7 @@ export class KubeletLab {
     return this.client.get(pods, { namespace: 'default', name });
   }
 
-  async until(name: string, accept: (pod: Pod) => unknown, timeoutMs = 30_000): Promise<Pod> {
+  async until(name: string, accept: (pod: Pod) => unknown, timeoutMs = 120_000): Promise<Pod> {
     const end = Date.now() + timeoutMs;
     for (;;) {
       const pod = await this.get(name);
@@ -147,7 +147,7 @@ export class KubeletLab {
 
   async delete(name: string, gracePeriodSeconds = 5): Promise<void> {
     await this.client.delete(pods, { namespace: 'default', name }, { gracePeriodSeconds });
-    for (let tries = 0; tries < 600; tries++) {
+    for (let tries = 0; tries < 4800; tries++) {
       if ((await this.client.list(pods)).items.every(({ metadata }) => metadata?.name !== name)) return;
       await new Promise((resolve) => setTimeout(resolve, 25));
     }

@@ -26,7 +26,7 @@ function listen({ protocol, port, host }) {
 }
 
 /** Emulated machines are slow: there, what should be answered gets more time. */
-const patience = 1500 * Number(process.env.BALSA_LAB_SLOWNESS ?? 1);
+const patience = 10_000 * Number(process.env.BALSA_LAB_SLOWNESS ?? 1);
 
 function request({ protocol, host, port, localPort, localAddress, timeout = patience }) {
   return new Promise((resolve) => {

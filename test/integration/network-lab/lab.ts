@@ -26,6 +26,9 @@ export interface RequestOptions {
   readonly timeout?: number;
 }
 
+/** Endpoints are chosen at random: so many requests miss one of three once in 10^10 tries. */
+export const enoughToMeetAll = 60;
+
 const agentFile = fileURLToPath(new URL('agent.mjs', import.meta.url));
 
 export function run(command: string, ...args: string[]): string {
@@ -69,7 +72,12 @@ export class Agent {
   }
 
   /** The names of those who answered `count` requests, or the errors; sorted, each once. */
-  async whoAnswers(host: string, port: number, count = 24, options: RequestOptions = {}): Promise<string[]> {
+  async whoAnswers(
+    host: string,
+    port: number,
+    count = enoughToMeetAll,
+    options: RequestOptions = {},
+  ): Promise<string[]> {
     const replies = await Promise.all(Array.from({ length: count }, () => this.request(host, port, options)));
     return [...new Set(replies.map((reply) => reply.name ?? reply.error ?? ''))].sort();
   }

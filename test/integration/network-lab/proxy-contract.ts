@@ -3,7 +3,7 @@ import type { Netlink } from '../../../daemon/netlink/netlink.ts';
 import type { RuleBackend, ServiceRules } from '../../../daemon/proxy/service-rules.ts';
 import { forgetStaleConnections } from '../../../daemon/proxy/stale-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';
-import { Lab, nodeIp, outsideIp } from './lab.ts';
+import { enoughToMeetAll, Lab, nodeIp, outsideIp } from './lab.ts';
 
 const none: ServiceRules = { ports: new Map() };
 
@@ -191,8 +191,8 @@ export async function proxyContract(
     };
     await apply(dns);
     const udp = { protocol: 'UDP' } as const;
-    t.same(await lab.node.whoAnswers('10.96.1.3', 53, 24, udp), all);
-    t.same(await lab.outside.whoAnswers(nodeIp, 30053, 24, udp), all);
+    t.same(await lab.node.whoAnswers('10.96.1.3', 53, enoughToMeetAll, udp), all);
+    t.same(await lab.outside.whoAnswers(nodeIp, 30053, enoughToMeetAll, udp), all);
     const sticky = { ...udp, localPort: 40_000 };
     const first = await pod0!.request('10.96.1.3', 53, sticky);
     t.equal((await pod0!.request('10.96.1.3', 53, sticky)).name, first.name, 'one socket, one connection');
