@@ -21,7 +21,8 @@ export function createPodSources(
   const { client, nodeName, logger } = options;
   const { runtime, metrics } = context;
   const lifecycle = new PodLifecycleEvents({ runtime, logger, metrics }, (pod) => {
-    if (workers.get(pod.uid) !== undefined) workers.wake(pod.uid);
+    const worker = workers.get(pod.uid);
+    if (worker !== undefined) worker.runtimeChanged(pod.states);
     else if (sources.isSynced && pod.states.size > 0 && !staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
   });
   const staticPods =

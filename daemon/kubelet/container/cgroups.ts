@@ -71,23 +71,27 @@ async function hierarchies(cgroup2: boolean): Promise<string[]> {
   return cgroup2 ? [CGROUP_ROOT] : (await readdir(CGROUP_ROOT)).map((controller) => join(CGROUP_ROOT, controller));
 }
 
+/** Level by level: Node's recursive mkdir never ends on a file system that answers ENOENT to every try. */
+async function makeCgroup(root: string, path: string, cgroup2: boolean): Promise<void> {
+  let at = root;
+  for (const part of path.split('/').filter((one) => one !== '')) {
+    // Of cgroup v2 only what the level above hands on is there. EBUSY: a process is in it, as in a container without systemd.
+    if (cgroup2)
+      await ignoring(['ENOENT', 'EROFS', 'EBUSY'], writeFile(join(at, 'cgroup.subtree_control'), '+cpu +memory +pids'));
+    at = join(at, part);
+    await ignoring(['EEXIST', 'ENOENT', 'EROFS', 'EPERM'], mkdir(at));
+  }
+}
+
 /** Makes a cgroup below each of the roots that its settings are in, and writes them. */
 async function writeCgroup(path: string, resources: CgroupResources, cgroup2: boolean): Promise<void> {
-  for (const { controller, file, value } of cgroup2 ? cgroup2Settings : cgroup1Settings) {
-    // Level by level: Node's recursive mkdir never ends on a file system that answers ENOENT to every try.
-    let at = join(CGROUP_ROOT, controller);
-    for (const part of path.split('/').filter((one) => one !== '')) {
-      // Of cgroup v2 only what the level above hands on is there. EBUSY: a process is in it, as in a container without systemd.
-      if (cgroup2)
-        await ignoring(
-          ['ENOENT', 'EROFS', 'EBUSY'],
-          writeFile(join(at, 'cgroup.subtree_control'), '+cpu +memory +pids'),
-        );
-      at = join(at, part);
-      await ignoring(['EEXIST', 'ENOENT', 'EROFS', 'EPERM'], mkdir(at));
-    }
+  const settings = cgroup2 ? cgroup2Settings : cgroup1Settings;
+  for (const controller of new Set(settings.map((setting) => setting.controller)))
+    await makeCgroup(join(CGROUP_ROOT, controller), path, cgroup2);
+  for (const { controller, file, value } of settings) {
+    const write = writeFile(join(CGROUP_ROOT, controller, path, file), value(resources));
     // EINVAL, EBUSY: less than what its containers have or use now.
-    await ignoring(['ENOENT', 'EROFS', 'EACCES', 'EINVAL', 'EBUSY'], writeFile(join(at, file), value(resources)));
+    await ignoring(['ENOENT', 'EROFS', 'EACCES', 'EINVAL', 'EBUSY'], write);
   }
 }
 

@@ -40,6 +40,12 @@ export function sandboxIps(pod: PodRuntime): string[] {
   return [network.ip, ...network.additionalIps.map(({ ip }) => ip)];
 }
 
+/** Whether a reading has exactly these sandboxes and containers, in these states, by id. */
+export function hasStates({ sandboxes, containers }: PodRuntime, states: ReadonlyMap<string, number>): boolean {
+  const all = [...sandboxes, ...containers.map(({ status }) => status)];
+  return all.length === states.size && all.every(({ id, state }) => states.get(id) === state);
+}
+
 const newestFirst = (a: bigint, b: bigint): number => (a < b ? 1 : a > b ? -1 : 0);
 
 async function unlessGone<T>(read: Promise<T>): Promise<T | undefined> {

@@ -27,6 +27,8 @@ export interface PodState {
   resizeError: string | undefined;
   readonly seen: string;
   runtime: PodRuntime;
+  /** The reading that the last step chose its actions from. */
+  plannedFrom: PodRuntime;
   readonly failures: Map<string, StartFailure>;
   /** By container id. */
   readonly lastWords: Map<string, string>;
@@ -54,6 +56,7 @@ export function newPodState(pod: Pod): PodState {
     resizeError: undefined,
     seen: new Date().toISOString(),
     runtime: emptyPodRuntime,
+    plannedFrom: emptyPodRuntime,
     failures: new Map(),
     lastWords: new Map(),
     verdict: undefined,

@@ -10,7 +10,7 @@ import { isResized, resizeProblem, withResourcesOf } from './allocation.ts';
 import { releasePod, removeContainers, removePod } from './clean-up.ts';
 import { gracePeriod, killPod } from './kill.ts';
 import { lacksPort, misfit } from './node-fit.ts';
-import { isRunning, readPodRuntime } from './pod-runtime.ts';
+import { hasStates, isRunning, readPodRuntime } from './pod-runtime.ts';
 import { newPodState, type PodState, podVersion } from './pod-state.ts';
 import { isCritical, podsToPreempt } from './preemption.ts';
 import { pressureRefusal } from './pressure-admission.ts';
@@ -118,6 +118,11 @@ export class PodWorker {
   wake(): void {
     this.#dirty = true;
     this.#wakeUp();
+  }
+
+  /** The runtime lists other states than a moment ago. After a start, the worker has usually seen them already. */
+  runtimeChanged(states: ReadonlyMap<string, number>): void {
+    if (this.#phase !== 'syncing' || states.size === 0 || !hasStates(this.state.plannedFrom, states)) this.wake();
   }
 
   /** Ends the worker, not the pod. */

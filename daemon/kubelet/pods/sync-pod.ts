@@ -269,6 +269,7 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
   const { pod } = state;
   const uid = uidOf(pod);
   state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
+  state.plannedFrom = state.runtime;
   context.probes.update(pod, state.runtime);
   const status = await reportStatus(context, state, false);
   if (status.phase === 'Succeeded' || status.phase === 'Failed') return { finished: true, acted: false };
@@ -312,7 +313,9 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
     await reportStatus(context, state, false);
   } else if (actions.kills.length > 0) state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
   const { started, failed, retryMs } = await startAll(context, state, order, config, volumes);
-  if (started > 0) await removeDead(context, await readPodRuntime(context.runtime, uid, state.runtime));
+  const isFirstStart = state.runtime.containers.length === 0 && state.runtime.sandboxes.length === 1;
+  if (started > 0 && !isFirstStart)
+    await removeDead(context, await readPodRuntime(context.runtime, uid, state.runtime));
   if (failed) {
     state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
     context.probes.update(pod, state.runtime);
