@@ -14,9 +14,24 @@ export interface IpNumber {
 /** The prefix length that names one host alone. */
 export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32);
 
+/** Allocates only the result: it runs for each endpoint of each Service. */
+function ipv4Bytes(address: string): Buffer {
+  const bytes = Buffer.allocUnsafe(4);
+  let index = 0;
+  let octet = 0;
+  for (let at = 0; at < address.length; at++) {
+    if (address[at] === '.') {
+      bytes[index++] = octet;
+      octet = 0;
+    } else octet = octet * 10 + address.charCodeAt(at) - 48;
+  }
+  bytes[index] = octet;
+  return bytes;
+}
+
 /** An address in network order: 4 or 16 bytes. Throws on text that is no address. */
 export function addressBytes(address: string): Buffer {
-  if (isIPv4(address)) return Buffer.from(address.split('.').map(Number));
+  if (isIPv4(address)) return ipv4Bytes(address);
   if (!isIPv6(address)) throw new Error(`'${address}' is not an IP address`);
   let text = address.split('%')[0]!;
   const dotted = /(?<=:)\d+\.\d+\.\d+\.\d+$/.exec(text);

@@ -36,7 +36,7 @@ export function elementsOf(rule: ServicePortRule, nodeIps: readonly string[]): E
 
   const spread = (map: SetName, key: string, endpoints: readonly RuleEndpoint[]) => {
     endpoints.forEach((endpoint, slot) => {
-      add(map, key + latin1(hostOrder(slot)), endpointData(endpoint));
+      add(map, key + slotField(slot), endpointData(endpoint));
     });
   };
 
@@ -139,6 +139,13 @@ function allowedSources(rule: ServicePortRule, ip: string, nodeIps: readonly str
   return [...new Map(ranges.map((range) => [range.join(), range])).values()].filter(
     ([first, last], _, all) => !all.some(([f, l]) => (f !== first || l !== last) && f <= first && l >= last),
   );
+}
+
+const slotFields: string[] = [];
+
+function slotField(slot: number): string {
+  slotFields[slot] ??= latin1(hostOrder(slot));
+  return slotFields[slot];
 }
 
 function endpointData(endpoint: RuleEndpoint): string {
