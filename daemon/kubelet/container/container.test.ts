@@ -181,6 +181,25 @@ t.test('resources', async (t) => {
   t.equal(podCgroupParent(guaranteed, true), 'kubepods-podu_1.slice');
 });
 
+t.test("a pod's cgroup holds its largest init container, and the overhead", async (t) => {
+  const sized = (name: string, cpu: string, memory: string) => ({
+    name,
+    resources: { requests: { cpu, memory }, limits: { cpu, memory } },
+  });
+  const mebibytes = (count: number) => BigInt(count * 2 ** 20);
+  const containers = [sized('a', '100m', '32Mi'), sized('b', '400m', '32Mi')];
+  const sidecar = { ...sized('s', '100m', '16Mi'), restartPolicy: 'Always' };
+  const migrate = sized('i', '200m', '256Mi');
+  const cgroupOf = (spec: object) => podLinuxResources(pod({ containers, ...spec }));
+  t.match(cgroupOf({ initContainers: [migrate] }), { cpuQuota: 50_000n, memoryLimitInBytes: mebibytes(256) });
+  t.match(cgroupOf({ initContainers: [migrate, sidecar] }), { cpuQuota: 60_000n, memoryLimitInBytes: mebibytes(256) });
+  t.match(cgroupOf({ initContainers: [sidecar, migrate] }), { memoryLimitInBytes: mebibytes(272) });
+  t.match(cgroupOf({ initContainers: [{ name: 'unlimited' }] }), { cpuQuota: 0n, memoryLimitInBytes: 0n });
+  const overhead = { cpu: '500m', memory: '100Mi' };
+  t.match(cgroupOf({ overhead }), { cpuShares: 1024n, cpuQuota: 100_000n, memoryLimitInBytes: mebibytes(164) });
+  t.match(cgroupOf({ overhead, containers: [{ name: 'unlimited' }] }), { cpuShares: 512n, memoryLimitInBytes: 0n });
+});
+
 t.test('who a container runs as', async (t) => {
   const rootImage = Image.fromPartial({ uid: { value: 0n } });
   const named = Image.fromPartial({ username: 'www' });

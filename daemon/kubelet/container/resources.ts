@@ -1,6 +1,6 @@
 import { LinuxContainerResources } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
-import { containerAmounts } from '../../apimachinery/quota-usage.ts';
+import { containerAmounts, specAmounts } from '../../apimachinery/quota-usage.ts';
 import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from './qos.ts';
 
@@ -84,22 +84,19 @@ export function linuxResources(pod: Pod, container: Container, node: NodeResourc
 }
 
 /**
- * What is set for the pod as a whole; of what is not, the sum over its containers (sidecars included), with CPU and memory
- * unlimited unless every container limits them.
+ * What is set for the pod as a whole; of what is not, the most that its containers need at one time, init containers included.
+ * CPU and memory are unlimited unless every container limits them. The RuntimeClass's overhead comes on top.
  */
-export function podRequirements(pod: Pod): ResourceRequirements {
-  const whole = pod.spec?.resources;
-  const sidecars = (pod.spec?.initContainers ?? []).filter((one) => one.restartPolicy === 'Always');
-  const all = [...(pod.spec?.containers ?? []), ...sidecars];
-  const sum = (kind: 'limits' | 'requests', name: string): number =>
-    all.reduce((total, { resources }) => total + milliOf(resources?.[kind]?.[name]), 0);
-  const limited = (name: string): boolean => all.every(({ resources }) => milliOf(resources?.limits?.[name]) > 0);
-  const list = (kind: 'limits' | 'requests', names: readonly string[]): Record<string, string> =>
-    Object.fromEntries(names.map((name) => [name, `${sum(kind, name)}m`]));
-  return {
-    requests: { ...list('requests', ['cpu', 'memory']), ...whole?.requests },
-    limits: { ...list('limits', ['cpu', 'memory'].filter(limited)), ...whole?.limits },
+export function podRequirements({ spec }: Pod): ResourceRequirements {
+  const all = [...(spec.containers ?? []), ...(spec.initContainers ?? [])];
+  const isLimited = (name: string): boolean =>
+    milliOf(spec.resources?.limits?.[name]) > 0 || all.every(({ resources }) => milliOf(resources?.limits?.[name]) > 0);
+  const list = (kind: 'limits' | 'requests', names: readonly string[]): Record<string, string> => {
+    const amounts = specAmounts(spec, kind);
+    const milli = (name: string): number => milliOf(amounts.get(name)?.toString()) + milliOf(spec.overhead?.[name]);
+    return Object.fromEntries(names.map((name) => [name, `${milli(name)}m`]));
   };
+  return { requests: list('requests', ['cpu', 'memory']), limits: list('limits', ['cpu', 'memory'].filter(isLimited)) };
 }
 
 /** Thousandths of a CPU that the pod asks for. */
