@@ -1,4 +1,4 @@
-import { lstat, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, opendir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
 import { ifMissing, namesIn } from '../files.ts';
@@ -26,6 +26,22 @@ export async function recordDirectory(dataDir: string, { volume, path }: LocalPa
   if ((await readFile(file, 'utf8').catch(ifMissing(''))) === path) return;
   await mkdir(recordsDirectory(dataDir), { recursive: true });
   await writeFile(file, path);
+}
+
+/**
+ * Makes the directory if it is missing. Pods run as any user, so while it is empty and as `mkdir` left it, it becomes writable
+ * for all. The mode of one that holds data is its users' business.
+ */
+export async function makeDirectory({ path }: LocalPath): Promise<void> {
+  await mkdir(path, { recursive: true });
+  const { uid, mode } = await stat(path);
+  const isAsMade = uid === process.getuid?.() && (mode & 0o7022) === 0;
+  if (isAsMade && (await isEmpty(path))) await chmod(path, 0o777);
+}
+
+async function isEmpty(path: string): Promise<boolean> {
+  const directory = await opendir(path);
+  return (await directory.read().finally(() => directory.close())) === null;
 }
 
 export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
