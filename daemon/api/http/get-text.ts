@@ -1,4 +1,5 @@
 import { type Agent, request as httpsRequest } from 'node:https';
+import { isStaleConnection } from '../../transport/tls/stale-connection.ts';
 
 const timeoutMs = 5000;
 const mostCharacters = 4 * 1024 * 1024;
@@ -32,7 +33,10 @@ export function getText({ headers, ...target }: TextTarget): Promise<{ readonly 
         response.on('error', reject);
       },
     );
-    request.on('error', reject);
+    request.on('error', (error) => {
+      if (isStaleConnection(request, error)) resolve(getText({ ...target, headers }));
+      else reject(error);
+    });
     request.end();
   });
 }

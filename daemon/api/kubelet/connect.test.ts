@@ -12,9 +12,16 @@ import { startTestingServer } from '../testing/server.ts';
 const server = await startTestingServer();
 const http = new TestingHttp(server);
 const serving = server.servingCertificate('127.0.0.1');
+const served = new WeakSet();
 const kubelet = createServer(
   { ...serving, ca: server.ca, requestCert: true, rejectUnauthorized: true },
   (request, response) => {
+    const isReused = served.has(request.socket);
+    served.add(request.socket);
+    if (request.url === '/stale' && isReused) {
+      request.socket.destroy();
+      return;
+    }
     if (request.url?.includes('missing')) {
       response.writeHead(404, { 'content-type': 'text/plain' }).end('no such container');
       return;
@@ -132,6 +139,12 @@ t.test('logs come from the kubelet', async (t) => {
 
 t.test('a proxy passes on the query as it is written', async (t) => {
   t.equal((await http.get('/api/v1/nodes/n1/proxy/pods?x=1&flag')).text, 'GET /pods?x=1&flag');
+});
+
+t.test('a GET is sent again when the kubelet closes a kept-alive connection, and a POST is not', async (t) => {
+  const proxy = '/api/v1/nodes/n1/proxy';
+  for (let i = 0; i < 3; i++) t.equal((await http.get(`${proxy}/stale`)).text, 'GET /stale');
+  t.equal((await http.post(`${proxy}/stale`, {})).code, 503);
 });
 
 /** Sends one HTTP/1.1 request on a connection of its own; yields all that came once `until` is in it. */

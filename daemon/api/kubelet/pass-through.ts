@@ -3,6 +3,7 @@ import { type Agent, request as httpsRequest } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { hostPort } from '../../lib/host-port.ts';
+import { isStaleConnection } from '../../transport/tls/stale-connection.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
 import { auditIdOf, commonHeaders, sendText } from '../http/response.ts';
@@ -111,8 +112,14 @@ export function passThrough(exchange: Exchange, upstream: Upstream, refuse = fal
   return new Promise((resolve, reject) => {
     const body = framing(exchange);
     const request = open(upstream, exchange.method, { ...forwarded(exchange, upstream), ...body });
-    request.on('error', (error) => reject(reachError(upstream, error, refuse)));
+    let mayRetry = exchange.method === 'GET' || exchange.method === 'HEAD';
+    request.on('error', (error) => {
+      if (mayRetry && !exchange.isClosed && isStaleConnection(request, error))
+        resolve(passThrough(exchange, upstream, refuse));
+      else reject(reachError(upstream, error, refuse));
+    });
     request.on('response', (response) => {
+      mayRetry = false;
       const refused = refuse && (response.statusCode ?? 502) >= 400;
       (refused ? refusalOf(response).then((error) => Promise.reject(error)) : relay(exchange, response, upstream)).then(
         resolve,
