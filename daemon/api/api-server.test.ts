@@ -496,6 +496,7 @@ t.test('discovery, health and metrics', async (t) => {
   t.match([other.code, other.body.kind], [200, 'APIGroupDiscoveryList']);
   t.equal((await http.get('/apis', { 'if-none-match': tag })).body.kind, 'APIGroupList');
   t.equal((await http.get('/readyz')).text, 'ok');
+  t.match((await http.get('/metrics/slis')).text, /^kubernetes_healthcheck\{name="etcd",type="readyz"\} 1$/m);
   t.match((await http.get('/readyz?verbose')).text, /\[\+\]ping ok\n[\s\S]*readyz check passed\n/);
   const { text: metrics } = await http.get('/metrics');
   t.match(metrics, /apiserver_request_total\{[^}]*resource="configmaps"/);

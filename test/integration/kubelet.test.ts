@@ -209,6 +209,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(JSON.parse((await lab.fetch('/pods')).body), { kind: 'PodList' });
     t.match(JSON.parse((await lab.fetch('/stats/summary')).body), { node: { nodeName: 'lab' } });
     t.match((await lab.fetch('/metrics/resource')).body, /container_memory_working_set_bytes\{[^}]*container="c"/);
+    t.match((await lab.fetch('/metrics/slis')).body, 'kubernetes_healthcheck{name="ping",type="healthz"} 1');
     const { body: usage } = await lab.fetch('/metrics/cadvisor');
     t.match(usage, '# TYPE container_cpu_usage_seconds_total counter');
     t.match(usage, /^container_memory_rss\{container="c",id="[^"]+",image="[^"]+",name="\w{64}",[^}]+\} [1-9]/m);

@@ -74,6 +74,8 @@ await t.test('describe, logs and exec', async (t) => {
     await node.kubectl(['exec', '-i', pod, '--', 'sh', '-c', 'cat; exit 0'], { input: 'through stdin' }),
     'through stdin',
   );
+  const long = 'x y'.repeat(30_000);
+  t.ok((await node.kubectl(['exec', pod, '--', 'echo', long])) === `${long}\n`, 'a long command line');
   const failed = await node.tryKubectl(['exec', pod, '--', 'sh', '-c', 'exit 7']);
   t.equal(failed.code, 7);
   await node.kubectl(['exec', pod, '--', 'sh', '-c', 'echo to the log > /proc/1/fd/1']);

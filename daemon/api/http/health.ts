@@ -1,3 +1,5 @@
+import type { HealthResult } from '../../lib/metrics/healthchecks.ts';
+
 /** One named condition of a healthy server. Yields undefined when it holds, else why not. */
 export interface HealthCheck {
   readonly name: string;
@@ -28,6 +30,13 @@ export class HealthChecks {
       `/${endpoint}`,
       ...this.#of(endpoint).map(({ name }) => `/${endpoint}/${name}`),
     ]);
+  }
+
+  results(): HealthResult[] {
+    return this.#checks.flatMap(({ name, endpoints, failure }) => {
+      const isHealthy = failure() === undefined;
+      return endpoints.map((type) => ({ name, type, isHealthy }));
+    });
   }
 
   #of(endpoint: string): HealthCheck[] {

@@ -1,4 +1,5 @@
 import { builtInGroups } from '../../apimachinery/codec/schema.ts';
+import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import type { ServiceAccountTokens } from '../authentication/service-account-token.ts';
 import type { Discovery } from '../discovery/discovery.ts';
@@ -42,6 +43,11 @@ export function createPathHandler(services: PathServices): PathHandler {
     ['/', ({ exchange }) => plainJson(exchange, { paths: rootPaths() })],
     ['/metrics', metricsText],
     [
+      '/metrics/slis',
+      ({ exchange }) =>
+        sendBytes(exchange, 200, commonHeaders(exchange), metrics.contentType, healthcheckMetrics(health.results())),
+    ],
+    [
       '/debug/pprof/profile',
       async ({ exchange, info }) => {
         const profile = await cpuProfile(integerParameter(info.query, 'seconds'));
@@ -74,6 +80,7 @@ export function createPathHandler(services: PathServices): PathHandler {
       '/debug/pprof/profile',
       ...health.paths(),
       '/metrics',
+      '/metrics/slis',
       '/openapi/v2',
       '/openapi/v3',
       '/openapi/v3/',

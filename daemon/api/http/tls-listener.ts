@@ -5,6 +5,7 @@ import { Counter } from 'prom-client';
 import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
+import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
@@ -60,6 +61,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     keepAliveTimeout: 180_000,
     headersTimeout: 60_000,
     requestTimeout: 0,
+    maxHeaderSize: maxHttp1HeaderBytes,
     noDelay: true,
   });
   // It takes its connections from below; from here on it knows which are idle, and which take too long to say what they want.

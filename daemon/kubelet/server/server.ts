@@ -5,6 +5,8 @@ import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
+import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
 import type { KubeletContext } from '../context.ts';
@@ -110,6 +112,7 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
     '/metrics/cadvisor': () => cadvisorMetrics(context),
     '/metrics/probes': () => probeMetrics(context),
     '/metrics/resource': () => resourceMetrics(context),
+    '/metrics/slis': async () => healthcheckMetrics([{ name: 'ping', type: 'healthz', isHealthy: true }]),
   };
   return {
     healthz: ok,
@@ -198,7 +201,7 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   });
   const server = createServer(
     // Those without a certificate may still show a token; `AccessControl` decides.
-    { ...tlsContext(), requestCert: true, rejectUnauthorized: false },
+    { ...tlsContext(), requestCert: true, rejectUnauthorized: false, maxHeaderSize: maxHttp1HeaderBytes },
     (request, response) => void handle(request, response),
   );
   followRenewals(server, serving.renewals, tlsContext);
