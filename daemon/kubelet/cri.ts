@@ -42,11 +42,12 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     method: Method<Request, Response>,
     request: Request,
     timeoutMs: number = DEFAULT_TIMEOUT_MS,
+    signal?: AbortSignal,
   ): Promise<Response> => {
     const began = performance.now();
     let failed = true;
     try {
-      const response = await client.call(method, request, timeoutMs);
+      const response = await client.call(method, request, timeoutMs, signal);
       failed = false;
       return response;
     } finally {
@@ -130,9 +131,9 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
       const { info } = await call(Images.imageStatus, { image: imageSpec(image), verbose: true });
       return (JSON.parse(info['info'] ?? '{}') as { chainID?: string }).chainID;
     },
-    async pullImage(image, auth, sandboxConfig) {
+    async pullImage(image, auth, sandboxConfig, signal) {
       const request = { image: imageSpec(image), auth: auth && AuthConfig.fromPartial(auth), sandboxConfig };
-      return (await call(Images.pullImage, request, PULL_TIMEOUT_MS)).imageRef;
+      return (await call(Images.pullImage, request, PULL_TIMEOUT_MS, signal)).imageRef;
     },
     removeImage: (image) => ignoreNotFound(call(Images.removeImage, { image: imageSpec(image) })),
     imageFsInfo: async () => (await call(Images.imageFsInfo, {})).imageFilesystems,

@@ -9,6 +9,7 @@ export interface CallLimits {
   /** 0: no timeout. */
   readonly timeoutMs: number;
   readonly maxResponseBytes: number;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** `grpc-timeout` has at most eight digits. */
@@ -41,7 +42,7 @@ export function callGrpc(
   session: ClientHttp2Session,
   path: string,
   request: Uint8Array,
-  { timeoutMs, maxResponseBytes }: CallLimits,
+  { timeoutMs, maxResponseBytes, signal }: CallLimits,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const timeout =
@@ -86,8 +87,11 @@ export function callGrpc(
     stream.on('error', (error) => {
       cause = error.cause ?? error;
     });
+    const cancel = (): void => fail(new GrpcError(grpcStatus.cancelled, 'context canceled'));
+    signal?.addEventListener('abort', cancel);
     stream.on('close', () => {
       cancelTimeout?.();
+      signal?.removeEventListener('abort', cancel);
       if (hasStatus && response !== undefined) resolve(response);
       else if (hasStatus) reject(new GrpcError(grpcStatus.internal, 'the response has no message'));
       // A Go server resets the stream when `grpc-timeout` has passed.
@@ -95,6 +99,7 @@ export function callGrpc(
         reject(timedOut());
       else reject(new GrpcError(grpcStatus.unavailable, errorMessage(cause)));
     });
-    stream.end(frame(request));
+    if (signal?.aborted) cancel();
+    else stream.end(frame(request));
   });
 }

@@ -97,7 +97,12 @@ export interface ContainerRuntime {
   /** What the runtime calls all layers of an image together; undefined when it does not say. */
   imageLayers(image: string): Promise<string | undefined>;
   /** Resolves to the reference to create containers from. */
-  pullImage(image: string, auth: RegistryAuth | undefined, sandbox: PodSandboxConfig | undefined): Promise<string>;
+  pullImage(
+    image: string,
+    auth: RegistryAuth | undefined,
+    sandbox: PodSandboxConfig | undefined,
+    signal?: AbortSignal,
+  ): Promise<string>;
   removeImage(image: string): Promise<void>;
   imageFsInfo(): Promise<readonly FilesystemUsage[]>;
   close(): void;

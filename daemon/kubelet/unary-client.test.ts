@@ -39,6 +39,8 @@ t.test('calls over a socket whose server comes and goes', async (t) => {
   t.ok((await Promise.all([call(large, 600_000), call(large, 2 ** 40)])).every((text) => text === large));
   await fails(call('fail'), 'NotFound', /100% gone: ü/);
   await fails(call('hang', 50), 'DeadlineExceeded');
+  for (const signal of [AbortSignal.abort(), AbortSignal.timeout(20)])
+    await fails(client.call(echo, Buffer.from('hang'), 0, signal).then(String), 'Canceled');
   await fails(call('die'), 'Unavailable');
   await serve();
   const last = call('again');

@@ -16,8 +16,13 @@ export interface Method<Request, Response> {
 
 /** Calls of a service beside the kubelet: its runtime, or a plug-in. */
 export interface UnaryClient {
-  /** Rejects with a RuntimeError. `timeoutMs` 0: waits for as long as it takes. */
-  call<Request, Response>(method: Method<Request, Response>, request: Request, timeoutMs: number): Promise<Response>;
+  /** Rejects with a RuntimeError. `timeoutMs` 0: waits for as long as it takes. `signal` cancels the call. */
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<Response>;
   close(): void;
 }
 
@@ -28,7 +33,7 @@ export function connectUnary(endpoint: string): UnaryClient {
   let inFlight = 0;
   let isClosed = false;
   return {
-    async call(method, request, timeoutMs) {
+    async call(method, request, timeoutMs, signal) {
       if (isClosed) throw new RuntimeError('Unavailable', 'the client is closed');
       if (session === undefined || session.closed || session.destroyed)
         session = grpcSession(connect(path), 'localhost');
@@ -36,7 +41,7 @@ export function connectUnary(endpoint: string): UnaryClient {
       inFlight++;
       session.ref();
       try {
-        const limits = { timeoutMs, maxResponseBytes };
+        const limits = { timeoutMs, maxResponseBytes, signal };
         return method.responseDeserialize(
           await callGrpc(session, method.path, method.requestSerialize(request), limits),
         );

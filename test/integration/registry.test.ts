@@ -124,3 +124,32 @@ await t.test('a private image is given only to pods that could pull it, also aft
   t.match(await outcome('guest-never', image, never), /not present with pull policy of Never/);
   t.equal(await outcome('colleague', image, never, await login('same', 'secret')), 'private\n', 'without a pull');
 });
+
+await t.test('a registry that stalls holds up neither other pulls nor the deletion of its pods', async (t) => {
+  const registry = `${namespace.address}:5002`;
+  const program = `require('node:http').createServer((request, response) => {
+    const type = 'application/vnd.oci.image.manifest.v1+json';
+    response.writeHead(200, { 'content-type': type, 'content-length': 500, 'docker-content-digest': 'sha256:' + 'a'.repeat(64) });
+    if (request.method === 'HEAD') return response.end();
+    response.write('{');
+    console.log('stalled');
+    response.on('close', () => console.log('closed'));
+  }).listen(5002, () => console.log('listening'))`;
+  const server = spawn(...namespace.enter([process.execPath, '-e', program]), { env: { PATH: process.env['PATH'] } });
+  t.teardown(() => server.kill());
+  let said = '';
+  server.stdout.on('data', (text) => {
+    said += text;
+  });
+  await eventually('the registry listens', async () => said.includes('listening'));
+  write(join(places.data, registry, 'hosts.toml'), `server = "http://${registry}"\n[host."http://${registry}"]\n`);
+  // The second waits for the first, as it wants the same image.
+  for (const name of ['stalled', 'queued']) await node.kubectl(['run', name, `--image=${registry}/stalled:1`]);
+  await eventually('the pull stalls', async () => said.includes('stalled'));
+
+  await push('meanwhile');
+  t.equal(await outcome('meanwhile', `${plain}/meanwhile:1`), 'meanwhile\n');
+  for (const name of ['queued', 'stalled']) await node.kubectl(['delete', 'pod', name, '--timeout=90s']);
+  await eventually('the pull is cancelled', async () => said.includes('closed'));
+  t.notMatch(await node.kubectl(['get', 'events', '--field-selector=involvedObject.name=stalled']), /Warning/);
+});

@@ -1,7 +1,7 @@
 import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { Mutex } from '../../lib/mutex.ts';
+import { KeyedSemaphore } from '../../lib/semaphore.ts';
 import { BackOff } from '../back-off.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
@@ -15,6 +15,8 @@ import { registryOf, withDefaultTag } from './reference.ts';
 const LOCAL_REGISTRY = 'balsa.local';
 
 const BACK_OFF_MS = { initial: 10_000, max: 300_000 };
+/** Pulls share one disk and one link. The limit is for each registry, so one that stalls holds up only its own images. */
+const PULLS_PER_REGISTRY = 3;
 
 export type ImageErrorReason =
   | 'InvalidImageName'
@@ -43,12 +45,17 @@ export interface EnsuredImage {
   readonly ref: string;
 }
 
+export interface PullOptions {
+  readonly sandbox?: PodSandboxConfig;
+  readonly signal?: AbortSignal | undefined;
+}
+
 export interface ImageManager {
   /**
    * Makes sure the node has the container's image, as its pull policy says. A container without a name stands for a volume of
-   * the pod. Rejects with an ImageError.
+   * the pod. Rejects with an ImageError, or with the reason of `signal`, which cancels a pull.
    */
-  ensure(pod: Pod, container: Container, sandbox?: PodSandboxConfig): Promise<EnsuredImage>;
+  ensure(pod: Pod, container: Container, options?: PullOptions): Promise<EnsuredImage>;
 }
 
 const quoted = (text: string): string => JSON.stringify(text);
@@ -71,8 +78,11 @@ export function createImageManager(
   const records = new PullRecords(recordsDirectory, runtime);
   const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
   const lastErrors = new Map<string, string>();
-  /** Pulls run one after the other, as by default in the original: they share one disk and one line. */
-  const pulls = new Mutex();
+  // Pods that want the same image take turns, and all but the first find its layers there.
+  const images = new KeyedSemaphore(1);
+  const registries = new KeyedSemaphore(PULLS_PER_REGISTRY);
+  const inTurn = <T>(image: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> =>
+    images.run(image, signal, () => registries.run(registryOf(image), signal, task));
 
   async function inspect(pod: Pod, container: Container, image: string): Promise<Image | undefined> {
     try {
@@ -107,18 +117,24 @@ export function createImageManager(
     return known !== undefined;
   }
 
-  async function pull(pod: Pod, container: Container, image: string, sandbox?: PodSandboxConfig): Promise<string> {
+  async function pull(
+    pod: Pod,
+    container: Container,
+    image: string,
+    { sandbox, signal }: PullOptions,
+  ): Promise<string> {
     const credentials = await credentialsFor(pod, image);
     let last: unknown;
     for (const credential of credentials.length === 0 ? [undefined] : credentials) {
       try {
         return await records.whilePulling(image, async () => {
-          const ref = await runtime.pullImage(image, credential?.auth, sandbox);
+          const ref = await runtime.pullImage(image, credential?.auth, sandbox, signal);
           const id = (await runtime.imageStatus(ref))?.id ?? ref;
           await records.grant(id, credential === undefined ? [anyone] : [...grantsOf(credential), podGrant(pod)]);
           return ref;
         });
       } catch (error) {
+        signal?.throwIfAborted();
         last = error;
       }
     }
@@ -127,7 +143,7 @@ export function createImageManager(
     throw new ImageError('ErrImagePull', message);
   }
 
-  async function pullWithBackOff(pod: Pod, container: Container, image: string, sandbox?: PodSandboxConfig) {
+  async function pullWithBackOff(pod: Pod, container: Container, image: string, options: PullOptions) {
     const key = `${uidOf(pod)}_${image}`;
     const wait = backOff.remainingSinceFailure(key);
     if (wait > 0) {
@@ -141,11 +157,11 @@ export function createImageManager(
       );
     }
     const asked = Date.now();
-    return pulls.run(async () => {
+    return inTurn(image, options.signal, async () => {
       const began = Date.now();
       events.container(pod, container, 'Normal', 'Pulling', `Pulling image ${quoted(image)}`);
       try {
-        const ref = await pull(pod, container, image, sandbox);
+        const ref = await pull(pod, container, image, options);
         const found = await inspect(pod, container, ref);
         const took = formatDuration(Date.now() - began);
         const total = formatDuration(Date.now() - asked);
@@ -162,6 +178,7 @@ export function createImageManager(
         if (found === undefined) throw new ImageError('ImageInspectError', `Failed to inspect image ${quoted(image)}`);
         return { image: found, ref };
       } catch (error) {
+        options.signal?.throwIfAborted();
         backOff.next(key);
         lastErrors.set(key, errorMessage(error));
         throw error;
@@ -170,7 +187,7 @@ export function createImageManager(
   }
 
   return {
-    async ensure(pod, container, sandbox) {
+    async ensure(pod, container, options = {}) {
       const written = container.image ?? '';
       const image = withDefaultTag(written);
       if (image === undefined) {
@@ -197,7 +214,7 @@ export function createImageManager(
         events.container(pod, container, 'Warning', 'ErrImageNeverPull', message);
         throw new ImageError('ErrImageNeverPull', message);
       }
-      return pullWithBackOff(pod, container, image, sandbox);
+      return pullWithBackOff(pod, container, image, options);
     },
   };
 }

@@ -79,7 +79,7 @@ t.test('pull policies and what is told of them', async (t) => {
   const manager = createImageManager(runtime, { configMap: none, secret: none }, events, t.testdir());
   const pod: Pod = { metadata: { name: 'p', uid: 'u' }, spec: { containers: [] } };
   const ensure = (container: Partial<Container>) =>
-    manager.ensure(pod, { name: 'c', ...container }, { labels: {} } as never).then(
+    manager.ensure(pod, { name: 'c', ...container }, { sandbox: { labels: {} } as never }).then(
       ({ image }) => image.repoTags[0],
       (error: { reason: string; message: string }) => `${error.reason}: ${error.message}`,
     );

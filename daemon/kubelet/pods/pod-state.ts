@@ -34,6 +34,8 @@ export interface PodState {
   readonly lastWords: Map<string, string>;
   /** The kubelet ended the pod by its own decision. */
   verdict: Verdict | undefined;
+  /** Aborted once the pod shall end: a step that waits for an image gives up. */
+  readonly ending: AbortController;
   volumes: ReadonlyMap<string, MountedVolume> | undefined;
   volumesAt: number;
   /** Since when others have been waited for, such as who attaches volumes, in milliseconds. */
@@ -60,6 +62,7 @@ export function newPodState(pod: Pod): PodState {
     failures: new Map(),
     lastWords: new Map(),
     verdict: undefined,
+    ending: new AbortController(),
     volumes: undefined,
     volumesAt: 0,
     volumesPending: undefined,

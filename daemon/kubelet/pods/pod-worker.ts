@@ -116,6 +116,7 @@ export class PodWorker {
 
   /** Something changed: take a step soon. */
   wake(): void {
+    if (this.#shallEnd()) this.state.ending.abort();
     this.#dirty = true;
     this.#wakeUp();
   }
@@ -181,6 +182,8 @@ export class PodWorker {
   }
 
   #retryAfter(error: unknown): number {
+    const { signal } = this.state.ending;
+    if (signal.aborted && error === signal.reason) return 0;
     const { namespace, name } = this.state.pod.metadata ?? {};
     if (error instanceof SyncError) {
       this.#context.logger.debug({ err: error, namespace, name }, 'pod sync is incomplete; will retry');

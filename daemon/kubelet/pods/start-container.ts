@@ -34,6 +34,8 @@ export class StartError extends Error {
 }
 
 export interface StartRequest {
+  /** Cancels the pull of the image. */
+  readonly signal: AbortSignal;
   readonly pod: Pod;
   readonly container: Container;
   readonly runtime: PodRuntime;
@@ -125,7 +127,7 @@ export async function startContainer(context: KubeletContext, request: StartRequ
 
   let image: EnsuredImage;
   try {
-    image = await context.images.ensure(pod, container, sandbox);
+    image = await context.images.ensure(pod, container, { sandbox, signal: request.signal });
   } catch (error) {
     if (!(error instanceof ImageError)) throw error;
     events.container(pod, container, 'Warning', 'Failed', `Error: ${error.reason}`);

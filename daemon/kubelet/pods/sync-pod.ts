@@ -65,8 +65,9 @@ async function setUpVolumes(
     nodeAllocatable: context.allocatable(),
   };
   try {
-    state.volumes = await context.volumes.setUp(pod, facts);
+    state.volumes = await context.volumes.setUp(pod, facts, state.ending.signal);
   } catch (error) {
+    state.ending.signal.throwIfAborted();
     if (error instanceof VolumePending) throw stillPending(context, state, error);
     const { cause } = error as Error;
     if (cause instanceof ImageError) throw await withoutImage(context, state, cause);
@@ -215,6 +216,7 @@ async function startAll(
         sandbox,
         podIps: podIpsOf(context, state.pod, state.runtime),
         volumes,
+        signal: state.ending.signal,
       });
       state.failures.delete(container.name);
       started++;

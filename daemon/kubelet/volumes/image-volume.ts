@@ -30,15 +30,19 @@ export function createImageVolumes({ images, runtime, socket }: ImageVolumeOptio
   return {
     name: 'kubernetes.io/image',
     handles: (volume) => volume.image !== undefined,
-    async setUp({ pod, volume, directory }) {
+    async setUp({ pod, volume, directory, signal }) {
       const mounted = { path: directory, readOnly: true };
       if (await isMountPoint(directory)) return mounted;
       const { reference = '', pullPolicy } = volume.image ?? {};
-      const { ref } = await images.ensure(pod, {
-        name: '',
-        image: reference,
-        ...(pullPolicy && { imagePullPolicy: pullPolicy }),
-      });
+      const { ref } = await images.ensure(
+        pod,
+        {
+          name: '',
+          image: reference,
+          ...(pullPolicy && { imagePullPolicy: pullPolicy }),
+        },
+        { signal },
+      );
       const layers = await runtime.imageLayers(ref);
       if (layers === undefined) throw new Error('the container runtime does not say which layers an image has');
       await mkdir(directory, { recursive: true, mode: 0o750 });

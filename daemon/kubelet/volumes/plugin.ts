@@ -26,6 +26,8 @@ export interface VolumeRequest {
   readonly sources: VolumeSources;
   readonly facts: DownwardFacts;
   readonly paths: KubeletPaths;
+  /** Aborted once the pod shall end. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A volume that could not be set up; the message is that of the FailedMount event. */

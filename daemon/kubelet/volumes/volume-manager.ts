@@ -38,7 +38,7 @@ export interface VolumeManager {
    * Sets up, or brings up to date, all volumes of a pod. Rejects with the VolumeError of the first that failed or, when none did,
    * with the VolumePending of the first that has to wait.
    */
-  setUp(pod: Pod, facts: DownwardFacts): Promise<ReadonlyMap<string, MountedVolume>>;
+  setUp(pod: Pod, facts: DownwardFacts, signal?: AbortSignal): Promise<ReadonlyMap<string, MountedVolume>>;
   /** Takes away all volumes of a pod by what is on disk. */
   tearDown(uid: string): Promise<void>;
   /** How full volumes are, as far as those who keep them say. */
@@ -50,7 +50,12 @@ export function createVolumeManager(
   sources: VolumeSources,
   plugins: readonly VolumePlugin[] = volumePlugins,
 ): VolumeManager {
-  async function setUpOne(pod: Pod, volume: Volume, facts: DownwardFacts): Promise<MountedVolume> {
+  async function setUpOne(
+    pod: Pod,
+    volume: Volume,
+    facts: DownwardFacts,
+    signal?: AbortSignal,
+  ): Promise<MountedVolume> {
     let { name } = volume;
     try {
       const { claim, persistent } = (await claimedVolume(pod, volume, sources)) ?? {};
@@ -58,7 +63,7 @@ export function createVolumeManager(
       const plugin = plugins.find((candidate) => candidate.handles(volume, persistent));
       if (plugin === undefined) throw new Error('no volume plugin matched');
       const directory = volumeDirectory(paths, uidOf(pod), plugin.name, name);
-      return await plugin.setUp({ pod, volume, claim, persistent, directory, sources, facts, paths });
+      return await plugin.setUp({ pod, volume, claim, persistent, directory, sources, facts, paths, signal });
     } catch (error) {
       if (error instanceof VolumePending || error instanceof VolumeError) throw error;
       const message = `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${errorMessage(error)}`;
@@ -67,9 +72,9 @@ export function createVolumeManager(
   }
 
   return {
-    async setUp(pod, facts) {
+    async setUp(pod, facts, signal) {
       const volumes = pod.spec?.volumes ?? [];
-      const results = await Promise.allSettled(volumes.map((volume) => setUpOne(pod, volume, facts)));
+      const results = await Promise.allSettled(volumes.map((volume) => setUpOne(pod, volume, facts, signal)));
       const mounted = new Map<string, MountedVolume>();
       const missing = new Map<string, Error>();
       results.forEach((result, index) => {
