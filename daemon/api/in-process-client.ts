@@ -63,7 +63,7 @@ export class InProcessClient implements ApiClient {
     const row = this.#api.registry.row(resource.group, resource.version, resource.resource);
     const request = this.#authorize('get', resource, key.namespace, key.name, options.subresource);
     return this.#call(request, async () => {
-      if (row === undefined) return (await this.#readUnstored(resource, key)) as T;
+      if (row === undefined) return (await this.#readUnstored(resource, { ...key, ...options })) as T;
       if (options.subresource === 'scale') {
         return (await this.#api.scale.get(row, key.namespace ?? '', key.name)) as unknown as T;
       }
@@ -280,10 +280,11 @@ export class InProcessClient implements ApiClient {
   }
 
   /** What an extension server serves, or this server makes up when it is asked. */
-  async #readUnstored(resource: Resource, of: Partial<ObjectKey> & ListOptions): Promise<object> {
-    const { name, namespace, labelSelector = '', fieldSelector = '' } = of;
+  async #readUnstored(resource: Resource, of: Partial<ObjectKey> & ListOptions & GetOptions): Promise<object> {
+    const { name, namespace, subresource = '', labelSelector = '', fieldSelector = '' } = of;
     const at = { ...(name === undefined ? {} : { name }), ...(namespace === undefined ? {} : { namespace }) };
-    const path = resourcePath(resource, at) + queryString({ labelSelector, fieldSelector });
+    const path =
+      resourcePath(resource, { ...at, subresource }) + queryString({ labelSelector, fieldSelector, ...of.parameters });
     const elsewhere = await this.#api.readElsewhere(path, this.identity);
     if (elsewhere !== undefined) return elsewhere;
     const { read } = this.#api.virtual.get(`${resource.group}/${resource.version}/${resource.resource}`) ?? {};

@@ -12,6 +12,8 @@ export interface ObjectKey {
 export interface GetOptions {
   readonly resourceVersion?: string;
   readonly subresource?: string;
+  /** Further query parameters, for an aggregated API. */
+  readonly parameters?: Readonly<Record<string, string>>;
 }
 
 export interface ListOptions {

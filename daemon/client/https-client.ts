@@ -82,7 +82,10 @@ class Http2Client implements HttpsClient {
 
   get<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey, options: GetOptions = {}): Promise<T> {
     const path = resourcePath(resource, { ...key, ...pick(options.subresource) });
-    return this.#json('GET', `${path}${queryString({ resourceVersion: options.resourceVersion })}`);
+    return this.#json(
+      'GET',
+      `${path}${queryString({ ...options.parameters, resourceVersion: options.resourceVersion })}`,
+    );
   }
 
   async list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions = {}): Promise<ObjectList<T>> {

@@ -195,6 +195,8 @@ class Autoscaler {
           selector,
           pods: members,
           currentReplicas: current,
+          runningReplicas: scale.status?.replicas ?? 0,
+          resources: this.#context.settings.resources(),
           rules: rulesOf(autoscaler.spec.behavior),
           now: this.#context.now(),
         },

@@ -1,10 +1,27 @@
 import { milliOf, Quantity } from '../../apimachinery/quantity.ts';
-import type { HPAScalingRules, MetricSpec, MetricStatus } from '../../apimachinery/types/autoscaling-v2.ts';
+import type { Resource } from '../../apimachinery/resource.ts';
+import type {
+  ExternalMetricSource,
+  HPAScalingRules,
+  MetricSpec,
+  MetricStatus,
+  MetricTarget,
+  MetricValueStatus,
+  ObjectMetricSource,
+  PodsMetricSource,
+} from '../../apimachinery/types/autoscaling-v2.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { externalMetric, objectMetric, podsMetric } from './adapter-metrics.ts';
 import { podUsage } from './pod-metrics.ts';
-import { type CalculatedReplicas, replicasForAverageValue, replicasForUtilization } from './replica-calculator.ts';
+import {
+  type CalculatedReplicas,
+  replicasForAverageValue,
+  replicasForShare,
+  replicasForUtilization,
+  replicasForValue,
+} from './replica-calculator.ts';
 
 const defaultTolerance = 0.1;
 
@@ -14,6 +31,10 @@ export interface MetricInput {
   readonly selector: string;
   readonly pods: readonly Pod[];
   readonly currentReplicas: number;
+  /** `status.replicas` of the target's scale. */
+  readonly runningReplicas: number;
+  /** What the API serves. */
+  readonly resources: readonly Resource[];
   readonly rules: { readonly up: HPAScalingRules; readonly down: HPAScalingRules };
   readonly now: Date;
 }
@@ -32,16 +53,13 @@ export async function replicasForMetric(input: MetricInput, metric: MetricSpec):
     case 'ContainerResource':
       return metric.containerResource === undefined ? unknown(metric) : resourceMetric(input, metric.containerResource);
     case 'Pods':
-      return unserved('FailedGetPodsMetric', 'pods', `pods metric ${metric.pods?.metric.name}`, 'custom');
+      return metric.pods === undefined ? unknown(metric) : fromAdapter('Pods', fromPods(input, metric.pods));
     case 'Object':
-      return unserved('FailedGetObjectMetric', 'object', `object metric ${metric.object?.metric.name}`, 'custom');
+      return metric.object === undefined ? unknown(metric) : fromAdapter('Object', fromObject(input, metric.object));
     case 'External':
-      return unserved(
-        'FailedGetExternalMetric',
-        'external',
-        `external metric ${metric.external?.metric.name}`,
-        'external',
-      );
+      return metric.external === undefined
+        ? unknown(metric)
+        : fromAdapter('External', fromExternal(input, metric.external));
     default:
       return unknown(metric);
   }
@@ -52,10 +70,54 @@ function unknown(metric: MetricSpec): MetricOutcome {
   return { reason: 'InvalidMetricSourceType', error, firstError: error };
 }
 
-/** Nothing in the cluster answers for these metrics. */
-function unserved(reason: string, kind: string, subject: string, api: 'custom' | 'external'): MetricOutcome {
-  const error = `unable to get ${subject}: unable to fetch metrics from ${api} metrics API: the server could not find the requested resource`;
-  return { reason, error, firstError: `failed to get ${kind} metric value: ${error}` };
+function fromAdapter(type: 'Pods' | 'Object' | 'External', outcome: Promise<MetricOutcome>): Promise<MetricOutcome> {
+  return outcome.catch((failure: unknown) => {
+    const error = errorMessage(failure);
+    const firstError = `failed to get ${type.toLowerCase()} metric value: ${error}`;
+    return { reason: `FailedGet${type}Metric`, error, firstError };
+  });
+}
+
+async function fromPods(input: MetricInput, { metric, target }: PodsMetricSource): Promise<MetricOutcome> {
+  const usage = await podsMetric(input.client, input.namespace, input.selector, metric);
+  const common = { ...input, usage, resource: '', container: undefined, tolerance: tolerancesOf(input) };
+  const { replicas, averageValue } = replicasForAverageValue(common, milliOf(target.averageValue));
+  const current = { averageValue: Quantity.ofMilli(averageValue).toString() };
+  return { replicas, name: `pods metric ${metric.name}`, status: { type: 'Pods', pods: { metric, current } } };
+}
+
+async function fromObject(input: MetricInput, source: ObjectMetricSource): Promise<MetricOutcome> {
+  const { describedObject, metric, target } = source;
+  const value = await objectMetric(input.client, input.namespace, describedObject, metric, input.resources);
+  const { replicas, current } = fromTotal(input, value, target);
+  const name = `${describedObject.kind} metric ${metric.name}`;
+  return { replicas, name, status: { type: 'Object', object: { describedObject, metric, current } } };
+}
+
+async function fromExternal(input: MetricInput, { metric, target }: ExternalMetricSource): Promise<MetricOutcome> {
+  const { replicas, current } = fromTotal(input, await externalMetric(input.client, input.namespace, metric), target);
+  return {
+    replicas,
+    name: `external metric ${metric.name}`,
+    status: { type: 'External', external: { metric, current } },
+  };
+}
+
+/** For a metric with one value for all pods. */
+function fromTotal(
+  input: MetricInput,
+  total: number,
+  target: MetricTarget,
+): { replicas: number; current: MetricValueStatus } {
+  const common = { ...input, tolerance: tolerancesOf(input) };
+  const isByValue = target.averageValue === undefined || (target.type === 'Value' && target.value !== undefined);
+  if (isByValue) {
+    const current = { value: Quantity.ofMilli(total).toString() };
+    return { replicas: replicasForValue(common, total, milliOf(target.value)), current };
+  }
+  const { runningReplicas } = input;
+  const current = { averageValue: Quantity.ofMilli(Math.ceil(total / Math.max(runningReplicas, 1))).toString() };
+  return { replicas: replicasForShare(common, total, milliOf(target.averageValue), runningReplicas), current };
 }
 
 interface ResourceTarget {
@@ -76,8 +138,8 @@ async function resourceMetric(input: MetricInput, source: ResourceTarget): Promi
       );
     }
     const usage = await podUsage(input.client, input.namespace, input.selector, resource, container);
-    const { pods, currentReplicas, now, rules } = input;
-    const tolerance = { up: toleranceOf(rules.up), down: toleranceOf(rules.down) };
+    const { pods, currentReplicas, now } = input;
+    const tolerance = tolerancesOf(input);
     const common = { pods, usage, resource, container, currentReplicas, tolerance, now };
     const calculated = byUtilization
       ? replicasForUtilization(common, target.averageUtilization ?? 0)
@@ -94,6 +156,10 @@ async function resourceMetric(input: MetricInput, source: ResourceTarget): Promi
       firstError: `failed to get ${resource} ${what} metric value: ${message}`,
     };
   }
+}
+
+function tolerancesOf({ rules }: MetricInput): { up: number; down: number } {
+  return { up: toleranceOf(rules.up), down: toleranceOf(rules.down) };
 }
 
 function toleranceOf(rules: HPAScalingRules): number {

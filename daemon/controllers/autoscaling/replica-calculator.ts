@@ -1,4 +1,4 @@
-import { findCondition } from '../../apimachinery/conditions.ts';
+import { findCondition, isPodReady } from '../../apimachinery/conditions.ts';
 import { milliOf } from '../../apimachinery/quantity.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -73,6 +73,21 @@ export function replicasForAverageValue(input: CalculatorInput, target: number):
   return { replicas, averageValue: Math.trunc(measured), utilization: undefined };
 }
 
+type TotalInput = Pick<CalculatorInput, 'pods' | 'currentReplicas' | 'tolerance'>;
+
+/** Replicas that bring a value of the whole workload, such as a latency, to `target`. Only ready pods have a part in it. */
+export function replicasForValue(input: TotalInput, value: number, target: number): number {
+  const ratio = value / target;
+  if (isTolerated(input, ratio)) return input.currentReplicas;
+  if (input.pods.length === 0) throw new Error('no pods returned by selector while calculating replica count');
+  return Math.ceil(ratio * input.pods.filter((pod) => pod.status?.phase === 'Running' && isPodReady(pod)).length);
+}
+
+/** Replicas that leave each at most `target` of a total, such as the length of a queue. `running`: how many there are. */
+export function replicasForShare(input: TotalInput, total: number, target: number, running: number): number {
+  return isTolerated(input, total / (target * running)) ? running : Math.ceil(total / target);
+}
+
 interface Estimate {
   readonly missingUsage: (name: string) => number;
   readonly ratioOf: (usage: ReadonlyMap<string, number>) => number;
@@ -100,7 +115,7 @@ function settle(input: CalculatorInput, groups: Groups, ratio: number, estimate:
   return turnsBack ? currentReplicas : replicas;
 }
 
-function isTolerated({ tolerance }: CalculatorInput, ratio: number): boolean {
+function isTolerated({ tolerance }: Pick<CalculatorInput, 'tolerance'>, ratio: number): boolean {
   return ratio >= 1 - tolerance.down && ratio <= 1 + tolerance.up;
 }
 
