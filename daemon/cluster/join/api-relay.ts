@@ -39,6 +39,8 @@ class Readiness {
     this.#onLost = onLost;
     this.#agent = liveAgent(options.tls);
     this.#timer = setInterval(() => {
+      // An only server gets every connection, ready or not.
+      if (options.servers.length < 2) return;
       for (const server of options.servers) void this.#check(server);
     }, checkEveryMs);
     this.#timer.unref();
