@@ -58,7 +58,13 @@ await t.test('no request fails while balsad is stopped, killed, frozen or withou
   process.kill(agent.pid, 'SIGCONT');
   await server.stop();
   await outage();
-  await server.start();
+  // Restarted without a server, it runs from its checkpoint, and later hands over to its regular components.
+  const before = haproxyPid();
+  await agent.stop();
+  await Promise.all([
+    agent.start(300_000),
+    eventually('HAProxy is taken over without a server', () => haproxyPid() !== before).then(() => server.start()),
+  ]);
   await outage();
   traffic.stdin.end();
 
