@@ -17,7 +17,7 @@ import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 const options = new Options(['only', 'pods', 'idle']);
 const parts = options.choices('only', ['idle', 'balsa', 'kubelet']);
 const podCounts = options.counts('pods', sized([30, 110], [2]));
-/** A node is left alone for this long, and then measured for as long again. */
+/** A node without pods is left alone for this long, and then measured for as long again. One with pods gets half the time. */
 const idleSeconds = options.count('idle', sized(30, 1));
 
 // Downloads come first: the private network has no way out.
@@ -68,9 +68,10 @@ async function measurePods(scope: Scope, side: 'balsa' | 'kubelet'): Promise<Map
     rows.set(`${count} pods to Ready, s`, await startPods(server.client, count, uids));
     rows.set(`${count} pods to Ready, CPU s of the agent`, totalCpuSeconds(agent) - cpuBefore);
   }
-  await delay(idleSeconds * 1000);
+  const [settleSeconds, seconds] = [idleSeconds / 3, (2 * idleSeconds) / 3];
+  await delay(settleSeconds * 1000);
   const { agent, runtime } = processesOf(host);
-  const [ofAgent, ofRuntime] = await Promise.all([usageOver(idleSeconds, agent), usageOver(idleSeconds, runtime)]);
+  const [ofAgent, ofRuntime] = await Promise.all([usageOver(seconds, agent), usageOver(seconds, runtime)]);
   const idle = `idle with ${podCounts.at(-1)} probed pods`;
   rows.set(`${idle}, % of a core`, ofAgent.percentOfCore);
   rows.set(`${idle}, % of a core for containerd and its shims`, ofRuntime.percentOfCore);
