@@ -242,6 +242,7 @@ export class InProcessClient implements ApiClient {
         { ...list, selection: selectionOf(row, list) },
         options,
         this.#write({ dryRun: options.dryRun === true }),
+        () => this.#flow.turn(),
       ),
     );
   }

@@ -24,6 +24,11 @@ export class InProcessFlow {
     this.#background = background;
   }
 
+  /** Resolves when this client may use the thread. */
+  turn(): Promise<void> {
+    return this.#background?.turn(this.#identity.name) ?? joinRequestBatch();
+  }
+
   /** Waits for a seat and returns the function that releases it. Throws `TooManyRequests` when the retries are used up. */
   async enter(verb: string, target: AuthorizedResource): Promise<() => void> {
     const identity = this.#identity;
@@ -31,7 +36,7 @@ export class InProcessFlow {
     const about = { group, version, resource, subresource, namespace, name, rest: '', legacyWatch: false };
     const info: RequestInfo = { verb, path: '', query: noQuery, resource: about };
     for (let retry = 0; ; retry++) {
-      await (this.#background?.turn(identity.name) ?? joinRequestBatch());
+      await this.turn();
       const flow = this.#fairness.classify(identity, info);
       const seat = await this.#fairness.enter(flow, 1, { identity, info, gone: () => undefined });
       if (typeof seat !== 'string') return seat;

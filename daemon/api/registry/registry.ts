@@ -2,6 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
+import { joinRequestBatch } from '../filters/request-batch.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import type { ResourceRow } from '../resources/resource-row.ts';
 import { CacheUsage } from '../watchcache/cache-usage.ts';
@@ -108,14 +109,23 @@ export class Registry {
     return row;
   }
 
-  /** Deletes all that a list selects; what is gone in the meantime does not matter. Returns the list as it was. */
-  async deleteCollection(query: ListQuery, options: DeleteRequest, write: WriteRequest): Promise<ListPage> {
+  /**
+   * Deletes all that a list selects; what is gone in the meantime does not matter. Returns the list as it was.
+   * `turn` is awaited before each deletion: one that is already pending waits for no I/O, and thousands in a row would hold the thread.
+   */
+  async deleteCollection(
+    query: ListQuery,
+    options: DeleteRequest,
+    write: WriteRequest,
+    turn: () => Promise<void> = joinRequestBatch,
+  ): Promise<ListPage> {
     const page = await this.reads.list(query);
     const { items } = page;
     let next = 0;
     const worker = async (): Promise<void> => {
       while (next < items.length) {
         const item = items[next++]!;
+        await turn();
         await this.deletion
           .delete(query.selection.row, item.namespace, item.name, options, write)
           .catch((error: unknown) => {
