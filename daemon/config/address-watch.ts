@@ -33,6 +33,7 @@ export function watchNodeIp(nodeIp: string, onChange: (nodeIp: string) => void):
       const stays = address === '127.0.0.1' || addresses.some((each) => each.address === nodeIp);
       return stays ? undefined : { address, polls: settledAfter.sameLink };
     }
+    if (addresses.some(({ address }) => address === nodeIp)) return undefined;
     const next = successorOf(held, addresses, defaultRouteLink());
     return next && { address: next.address, polls: settledAfter[next.link === held.link ? 'sameLink' : 'otherLink'] };
   };

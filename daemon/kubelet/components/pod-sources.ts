@@ -20,11 +20,15 @@ export function createPodSources(
 ): PodSources {
   const { client, nodeName, logger } = options;
   const { runtime, metrics } = context;
-  const lifecycle = new PodLifecycleEvents({ runtime, logger, metrics }, (pod) => {
-    const worker = workers.get(pod.uid);
-    if (worker !== undefined) worker.runtimeChanged(pod.states);
-    else if (sources.isSynced && pod.states.size > 0 && !staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
-  });
+  const lifecycle = new PodLifecycleEvents(
+    { runtime, logger, metrics },
+    (pod) => {
+      const worker = workers.get(pod.uid);
+      if (worker !== undefined) worker.runtimeChanged(pod.states);
+      else if (sources.isSynced && pod.states.size > 0 && !staticPods?.mayOwn(pod.uid)) workers.adoptOrphan(pod);
+    },
+    () => workers.all.length > 0,
+  );
   const staticPods =
     options.manifests === undefined
       ? undefined

@@ -5,6 +5,8 @@ import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { Container, ContainerRuntime, PodSandbox } from '../runtime.ts';
 
 const RELIST_MS = 1000;
+/** On a node without pods there is no exit to notice. */
+const EMPTY_RELIST_MS = 10_000;
 
 /** The pod that a sandbox or container belongs to, as its labels say; undefined for what no kubelet made. */
 export interface RuntimePod {
@@ -42,6 +44,7 @@ export class PodLifecycleEvents {
   readonly #logger: Logger;
   readonly #metrics: KubeletMetrics;
   readonly #onChange: (pod: RuntimePod) => void;
+  readonly #hasWorkers: () => boolean;
   #pods: ReadonlyMap<string, RuntimePod> = new Map();
   #timer: NodeJS.Timeout | undefined;
   #listedAt: number | undefined;
@@ -52,7 +55,9 @@ export class PodLifecycleEvents {
   constructor(
     { runtime, logger, metrics }: Pick<KubeletContext, 'runtime' | 'logger' | 'metrics'>,
     onChange: (pod: RuntimePod) => void,
+    hasWorkers: () => boolean,
   ) {
+    this.#hasWorkers = hasWorkers;
     this.#runtime = runtime;
     this.#logger = logger;
     this.#metrics = metrics;
@@ -84,7 +89,8 @@ export class PodLifecycleEvents {
   #schedule(): void {
     if (this.#stopped) return;
     this.#timer = setTimeout(() => {
-      this.#current = this.relist();
+      const isEmpty = this.#pods.size === 0 && !this.#hasWorkers() && !this.#failing;
+      if (!isEmpty || this.age() >= EMPTY_RELIST_MS) this.#current = this.relist();
       void this.#current.then(() => this.#schedule());
     }, RELIST_MS);
     this.#timer.unref();
