@@ -1,4 +1,4 @@
-#!/usr/bin/env -S node --v8-pool-size=0 --no-allocation-site-pretenuring
+#!/usr/bin/env -S node --v8-pool-size=0 --no-allocation-site-pretenuring --heap-growing-percent=40
 // @ts-check
 // balsad as npm installs it. Node's options above are those of scripts/node-options.mjs.
 import { requireBundles, requireNode } from './first-start.js';

@@ -4,4 +4,6 @@ export const nodeOptions = [
   '--v8-pool-size=0',
   // After one burst of writes V8 would put the objects of every later write into its old heap, and collect that every few seconds.
   '--no-allocation-site-pretenuring',
+  // V8 would let a large heap grow to four times what is alive before it collects again.
+  '--heap-growing-percent=40',
 ];
