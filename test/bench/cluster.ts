@@ -24,6 +24,8 @@ const large: Load = {
   deployments: options.count('large-deployments', sized(3000, 10)),
   lastPhase: 'up',
   watchNodes: true,
+  // The default, an eighth of the heap, ends at about 110,000 such pods.
+  maxStoredBytes: '1Gi',
 };
 
 // Downloads come first: the private network has no way out.

@@ -30,6 +30,8 @@ export interface Load {
   readonly lastPhase: Phase['phase'];
   readonly limitSeconds: number;
   readonly watchNodes: boolean;
+  /** Balsa's `--max-stored-bytes`; absent: its default. */
+  readonly maxStoredBytes?: string;
 }
 
 export interface Run {
@@ -44,7 +46,12 @@ const podCidr = '100.64.0.0/10';
 const noRateLimit = ['--kube-api-qps=5000', '--kube-api-burst=5000'];
 
 const starts = {
-  Balsa: (plane: ControlPlane, tokenFlag: string) => startBalsa(plane, [tokenFlag, `--pod-cidr=${podCidr}`]),
+  Balsa: (plane: ControlPlane, tokenFlag: string, { maxStoredBytes }: Load) =>
+    startBalsa(plane, [
+      tokenFlag,
+      `--pod-cidr=${podCidr}`,
+      ...(maxStoredBytes === undefined ? [] : [`--max-stored-bytes=${maxStoredBytes}`]),
+    ]),
   Kubernetes: (plane: ControlPlane, tokenFlag: string) =>
     startKubernetes(plane, {
       etcd: ['--quota-backend-bytes=8000000000'],
@@ -76,7 +83,11 @@ export function runLoad(program: string, side: keyof typeof starts, load: Load):
   return withCleanUp(async (scope) => {
     const plane = ControlPlane.create(scope);
     try {
-      await starts[side](plane, `--token-auth-file=${plane.file('tokens', `${token},admin,1,"system:masters"\n`)}`);
+      await starts[side](
+        plane,
+        `--token-auth-file=${plane.file('tokens', `${token},admin,1,"system:masters"\n`)}`,
+        load,
+      );
       // A controller creates it, which shows that they are running.
       await plane.waitFor('get serviceaccount default');
       console.error(`${side}: processes ${plane.pids().join(', ')}; files in ${plane.directory}`);
