@@ -56,11 +56,11 @@ export function keepingAddresses(runtime: ContainerRuntime, { pods, withAddresse
 /** A node without a server is unlikely to reach a registry, so `Always` uses the image that the pod was given before. */
 export const preferringLocalImages = (images: ImageManager): ImageManager => ({
   ...images,
-  ensure: (pod, container, sandbox) =>
+  ensure: (pod, container, options) =>
     images.ensure(
       pod,
       container.imagePullPolicy === 'Never' ? container : { ...container, imagePullPolicy: 'IfNotPresent' },
-      sandbox,
+      options,
     ),
 });
 
