@@ -15,7 +15,7 @@ function setUp() {
         time.now += costMs;
       }),
     );
-  return { time, started, add };
+  return { work, time, started, add };
 }
 
 t.test('a turn of the event loop has one slice, however much waits', async (t) => {
@@ -63,4 +63,18 @@ t.test('lanes share the time, not the number of tasks, and idling earns no credi
   await Promise.all([add('cheap', 800, 0.125), add('costly', 800, 1.25)]);
   const costlyMeanwhile = started.slice(0, started.lastIndexOf('cheap')).filter((lane) => lane === 'costly').length;
   t.ok(costlyMeanwhile >= 72 && costlyMeanwhile <= 88, `${costlyMeanwhile} costly tasks for 800 cheap ones`);
+});
+
+t.test('slices are skipped on request, but not for ever', async (t) => {
+  const { work, time, started, add } = setUp();
+  const all = add('busy', 800, 0.125);
+  let turns = 0;
+  while (started.length === 0) {
+    work.skipSlice();
+    time.now += 10;
+    await nextTurn();
+    turns++;
+  }
+  t.equal(turns, 10);
+  await all;
 });

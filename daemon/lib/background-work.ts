@@ -2,6 +2,8 @@ import { afterMicrotasks } from './after-microtasks.ts';
 
 /** How long background work runs in one turn of the event loop: longer when the rest of the turn was, so that it is not starved. */
 const sliceMs = { least: 4, most: 25, shareOfTheRest: 1 / 3 };
+/** How long slices may be skipped in a row. */
+const maxSkippedMs = 100;
 /** Tasks that start together run the same code in step, which suits the CPU's caches. */
 const batchSize = 8;
 /** The thread is saturated when it was this busy for this long. */
@@ -22,6 +24,7 @@ export class BackgroundWork {
   /** The used time of the lane served last. A lane that was idle starts from here, so idling earns no credit. */
   #floorMs = 0;
   #isRunning = false;
+  #skipsNextSlice = false;
   #sample = performance.eventLoopUtilization();
   #sampledAt = 0;
   #isSaturated = false;
@@ -40,6 +43,11 @@ export class BackgroundWork {
     return new Promise((resolve) => lane.waiting.push(resolve));
   }
 
+  /** Keeps this turn of the event loop short, for what needs many turns. */
+  skipSlice(): void {
+    this.#skipsNextSlice = true;
+  }
+
   /** Whether the thread has had almost no idle time lately. */
   get isSaturated(): boolean {
     const now = this.#now();
@@ -52,11 +60,13 @@ export class BackgroundWork {
     return this.#isSaturated;
   }
 
-  #runInNextTurn(): void {
+  #runInNextTurn(since: number = this.#now()): void {
     this.#isRunning = true;
-    const since = this.#now();
     setImmediate(() => {
       const now = this.#now();
+      const isSkipped = this.#skipsNextSlice && now - since < maxSkippedMs;
+      this.#skipsNextSlice = false;
+      if (isSkipped) return this.#runInNextTurn(since);
       const share = (now - since) * sliceMs.shareOfTheRest;
       this.#run(now, now + Math.min(Math.max(share, sliceMs.least), sliceMs.most));
     });

@@ -3,6 +3,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { Counter } from 'prom-client';
 import { afterMicrotasks } from '../../lib/after-microtasks.ts';
+import { backgroundWork } from '../../lib/background-work.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
@@ -124,6 +125,8 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   /** Those too that have not said yet who they are: their host may never be heard of again. */
   const connections = new Set<Socket>();
   tls.on('connection', (socket: Socket) => {
+    // Node accepts one connection in each turn of the event loop, and thousands may be waiting.
+    backgroundWork.skipSlice();
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
   });

@@ -112,6 +112,8 @@ export function runLoad(program: string, side: keyof typeof starts, load: Load):
       });
       const [code, signal] = await once(child, 'close');
       if (code !== 0) throw new Error(`the load on ${side} ended with ${signal ?? code}`);
+      // Connections that the load has left behind are accepted first.
+      await plane.waitFor('get serviceaccount default');
       const droppedEvents = side === 'Balsa' ? droppedEventsIn(await plane.kubectl('get --raw /metrics')) : new Map();
       return { phases, droppedEvents };
     } catch (error) {
