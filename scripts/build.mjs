@@ -55,6 +55,8 @@ async function bundles() {
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
       'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
       balsactl: 'ctl/main.ts',
+      sdk: 'sdk/index.ts',
+      testing: 'sdk/test-cluster/index.ts',
     },
     'dist',
   );
@@ -76,7 +78,17 @@ await step(
 );
 await step(
   'bundle',
-  ['daemon', 'ctl', 'proto', 'scripts/build.mjs', 'scripts/bundle.mjs', 'package.json', 'package-lock.json'],
+  [
+    'daemon',
+    'ctl',
+    'sdk',
+    'console',
+    'proto',
+    'scripts/build.mjs',
+    'scripts/bundle.mjs',
+    'package.json',
+    'package-lock.json',
+  ],
   ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
   bundles,
 );

@@ -18,6 +18,7 @@ const layers: Readonly<Record<string, readonly string[] | 'anything'>> = {
   'main.ts': 'anything',
   node: 'anything',
 
+  plugins: belowComponents,
   scheduler: belowComponents,
   controllers: belowComponents,
   kubelet: belowComponents,
@@ -44,7 +45,7 @@ const layers: Readonly<Record<string, readonly string[] | 'anything'>> = {
 };
 
 /** The folders beside daemon/ that hold code. */
-const otherFolders = ['ctl', 'bin', 'scripts', 'test'];
+const otherFolders = ['ctl', 'sdk', 'console', 'examples', 'bin', 'scripts', 'test'];
 
 /** Tests, fakes and models: they may import any layer, and only they may import each other. */
 const testCode = '^test/|/testing/|\\.test\\.ts$';
@@ -66,7 +67,11 @@ const rules: readonly object[] = [
     from: { path: '^daemon/' },
     to: { path: `^(${otherFolders.join('|')})/` },
   },
-  { name: 'the product must not import test code', from: { path: '^(daemon|ctl|bin)/' }, to: { path: testCode } },
+  {
+    name: 'the product must not import test code',
+    from: { path: '^(daemon|ctl|sdk|console|bin)/' },
+    to: { path: testCode },
+  },
   // No other rule would see such an import.
   { name: 'the import names no file', from: {}, to: { couldNotResolve: true, path: '^\\.' } },
 ];
@@ -105,7 +110,9 @@ export function layerProblems(root: string, files: readonly string[]): string[] 
     (folder) => !otherFolders.includes(folder) && !Object.hasOwn(layers, folder.replace(/^daemon\//, '')),
   );
 
-  const product = code.filter((file) => /^(daemon|ctl|bin)\//.test(file) && !new RegExp(testCode).test(file));
+  const product = code.filter(
+    (file) => /^(daemon|ctl|sdk|console|bin)\//.test(file) && !new RegExp(testCode).test(file),
+  );
   return [
     ...unknown.map((folder) => `${folder} is in no layer: add it to scripts/lint/layers.ts`),
     ...cruise(root, product).map(({ from, to, rule }) => `${from} imports ${to}: ${rule.name}`),

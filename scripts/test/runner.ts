@@ -24,7 +24,7 @@ const since = (start: number): string => `${((performance.now() - start) / 1000)
 function seedOfSources(): number {
   const hash = createHash('sha256');
   for (const file of projectFiles())
-    if (/^(daemon|ctl|test|native|scripts)\/.*\.(ts|mjs|cc|h)$/.test(file))
+    if (/^(daemon|ctl|sdk|console|test|native|scripts)\/.*\.(ts|mjs|cc|h)$/.test(file))
       hash.update(readFileSync(join(projectRoot, file)));
   return hash.digest().readInt32BE();
 }

@@ -24,7 +24,7 @@ type Suite = Omit<Run, 'files'> & {
 
 const suites: readonly Suite[] = [
   { name: 'api-fuzz', match: /^daemon\/api\/fuzz\./, groups: ['slow'], precompiled: true, background: true },
-  { name: 'unit', match: /^(daemon|ctl|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
+  { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
   { name: 'docs', match: /^test\/(docs|fields)\//, groups: ['quick'] },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
   { name: 'tour', match: /^test\/integration\/tour\./, groups: ['quick', 'integration'] },

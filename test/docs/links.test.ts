@@ -95,7 +95,7 @@ t.test("users' pages name no source files", async (t) => {
   const sources = new Set(
     projectFiles().flatMap((file) => (/\.(ts|mjs|cc|h|proto)$/.test(file) ? basename(file) : [])),
   );
-  const isSource = (word: string) => sources.has(basename(word)) || /^(daemon|ctl|native|scripts|test)\//.test(word);
+  const isSource = (word: string) => sources.has(basename(word)) || /^(daemon|ctl|sdk|console|examples|native|scripts|test)\//.test(word);
   const named = pages
     .filter(({ path }) => /^docs\/(guide|reference)\//.test(path))
     .flatMap(({ path }) =>

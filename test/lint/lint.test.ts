@@ -38,16 +38,16 @@ t.test('imports point down only', async (t) => {
     'daemon/node/good.ts': "import '../api/a.ts'; import '../dns/a.ts';",
     'daemon/node/ctl.ts': "export * from '../../ctl/a.ts';",
     'daemon/node/fake.ts': "import '../api/testing/fake.ts';",
-    'daemon/plugins/a.ts': '',
-    'sdk/a.ts': '',
+    'daemon/unknown/a.ts': '',
+    'other/a.ts': '',
   });
   t.strictSame(found.replace(/: .*/g, '').split('\n').sort(), [
     'daemon/client/type.ts imports daemon/api/a.ts',
     'daemon/kubelet/lazy.ts imports daemon/dns/a.ts',
     'daemon/node/ctl.ts imports ctl/a.ts',
     'daemon/node/fake.ts imports daemon/api/testing/fake.ts',
-    'daemon/plugins is in no layer',
-    'sdk is in no layer',
+    'daemon/unknown is in no layer',
+    'other is in no layer',
   ]);
 });
 

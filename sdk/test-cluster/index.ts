@@ -1,0 +1,1 @@
+export type { ApiClient } from '../../daemon/client/api-client.ts';
