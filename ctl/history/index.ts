@@ -1,0 +1,7 @@
+// One object's changes, for `balsactl history`, `balsactl trace` and the console.
+
+export type { HistoryRange } from '../../daemon/apimachinery/history.ts';
+export { type Change, type History, type HistoryOptions, readHistory } from './changes.ts';
+export { type DiffLine, diffLines } from './diff-lines.ts';
+export type { FieldChange } from './field-changes.ts';
+export type { GetText } from './pages.ts';
