@@ -1,5 +1,5 @@
 import { isConditionTrue } from '../apimachinery/conditions.ts';
-import { internalIpsOf } from '../apimachinery/node-addresses.ts';
+import { publicIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 
 export type SourceName = 'ingress' | 'gateway';
@@ -43,12 +43,9 @@ export function servingNodes(nodes: readonly Node[]): ServingNode[] {
     .filter(({ status }) => isConditionTrue(status?.conditions, 'Ready'))
     .map((node) => {
       const text = node.metadata.annotations?.[reportAnnotation];
-      const external = (node.status?.addresses ?? []).flatMap(({ type, address }) =>
-        type === 'ExternalIP' ? address : [],
-      );
       return {
         name: node.metadata.name ?? '',
-        addresses: external.length > 0 ? external : internalIpsOf(node),
+        addresses: publicIpsOf(node),
         ...(text !== undefined && { report: reportOf(text) }),
       };
     })
