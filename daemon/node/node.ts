@@ -8,6 +8,7 @@ import { readMembership, withMembership } from '../cluster/join/membership-file.
 import { refuseRemoved } from '../cluster/left-cluster.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
+import { ineffectiveOptions } from '../config/ineffective-options.ts';
 import { isDisabled } from '../config/parts.ts';
 import type { ComponentStatus, Stoppable } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
@@ -66,6 +67,7 @@ export async function startNode(
   // A join that is cut off can be repeated.
   const membership = await unlessAborted(joinedCluster(configured, logger.child({ component: 'join' })), stopping);
   const config = withMembership(configured, membership);
+  for (const warning of ineffectiveOptions(config)) logger.warn(warning);
   const isServer = config.role.includes('server');
   const env: NodeEnv = {
     config,

@@ -1,0 +1,17 @@
+import t from 'tap';
+import { configFromArguments } from './config.ts';
+import { ineffectiveOptions } from './ineffective-options.ts';
+
+const warnings = (...args: string[]) => ineffectiveOptions(configFromArguments(['--node-ip', '10.0.0.1', ...args]));
+
+t.test('an option that lacks the one it depends on is reported', async (t) => {
+  t.strictSame(warnings(), []);
+  const dependent = ['--external-cni-bin-dir', '/b', '--audit-log-maxage', '3', '--oidc-signing-algs', 'ES256'];
+  t.strictSame(warnings(...dependent), [
+    '--external-cni-bin-dir has no effect without --disable network',
+    '--audit-log-maxage has no effect without --audit-policy-file',
+    '--oidc-signing-algs has no effect without --oidc-issuer-url',
+  ]);
+  const needed = ['--disable', 'network', '--audit-policy-file', '/p', '--oidc-issuer-url', 'https://issuer.test'];
+  t.strictSame(warnings(...dependent, ...needed), []);
+});

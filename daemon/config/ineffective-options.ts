@@ -1,0 +1,33 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
+import { parseOption } from './parse.ts';
+import { isDisabled } from './parts.ts';
+
+interface Dependency {
+  /** Matches the names of the options that depend on another. */
+  readonly options: RegExp;
+  readonly needs: string;
+  readonly isMet: (config: Config) => boolean;
+}
+
+const dependencies: readonly Dependency[] = [
+  { options: /^externalCni/, needs: '--disable network', isMet: (config) => isDisabled(config, 'network') },
+  { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
+  { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
+];
+
+function isDefault(config: Config, row: OptionRow): boolean {
+  const fallback = row.fallback === undefined ? undefined : parseOption(row, 'default', row.fallback);
+  return isDeepStrictEqual(config[row.name as keyof Config], fallback);
+}
+
+/** Returns a warning for each option that is set without the one that it depends on. Refusing would stop nodes that run today. */
+export function ineffectiveOptions(config: Config): string[] {
+  return dependencies
+    .filter(({ isMet }) => !isMet(config))
+    .flatMap(({ options, needs }) =>
+      optionRows
+        .filter((row) => options.test(row.name) && !isDefault(config, row))
+        .map((row) => `--${kebab(row.name)} has no effect without ${needs}`),
+    );
+}
