@@ -203,7 +203,12 @@ export const nodeComponents = {
     sources: ['loadbalancer/load-balancer-controller.ts'],
     start: leader.startLoadBalancer,
   }),
-  'disabled-objects': on('leader', { when: disablesParts, needs: ['leader'], start: deleteObjectsOfDisabledParts }),
+  'disabled-objects': on('leader', {
+    // A remembered list is no order to delete.
+    when: (config) => disablesParts(config) && !config.disableIsInherited,
+    needs: ['leader'],
+    start: deleteObjectsOfDisabledParts,
+  }),
   'dns-config': on('leader', { part: 'dns', needs: ['leader'], start: leader.startDnsConfigCheck }),
   'node-load-balancer': on('leader', {
     when: agent.balancesOnNodes,
