@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildDeclarations } from './declarations.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const node = (script, ...args) =>
@@ -92,6 +93,8 @@ await step(
   ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
   bundles,
 );
+const declaredSources = filesBelow('dist/types').map((file) => file.replace(/^dist\/types\/(.*)\.d\.ts$/, '$1.ts'));
+await step('declarations', ['sdk', 'scripts/declarations.mjs', ...declaredSources], ['dist/types'], buildDeclarations);
 if (process.argv.includes('--bundles')) process.exit(0);
 node('build-native.mjs');
 mkdirSync(join(root, 'dist/native'), { recursive: true });
