@@ -24,12 +24,16 @@ const at = (server: string): string => (server.includes(':') ? server : `${serve
  * The first of a cluster's hosts that can be reached, as a gRPC target: addresses of one family are tried in order. Those of each
  * server go first: an address that the servers share moves with the lead, and what changes the lead could not answer.
  */
-export function anyOf({ server, servers = [] }: Pick<KubeconfigContext, 'server' | 'servers'>): string {
+export function anyOf({
+  server,
+  servers = [],
+  controlPort = defaultControlPort,
+}: Pick<KubeconfigContext, 'server' | 'servers' | 'controlPort'>): string {
   const named = hostOf(server);
   const family = isIP(named);
-  if (family === 0) return at(named);
+  if (family === 0) return hostPort(named, controlPort);
   const same = [...new Set([...servers.map(hostOf), named])].filter((host) => isIP(host) === family);
-  return `ipv${family}:${same.map((host) => hostPort(host, defaultControlPort)).join(',')}`;
+  return `ipv${family}:${same.map((host) => hostPort(host, controlPort)).join(',')}`;
 }
 
 /** One of the services of the control API. */

@@ -58,6 +58,7 @@ async function bundles() {
       balsactl: 'ctl/main.ts',
       sdk: 'sdk/index.ts',
       testing: 'sdk/test-cluster/index.ts',
+      'test-cluster': 'sdk/test-cluster/process/test-cluster.ts',
     },
     'dist',
   );

@@ -10,9 +10,9 @@ import { startControllers } from '../controllers/controllers.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';
-import { MemoryStore } from '../store/testing/memory-store.ts';
 import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
 

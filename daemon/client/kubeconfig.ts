@@ -9,6 +9,8 @@ export interface KubeconfigContext {
   readonly server: string;
   /** Each server of the cluster at an address of its own: kubectl reaches them with `--cluster`, balsactl by itself. */
   readonly servers?: readonly string[];
+  /** Of Balsa's control API, where that is not the default. */
+  readonly controlPort?: number;
   /** PEM. */
   readonly ca: string;
   readonly cert?: string;
@@ -27,12 +29,22 @@ interface KubeconfigFile {
   readonly users?: readonly (Named & { user?: Record<string, string | undefined> })[];
 }
 
+/** kubectl keeps a cluster's extensions when it merges or rewrites kubeconfigs. */
+const controlExtension = 'balsa.io/control';
+
+function controlPortOf({ extensions }: { extensions?: unknown }): number | undefined {
+  const found = Array.isArray(extensions) ? extensions.find((one) => one?.name === controlExtension) : undefined;
+  return Number.isInteger(found?.extension?.port) ? found.extension.port : undefined;
+}
+
 const nameOf = (cluster: string, server: string): string => `${cluster}-${new URL(server).hostname}`;
 
 /** The text of a kubeconfig file with one context, as kubectl reads it. */
 export function writeKubeconfig(cluster: string, user: string, context: KubeconfigContext): string {
   const base64 = (pem: string): string => Buffer.from(pem).toString('base64');
   const name = `${user}@${cluster}`;
+  const { controlPort: port } = context;
+  const extensions = port === undefined ? undefined : [{ name: controlExtension, extension: { port } }];
   return stringify(
     {
       apiVersion: 'v1',
@@ -42,7 +54,7 @@ export function writeKubeconfig(cluster: string, user: string, context: Kubeconf
         ...(context.servers ?? []).map((server) => [nameOf(cluster, server), server]),
       ].map(([name, server]) => ({
         name,
-        cluster: { server, 'certificate-authority-data': base64(context.ca) },
+        cluster: { server, 'certificate-authority-data': base64(context.ca), extensions },
       })),
       users: [
         {
@@ -89,12 +101,14 @@ export function readKubeconfig(path: string): KubeconfigContext {
   const servers = (file.clusters ?? []).flatMap(({ name, cluster: { server } = {} }) =>
     server !== undefined && name === nameOf(context.cluster ?? '', server) ? [server] : [],
   );
+  const controlPort = controlPortOf(cluster);
   const cert = pem(user, 'client-certificate');
   const key = pem(user, 'client-key');
   return {
     server: cluster['server'],
     ca,
     ...(servers.length === 0 ? {} : { servers }),
+    ...(controlPort === undefined ? {} : { controlPort }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
     ...(!user['token'] ? {} : { token: user['token'] }),

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { createLogger } from '../lib/logger.ts';
-import { MemoryStore } from '../store/testing/memory-store.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import { keepAddressRanges } from './address-ranges.ts';
 
 t.test('the ranges of a cluster stay, but for IPv6 being added', async (t) => {

@@ -20,6 +20,7 @@ import type { BandwidthLimiter } from './pods/bandwidth.ts';
 import type { ProbeManager } from './probes/probe-manager.ts';
 import type { ContainerRuntime } from './runtime.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
+import type { Simulation } from './simulation.ts';
 import type { StatusManager } from './status/status-manager.ts';
 import type { VolumeManager } from './volumes/volume-manager.ts';
 
@@ -63,6 +64,7 @@ export interface KubeletContext {
   networkProblem(): string | undefined;
   /** Resolves once NetworkPolicies hold for a pod at its sandbox's addresses. Rejects when they cannot be enforced. */
   readonly isolate?: ((pod: Pod, ips: readonly string[]) => Promise<void>) | undefined;
+  readonly simulation?: Simulation | undefined;
   pressures(): Pressures;
   isShuttingDown(): boolean;
   /** A pod's tokens are needed no more. */

@@ -21,6 +21,8 @@ interface Chore {
   readonly everyMs: number;
   /** It also runs from the checkpoint. */
   readonly offline?: true;
+  /** It also runs on a simulated node. */
+  readonly simulated?: true;
   readonly run: () => Promise<void>;
 }
 
@@ -86,26 +88,29 @@ export class Housekeeping {
       refreshNode,
       signal,
     });
+    const isSimulated = context.simulation !== undefined;
     const localPaths = new LocalPathVolumes({
       client: context.client,
       logger: context.logger,
       nodeName,
       dataDir,
+      isSimulated,
       userOf: (directory) => this.#userOf(directory),
     });
     const chores: readonly Chore[] = [
-      { name: 'pod directories', everyMs: 2000, run: () => this.#removeRemains() },
-      { name: 'orphaned pods', everyMs: 20_000, run: async () => this.#options.adoptOrphans() },
+      { name: 'pod directories', everyMs: 2000, simulated: true, run: () => this.#removeRemains() },
+      { name: 'orphaned pods', everyMs: 20_000, simulated: true, run: async () => this.#options.adoptOrphans() },
       { name: 'CPU shares', everyMs: 10_000, offline: true, run: () => this.#shareCpu() },
       { name: 'logs', everyMs: 10_000, offline: true, run: () => this.#rotateLogs() },
       { name: 'log links', everyMs: 60_000, offline: true, run: () => removeDeadLogLinks(context.paths) },
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
-      { name: 'local volumes', everyMs: 5000, run: () => localPaths.reclaim() },
+      { name: 'local volumes', everyMs: 5000, simulated: true, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
     ];
-    for (const chore of chores) if (chore.offline || !this.#options.isOffline) this.#repeat(chore);
+    for (const chore of chores)
+      if ((chore.offline || !this.#options.isOffline) && (chore.simulated || !isSimulated)) this.#repeat(chore);
   }
 
   async stop(): Promise<void> {

@@ -7,10 +7,10 @@ import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { configmaps, events, leases, nodes, pods } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
+import { hollowHost } from './hollow/hollow-host.ts';
+import { type HollowOptions, HollowRuntime } from './hollow/hollow-runtime.ts';
 import { type Kubelet, startKubelet } from './kubelet.ts';
 import type { ContainerRuntime } from './runtime.ts';
-import { hollowHost } from './testing/hollow-host.ts';
-import { type HollowOptions, HollowRuntime } from './testing/hollow-runtime.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'balsa-kubelet-'));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));

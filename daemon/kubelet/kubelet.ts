@@ -11,6 +11,7 @@ import type { KubeletHost } from './host.ts';
 import type { ImageDirectoryOptions } from './images/image-directory.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
 import type { ServingOptions } from './server/server.ts';
+import type { Simulation } from './simulation.ts';
 import type { StaticPodsOptions } from './static-pods/static-pods.ts';
 
 export interface KubeletOptions {
@@ -53,6 +54,7 @@ export interface KubeletOptions {
   readonly imageDirectory?: ImageDirectoryOptions;
   /** Set while `client` answers from the node's checkpoint. */
   readonly offline?: OfflineOptions;
+  readonly simulation?: Simulation;
   /** Gives up the start. */
   readonly signal?: AbortSignal;
 }

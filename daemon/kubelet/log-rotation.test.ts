@@ -2,8 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
+import { HollowRuntime } from './hollow/hollow-runtime.ts';
 import { rotateLogs } from './log-rotation.ts';
-import { HollowRuntime } from './testing/hollow-runtime.ts';
 
 t.test('a long log is moved aside, older ones are compressed, the oldest go', async (t) => {
   const runtime = new HollowRuntime({ images: ['i'] });

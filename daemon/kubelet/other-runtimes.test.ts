@@ -5,10 +5,10 @@ import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { CgroupDriver, RuntimeServiceService } from '../../proto/generated/cri/runtime/v1/api.ts';
 import { connectRuntime } from './cri.ts';
+import { hollowHost } from './hollow/hollow-host.ts';
+import { HollowRuntime } from './hollow/hollow-runtime.ts';
 import { parseLogLine } from './server/cri-log.ts';
-import { hollowHost } from './testing/hollow-host.ts';
 import { startHollowNode } from './testing/hollow-node.ts';
-import { HollowRuntime } from './testing/hollow-runtime.ts';
 import { settingsOf } from './testing/settings.ts';
 
 /** What CRI-O and cri-dockerd answer differently from containerd, on stand-ins that answer as their sources do. */

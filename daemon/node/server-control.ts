@@ -21,7 +21,10 @@ export type EarlyControl = ReturnType<typeof openControlEarly>;
 
 const ownApi = (config: Config, pki: LivePki): RestEndpoint => ({
   host: isWildcard(config.bindAddress) ? '127.0.0.1' : config.bindAddress,
-  port: config.apiPort,
+  // A test cluster learns it when the API server listens.
+  get port() {
+    return config.apiPort;
+  },
   tls: clientTlsOf(pki, pki.leaves.admin),
 });
 

@@ -1,6 +1,6 @@
 import t from 'tap';
+import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 

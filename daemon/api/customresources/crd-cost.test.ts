@@ -1,5 +1,5 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import { Discovery } from '../discovery/discovery.ts';
 import { OpenApi } from '../openapi/openapi.ts';
 import { StoredObject } from '../registry/stored-object.ts';

@@ -7,7 +7,7 @@ import type { Resource } from '../../apimachinery/resource.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { aesCbc, aesGcm, identityTransformer, Keyring } from '../../store/encryption/transformer.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 import { parseEncryptionConfiguration } from './configuration.ts';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import { podRow } from '../resources/pod.ts';
 import { ReadBarrier } from '../watchcache/read-barrier.ts';
 import { storeKey, WatchCaches } from '../watchcache/watch-caches.ts';

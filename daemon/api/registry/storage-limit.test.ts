@@ -1,5 +1,5 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { recentLines } from '../../lib/recent-log-lines.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import { encodeObject } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';

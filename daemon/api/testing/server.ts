@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLogger } from '../../lib/logger.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store } from '../../store/store.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../api-server.ts';
 import { clientCertificate, newAuthority, newKey, servingCertificate, type TestingPair } from './certificates.ts';
 

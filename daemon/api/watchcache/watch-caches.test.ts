@@ -1,8 +1,8 @@
 import t from 'tap';
 import { configmaps, services } from '../../apimachinery/types/resources.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
 import { defineRow } from '../resources/define-row.ts';
 import { storeKey, WatchCaches } from './watch-caches.ts';
 

@@ -4,16 +4,16 @@ import { type ControlServerOptions, startControlServer } from './control-server.
 const earlyAfterMs = 2000;
 
 /**
- * The control API of a server that is starting. It listens once `open` is called, or earlier when the start takes long: status,
+ * The control API of a server that is starting. It listens once `open` is called, which returns the port, or earlier when the start takes long: status,
  * snapshots and logs need no quorum. During a quick start the port stays closed, so that clients go on to another server.
  */
-export function openControlEarly(options: ControlServerOptions): { open(): Promise<void>; stop(): Promise<void> } {
+export function openControlEarly(options: ControlServerOptions): { open(): Promise<number>; stop(): Promise<void> } {
   let server: ReturnType<typeof startControlServer> | undefined;
-  const open = async (): Promise<void> => {
+  const open = async (): Promise<number> => {
     clearTimeout(timer);
     server ??= startControlServer(options);
     try {
-      await server;
+      return (await server).port;
     } catch (error) {
       server = undefined;
       throw error;

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { fenceKey } from '../../store/fence-key.ts';
-import { MemoryStore } from '../../store/testing/memory-store.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
 import { claimEtcd, fingerprintOf } from './cluster-claim.ts';
 import { ServerRegistry } from './server-registry.ts';
 

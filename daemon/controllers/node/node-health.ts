@@ -58,7 +58,7 @@ function readinessOf(ready: NodeCondition | undefined): Readiness | undefined {
   return ready.status === 'True' || ready.status === 'False' ? ready.status : 'Unknown';
 }
 
-function silentConditions(node: Node, now: Date): NodeCondition[] | undefined {
+export function silentConditions(node: Node, now: Date): NodeCondition[] | undefined {
   const time = formatTime(now);
   let changed = false;
   const conditions = [...(node.status?.conditions ?? [])];

@@ -71,7 +71,8 @@ export function createPodParts(
   const informers = createSharedInformers(client, logger, { signal });
   const podInformer = informers.informer(pods, { fieldSelector: `spec.nodeName=${nodeName}` });
   const serviceInformer = informers.informer(services);
-  const resources = allocate(readMachine(options.dataDir), options.maxPods ?? defaultMaxPods, settings);
+  const machine = options.simulation?.machine ?? readMachine(options.dataDir);
+  const resources = allocate(machine, options.maxPods ?? defaultMaxPods, settings);
   const health = new NodeHealth(runtime, () => podSources().lifecycle.age());
   const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
   const probes = new ProbeManager({ runtime, events, hostIps, onChange: (uid) => workers.wake(uid) });
@@ -152,6 +153,7 @@ export function createPodParts(
     bindSubPath: host.bindSubPath,
     allowedSysctls: options.allowedUnsafeSysctls ?? [],
     bandwidthLimiter: options.bandwidthLimiter,
+    simulation: options.simulation,
     runtimeFeatures,
     services: () => serviceInformer.lister.list(),
     allocatable: () => ({ ...resources.allocatable, ...devices.count('healthy') }),

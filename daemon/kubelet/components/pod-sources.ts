@@ -56,17 +56,22 @@ export async function watchApiPods(
   { pods: { workers, informers, podInformer }, 'pod-sources': sources }: KubeletNeeds<'pods' | 'pod-sources'>,
   { onStop, options }: KubeletComponentContext,
 ): Promise<void> {
+  const update = (pod: Pod): void => workers.update(options.simulation?.podToRun(pod) ?? pod);
+  const remove = (pod: Pod): void => {
+    workers.remove(pod);
+    options.simulation?.forget(pod.metadata.uid ?? '');
+  };
   podInformer.addHandler({
     onAdd: (pod: Pod) => {
-      if (!isMirror(pod)) workers.update(pod);
+      if (!isMirror(pod)) update(pod);
     },
     onUpdate: (pod: Pod, old: Pod) => {
       if (isMirror(pod)) return;
       // Deleted and created again between two events: another pod of the same name.
-      if (old.metadata?.uid !== pod.metadata?.uid) workers.remove(old);
-      workers.update(pod);
+      if (old.metadata?.uid !== pod.metadata?.uid) remove(old);
+      update(pod);
     },
-    onDelete: (pod: Pod) => workers.remove(pod),
+    onDelete: remove,
   });
   onStop(() => informers.stop());
   await informers.start();

@@ -45,6 +45,7 @@ export type KubeletNeeds<Name extends keyof KubeletParts> = Pick<KubeletParts, N
 export type KubeletComponentContext = KubeletEnv & ComponentContext<KubeletParts>;
 
 const row = componentsOf<KubeletParts, KubeletEnv>();
+const isReal = ({ options }: KubeletEnv): boolean => options.simulation === undefined;
 
 /** The parts of the kubelet. They share much state, so the node restarts them together. */
 export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
@@ -75,8 +76,9 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   }),
   'lifecycle-events': row({
     needs: ['pod-sources'],
-    async start({ 'pod-sources': { lifecycle } }) {
+    async start({ 'pod-sources': { lifecycle } }, { options }) {
       await lifecycle.start();
+      options.simulation?.onExit(() => void lifecycle.relist());
       return lifecycle;
     },
   }),
@@ -102,6 +104,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
       watchImageDirectory(imageDirectory, { images: context.importedImages, events: context.events, logger }),
   }),
   csi: row({
+    enabled: isReal,
     needs: ['pods'],
     async start({ pods: { storage } }) {
       await storage.start();
@@ -116,6 +119,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
         .catch((err: unknown) => logger.error({ err }, 'secrets of pods will be on disk')),
   }),
   devices: row({
+    enabled: isReal,
     needs: ['pods'],
     async start(
       {
@@ -131,7 +135,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
     },
   }),
   'resource-slices': row({
-    enabled: ({ options }) => options.offline === undefined,
+    enabled: (env) => env.options.offline === undefined && isReal(env),
     needs: ['pods'],
     start({ pods: { draDrivers } }) {
       void draDrivers.start();
@@ -148,6 +152,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   }),
   'api-pods': row({ needs: ['pods', 'pod-sources'], start: watchApiPods }),
   'pod-resources': row({
+    enabled: isReal,
     needs: ['pods'],
     start: ({ pods: { context, workers } }, { logger }) =>
       servePodResources(context, () => workers.all.filter(({ active }) => active).map(({ state }) => state.pod)).catch(

@@ -22,10 +22,10 @@ import { eventually } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { startScheduler } from '../../scheduler/scheduler.ts';
 import { driver, exactly, podWithClaims, slice } from '../../scheduler/testing/device-objects.ts';
+import { hollowHost } from '../hollow/hollow-host.ts';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { startKubelet } from '../kubelet.ts';
 import { cdiDevicesOf, startTestDriver, type TestDriver } from '../testing/dra-driver.ts';
-import { hollowHost } from '../testing/hollow-host.ts';
-import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { connectUnary } from '../unary-client.ts';
 import { DraDrivers } from './dra-drivers.ts';
 

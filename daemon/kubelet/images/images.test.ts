@@ -3,7 +3,7 @@ import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { BackOff } from '../back-off.ts';
 import type { KubeletEvents } from '../events.ts';
-import { HollowRuntime } from '../testing/hollow-runtime.ts';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { settingsOf } from '../testing/settings.ts';
 import { ImageGarbageCollector } from './image-garbage-collection.ts';
 import { createImageManager } from './image-manager.ts';

@@ -3,9 +3,9 @@ import t from 'tap';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { ShutdownWatch } from '../../lib/systemd/logind.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { hollowHost } from '../testing/hollow-host.ts';
+import { hollowHost } from '../hollow/hollow-host.ts';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
-import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { settingsOf } from '../testing/settings.ts';
 
 const settings = settingsOf(

@@ -2,8 +2,8 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { RuntimeError } from '../runtime.ts';
-import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
 
 const container = { name: 'c', ports: [{ name: 'web', containerPort: 8080 }] };

@@ -5,7 +5,7 @@ import type { AddressInfo, Server } from 'node:net';
 import t from 'tap';
 import type { Probe } from '../../apimachinery/types/core-v1.ts';
 import { until } from '../../lib/testing/eventually.ts';
-import { HollowRuntime } from '../testing/hollow-runtime.ts';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { probeGrpc, probeHttp, probeTcp } from './handlers.ts';
 import { ProbeWorker } from './probe-worker.ts';
 

@@ -100,7 +100,10 @@ export async function resourceMetrics(context: KubeletContext): Promise<string> 
   const registry = new Registry();
   const gauge = <Label extends string>(name: string, help: string, labelNames: Label[] = []): Gauge<Label> =>
     new Gauge({ name, help, labelNames, registers: [registry] });
-  const [usage, pods] = await Promise.all([nodeUsage(), podSummaries(context, new UsageRates())]);
+  const [usage, pods] = await Promise.all([
+    context.simulation?.usage() ?? nodeUsage(),
+    podSummaries(context, new UsageRates()),
+  ]);
   const perContainer = ['container', 'namespace', 'pod'] as const;
   const containerCpu = gauge(
     'container_cpu_usage_seconds_total',

@@ -122,7 +122,10 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
     pods: podList,
     runningpods: podList,
     containerLogs: (url, _, response) => sendLogs(options, url, response),
-    logs: (url, _, response) => sendSystemLog(SYSTEM_LOGS, url, response),
+    logs: async (url, _, response) => {
+      if (context.simulation !== undefined) throw new HttpError(404, 'a simulated node has no system logs');
+      await sendSystemLog(SYSTEM_LOGS, url, response);
+    },
     stats: async (url, _, response) => {
       const isBrief = url.searchParams.get('only_cpu_and_memory') === 'true';
       sendJson(response, await statsSummary(context, nodeName, rates, isBrief ? undefined : directories));

@@ -145,7 +145,7 @@ export async function statsSummary(
   directories: DirectorySizes | undefined,
 ): Promise<object> {
   const [usage, pods, disk, images] = await Promise.all([
-    nodeUsage(),
+    context.simulation?.usage() ?? nodeUsage(),
     podSummaries(context, rates),
     statfs(context.paths.root),
     context.runtime.imageFsInfo(),

@@ -10,9 +10,9 @@ import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { hollowHost } from '../hollow/hollow-host.ts';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { startKubelet } from '../kubelet.ts';
-import { hollowHost } from '../testing/hollow-host.ts';
-import { HollowRuntime } from '../testing/hollow-runtime.ts';
 import { readManifest } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
 

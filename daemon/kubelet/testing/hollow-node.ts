@@ -6,9 +6,9 @@ import { events, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { hollowHost } from '../hollow/hollow-host.ts';
+import { type HollowOptions, HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { type KubeletOptions, startKubelet } from '../kubelet.ts';
-import { hollowHost } from './hollow-host.ts';
-import { type HollowOptions, HollowRuntime } from './hollow-runtime.ts';
 
 const soon = <T>(what: string, check: () => Promise<T | undefined | false>) => eventually(what, check, 60_000, 10);
 

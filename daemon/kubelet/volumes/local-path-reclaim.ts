@@ -27,6 +27,8 @@ export interface LocalPathOptions {
   readonly nodeName: string;
   readonly dataDir: string;
   readonly logger: Logger;
+  /** A simulated node makes no directories, so what is at a volume's path is not its to remove. */
+  readonly isSimulated?: boolean;
   /** The name of a pod of this node that has the directory, or a part of it, as a volume. */
   readonly userOf: (directory: string) => string | undefined;
 }
@@ -96,6 +98,7 @@ export class LocalPathVolumes {
     const { dataDir, logger, userOf } = this.#options;
     const pod = userOf(path);
     if (pod !== undefined) throw new Error(`not removing ${path}: the pod ${pod} uses it`);
+    if (this.#options.isSimulated) return;
     await removeTree(path);
     await removeRecord(dataDir, volume);
     logger.info({ volume, path }, 'removed the directory of a deleted volume');

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { until } from '../../lib/testing/eventually.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
+import { MemoryStore } from '../memory-store.ts';
 import { watchWithExactProgress } from './exact-progress.ts';
 
 t.test('a change outside the range is progress, and none is reported ahead of an event', async (t) => {

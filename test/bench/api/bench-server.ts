@@ -10,7 +10,7 @@ import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
-import { MemoryStore } from '../../../daemon/store/testing/memory-store.ts';
+import { MemoryStore } from '../../../daemon/store/memory-store.ts';
 import { printHeader, printRow } from '../common/markdown.ts';
 import { sized } from '../common/size.ts';
 import type { LoadResult, LoadTask } from './load.ts';

@@ -6,9 +6,9 @@ import { startTestingServer } from '../../../daemon/api/testing/server.ts';
 import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
 import { startControllers } from '../../../daemon/controllers/controllers.ts';
 import { builtInResources } from '../../../daemon/controllers/served-resources.ts';
+import { hollowHost } from '../../../daemon/kubelet/hollow/hollow-host.ts';
+import { HollowRuntime } from '../../../daemon/kubelet/hollow/hollow-runtime.ts';
 import { startKubelet } from '../../../daemon/kubelet/kubelet.ts';
-import { hollowHost } from '../../../daemon/kubelet/testing/hollow-host.ts';
-import { HollowRuntime } from '../../../daemon/kubelet/testing/hollow-runtime.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startScheduler } from '../../../daemon/scheduler/scheduler.ts';
 

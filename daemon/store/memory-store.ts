@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { checkDeleteRange, checkPut, checkRange, checkTxn, maxLeaseTtl, minLeaseTtl } from '../request-rules.ts';
+import { checkDeleteRange, checkPut, checkRange, checkTxn, maxLeaseTtl, minLeaseTtl } from './request-rules.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -19,8 +19,8 @@ import type {
   Watcher,
   WatchHandler,
   WatchRequest,
-} from '../store.ts';
-import { storeError } from '../store-error-table.ts';
+} from './store.ts';
+import { storeError } from './store-error-table.ts';
 
 /** One change of one key: `kv` is undefined for a deletion. Keys are held as latin1 strings, which sort as bytes do. */
 interface Change {

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import {
   ContainerState,
   ContainerStats,
@@ -74,7 +75,7 @@ export class HollowRuntime implements ContainerRuntime {
   }
 
   addImage(name: string): void {
-    const id = `sha256:${Buffer.from(name).toString('hex').padEnd(64, '0').slice(0, 64)}`;
+    const id = `sha256:${createHash('sha256').update(name).digest('hex')}`;
     this.images.set(name, Image.fromPartial({ id, repoTags: [name], size: 1000n }));
   }
 
@@ -86,7 +87,7 @@ export class HollowRuntime implements ContainerRuntime {
   }
 
   /** Ends a container as if its process had exited. */
-  exit(id: string, exitCode: number): void {
+  exit(id: string, exitCode: number, reason: string = exitCode === 0 ? 'Completed' : 'Error'): void {
     const container = this.#container(id);
     if (container.status.state !== ContainerState.CONTAINER_RUNNING) return;
     container.status = {
@@ -94,7 +95,7 @@ export class HollowRuntime implements ContainerRuntime {
       state: ContainerState.CONTAINER_EXITED,
       exitCode,
       finishedAt: this.#now(),
-      reason: exitCode === 0 ? 'Completed' : 'Error',
+      reason,
     };
   }
 
@@ -114,6 +115,14 @@ export class HollowRuntime implements ContainerRuntime {
 
   #id(kind: string): string {
     return `${kind}${String(this.#next++).padStart(8, '0')}`;
+  }
+
+  protected nextPodIp(): string {
+    return `${this.#options.network ?? '10.200'}.${(this.#next >> 8) & 255}.${this.#next & 255}`;
+  }
+
+  protected record(call: string): void {
+    this.journal.push(call);
   }
 
   #sandbox(id: string): HollowSandbox {
@@ -151,9 +160,7 @@ export class HollowRuntime implements ContainerRuntime {
       if (other.metadata?.uid === metadata?.uid && other.metadata?.attempt === metadata?.attempt)
         throw new RuntimeError('Unknown', `failed to reserve sandbox name "${name}": name "${name}" is reserved`);
     const id = this.#id('sandbox');
-    const number = this.#next;
     const network = config.linux?.securityContext?.namespaceOptions?.network ?? NamespaceMode.POD;
-    const ip = `${this.#options.network ?? '10.200'}.${(number >> 8) & 255}.${number & 255}`;
     this.sandboxes.set(id, {
       config,
       status: PodSandboxStatus.fromPartial({
@@ -161,13 +168,13 @@ export class HollowRuntime implements ContainerRuntime {
         metadata,
         state: PodSandboxState.SANDBOX_READY,
         createdAt: this.#now(),
-        network: { ip: network === NamespaceMode.NODE ? '' : ip, additionalIps: [] },
+        network: { ip: network === NamespaceMode.NODE ? '' : this.nextPodIp(), additionalIps: [] },
         linux: { namespaces: { options: { network } } },
         labels: config.labels,
         annotations: config.annotations,
       }),
     });
-    this.journal.push(`run ${name}`);
+    this.record(`run ${name}`);
     return id;
   }
 
@@ -176,7 +183,7 @@ export class HollowRuntime implements ContainerRuntime {
     if (sandbox === undefined || sandbox.status.state === PodSandboxState.SANDBOX_NOTREADY) return;
     for (const [containerId, { sandboxId }] of this.containers) if (sandboxId === id) this.exit(containerId, SIGKILLED);
     sandbox.status = { ...sandbox.status, state: PodSandboxState.SANDBOX_NOTREADY };
-    this.journal.push(`stop ${sandbox.config.metadata?.name}`);
+    this.record(`stop ${sandbox.config.metadata?.name}`);
   }
 
   async removePodSandbox(id: string): Promise<void> {
@@ -241,7 +248,7 @@ export class HollowRuntime implements ContainerRuntime {
         logPath: `${sandbox.config.logDirectory}/${config.logPath}`,
       }),
     });
-    this.journal.push(`create ${config.metadata?.name} ${config.metadata?.attempt}`);
+    this.record(`create ${config.metadata?.name} ${config.metadata?.attempt}`);
     return id;
   }
 
@@ -250,12 +257,12 @@ export class HollowRuntime implements ContainerRuntime {
     if (container.status.state !== ContainerState.CONTAINER_CREATED)
       throw new RuntimeError('Unknown', `container "${id}" is in state ${container.status.state}`);
     container.status = { ...container.status, state: ContainerState.CONTAINER_RUNNING, startedAt: this.#now() };
-    this.journal.push(`start ${container.config.metadata?.name} ${container.config.metadata?.attempt}`);
+    this.record(`start ${container.config.metadata?.name} ${container.config.metadata?.attempt}`);
   }
 
   async stopContainer(id: string): Promise<void> {
     if (!this.containers.has(id)) return;
-    this.journal.push(`kill ${this.#container(id).config.metadata?.name}`);
+    this.record(`kill ${this.#container(id).config.metadata?.name}`);
     this.exit(id, SIGKILLED);
   }
 
@@ -331,16 +338,16 @@ export class HollowRuntime implements ContainerRuntime {
     return undefined;
   }
 
-  async pullImage(image: string): Promise<string> {
+  async pullImage(image: string, _auth?: unknown, _sandbox?: PodSandboxConfig): Promise<string> {
     this.#options.pull?.(image);
     this.addImage(image);
-    this.journal.push(`pull ${image}`);
+    this.record(`pull ${image}`);
     return this.images.get(image)?.id ?? image;
   }
 
   async removeImage(name: string): Promise<void> {
     for (const [key, { id }] of this.images) if (key === name || id === name) this.images.delete(key);
-    this.journal.push(`remove-image ${name}`);
+    this.record(`remove-image ${name}`);
   }
 
   async cgroupDriver(): Promise<CgroupDriver | undefined> {

@@ -1,0 +1,22 @@
+import type { CheckedOptions } from './options.ts';
+
+/** To a cluster's process, once. */
+export interface StartRequest extends CheckedOptions {
+  /** Of the cluster in its kubeconfig. */
+  readonly name: string;
+  /** For all of its files. The process creates it, and removes it when it ends. */
+  readonly directory: string;
+  /** The cluster outlives the process that has started it, once that has let go of a cluster that is ready. */
+  readonly isDetached: boolean;
+}
+
+export interface ClusterAccess {
+  readonly kubeconfig: string;
+  readonly kubeconfigPath: string;
+  readonly apiPort: number;
+  readonly controlPort: number;
+  /** PEM: the CA, and the administrator's certificate and key. */
+  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
+}
+
+export type StartReply = { readonly access: ClusterAccess } | { readonly error: string };

@@ -1,0 +1,104 @@
+import { writeFileSync } from 'node:fs';
+import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { RemovedNodes, removedNodesFile } from '../../../daemon/cluster/pki/removed-nodes.ts';
+import type { Config } from '../../../daemon/config/config.ts';
+import { type ComponentTable, componentsOf } from '../../../daemon/lib/components/component.ts';
+import { ComponentManager } from '../../../daemon/lib/components/manager.ts';
+import type { Logger } from '../../../daemon/lib/logger.ts';
+import { type NodeEnv, type NodeParts, nodeComponents } from '../../../daemon/node/components.ts';
+import { OfflineMode } from '../../../daemon/node/offline.ts';
+import { adminKubeconfigPath, clientTlsOf } from '../../../daemon/node/server-api.ts';
+import type { ClusterAccess, StartRequest } from '../messages.ts';
+import { confineNetwork } from './network.ts';
+import { startNodes } from './nodes.ts';
+import { createPki } from './pki.ts';
+import { startMemoryStore } from './store.ts';
+
+interface ClusterParts extends NodeParts {
+  kubeconfig: ClusterAccess;
+}
+
+const row = componentsOf<ClusterParts, NodeEnv>();
+
+/** Rows of a server that deal with its disk, other servers, or nodes that join. */
+const leftOut = [
+  'snapshots',
+  'snapshot-schedule',
+  'membership-check',
+  'quorum',
+  'server-list',
+  'certificate-changes',
+  'cluster-defaults',
+  'server-labels',
+  'join',
+] as const satisfies (keyof typeof nodeComponents)[];
+
+/** balsad's own table, with a store and certificates in memory, and simulated nodes. */
+export function createCluster(
+  request: StartRequest,
+  given: Config,
+  logger: Logger,
+): ComponentManager<ClusterParts, NodeEnv> {
+  // The ports are filled in once they are known.
+  const config = { ...given };
+  const listeners = new Set<string>();
+  confineNetwork([config.podCidr, config.serviceCidr], listeners);
+  const table: ComponentTable<ClusterParts, NodeEnv> = {
+    ...nodeComponents,
+    ...Object.fromEntries(leftOut.map((name) => [name, { ...nodeComponents[name], enabled: () => false }])),
+    certificates: row({
+      start: async () => ({
+        pki: await createPki(config),
+        removedNodes: new RemovedNodes(removedNodesFile(config.dataDir), logger),
+        lastAddress: undefined,
+      }),
+    }),
+    store: row({
+      start(_, { onStop }) {
+        const running = startMemoryStore();
+        onStop(() => running.stop());
+        return { running, isOnlyServer: true };
+      },
+    }),
+    api: {
+      ...nodeComponents.api,
+      async start(needs, context) {
+        const api = await nodeComponents.api.start(needs, context);
+        config.apiPort = Number(new URL(api.url).port);
+        return api;
+      },
+    },
+    nodes: row({
+      needs: ['certificates', 'api'],
+      start: (needs, context) => startNodes(request.nodes, listeners, needs, context),
+    }),
+    kubeconfig: row({
+      needs: ['certificates', 'early-control'],
+      async start({ certificates: { pki }, 'early-control': control }) {
+        const controlPort = await control.open();
+        const tls = { ...clientTlsOf(pki, pki.leaves.admin) };
+        const context = { server: `https://127.0.0.1:${config.apiPort}`, controlPort, ...tls };
+        const kubeconfig = writeKubeconfig(request.name, `${request.name}-admin`, context);
+        const kubeconfigPath = adminKubeconfigPath(config);
+        writeFileSync(kubeconfigPath, kubeconfig, { mode: 0o600 });
+        return { kubeconfig, kubeconfigPath, apiPort: config.apiPort, controlPort, tls };
+      },
+    }),
+  };
+  const env: NodeEnv = {
+    config,
+    membership: undefined,
+    startup: {},
+    servers: [],
+    log: (component) => logger.child({ component }),
+    node: {
+      isLeader: false,
+      removal: undefined,
+      offline: new OfflineMode(config, logger),
+      components: () => manager.status(),
+      failedServerComponents: () => undefined,
+    },
+  };
+  const manager = new ComponentManager<ClusterParts, NodeEnv>(table, { env, logger });
+  return manager;
+}

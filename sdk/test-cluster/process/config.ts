@@ -1,0 +1,47 @@
+import { join } from 'node:path';
+import { type Config, ConfigError, loadConfig } from '../../../daemon/config/config.ts';
+import { optionGroups, optionRows } from '../../../daemon/config/options.ts';
+import type { StartRequest } from '../messages.ts';
+import { serverIp } from './network.ts';
+
+/** The options that have the same effect as on a real server. */
+const supported: ReadonlySet<string> = new Set([
+  ...(['API server', 'Authentication and authorization', 'Controllers'] as const).flatMap((group) =>
+    optionGroups[group].map(({ name }) => name),
+  ),
+  ...optionRows.map(({ name }) => name).filter((name) => name.startsWith('plugin')),
+  ...['logLevel', 'apiPort', 'controlPort', 'manifestsDir', 'tlsMinVersion', 'disable'],
+  ...['podCidr', 'serviceCidr', 'nodePortRange', 'clusterDomain', 'loadBalancerPool'],
+]);
+
+/** The configuration of a server that runs no pods itself. The environment has no say in it. */
+export function clusterConfig({ config, directory }: StartRequest): Config {
+  for (const name of Object.keys(config)) {
+    if (supported.has(name)) continue;
+    const exists = optionRows.some((row) => row.name === name);
+    throw new ConfigError(
+      exists
+        ? `config: ${name} has no effect on a test cluster; remove it`
+        : `config: unknown option ${JSON.stringify(name)}; names are those of balsad's configuration file, such as logLevel`,
+    );
+  }
+  const loaded = loadConfig(
+    {
+      logLevel: 'fatal',
+      apiPort: 0,
+      controlPort: 0,
+      nodeMonitorPeriod: '1s',
+      ...config,
+      dataDir: directory,
+      runDir: directory,
+      podLogsDir: join(directory, 'logs'),
+      role: 'server',
+      nodeName: 'control-plane',
+      nodeIp: serverIp,
+      bindAddress: '127.0.0.1',
+    },
+    {},
+  );
+  if (loaded.podCidr.includes(',')) throw new ConfigError('config: simulated pods have IPv4 addresses only');
+  return loaded;
+}

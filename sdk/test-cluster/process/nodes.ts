@@ -1,0 +1,63 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
+import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { configmaps, nodes, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../daemon/client/api-client.ts';
+import { createEventRecorder } from '../../../daemon/client/event-recorder.ts';
+import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
+import { kubeletSettings } from '../../../daemon/config/kubelet-settings.ts';
+import type { NodeContext, NodeNeeds } from '../../../daemon/node/components.ts';
+import { administrator } from '../../../daemon/node/identities.ts';
+import type { CheckedOptions } from '../options.ts';
+import { nodeIp } from './network.ts';
+import { SimulatedNode } from './simulated-node.ts';
+
+const readyTimeoutMs = 120_000;
+
+const takesPods = ({ spec, status }: Node): boolean =>
+  findCondition(status?.conditions, 'Ready')?.status === 'True' &&
+  spec?.podCIDR !== undefined &&
+  (spec.taints ?? []).length === 0;
+
+/** Says what a first pod would have to wait for. */
+async function missing(client: ApiClient, names: readonly string[]): Promise<string | undefined> {
+  const ready = (await client.list(nodes)).items.filter(takesPods).map(({ metadata }) => metadata.name);
+  const late = names.find((name) => !ready.includes(name));
+  if (late !== undefined) return `the node ${late} is not Ready, or has no pod CIDR`;
+  for (const namespace of ['default', 'kube-system'])
+    for (const [resource, name] of [
+      [serviceaccounts, 'default'],
+      [configmaps, 'kube-root-ca.crt'],
+    ] as const) {
+      const { items } = await client.list<object>(resource, { namespace, fieldSelector: `metadata.name=${name}` });
+      if (items.length === 0) return `the controllers have not created the ${resource.kind} ${namespace}/${name}`;
+    }
+  return undefined;
+}
+
+/** Starts the simulated nodes, and resolves when pods can run on them. */
+export async function startNodes(
+  options: CheckedOptions['nodes'],
+  listeners: Set<string>,
+  { certificates: { pki }, api }: NodeNeeds<'certificates' | 'api'>,
+  { config, logger, signal, onStop }: Pick<NodeContext, 'config' | 'logger' | 'signal' | 'onStop'>,
+): Promise<void> {
+  const client = api.clientFor(administrator);
+  const events = createEventRecorder(client, { component: 'simulator', logger });
+  const shared = { api, client, events, pki, config, settings: kubeletSettings(config), listeners, logger };
+  const simulated = new Map(options.map((node, index) => [node.name, new SimulatedNode(node, nodeIp(index), shared)]));
+  onStop(() => Promise.all([...simulated.values()].map((node) => node.stop())));
+  const informers = createSharedInformers(client, logger, { signal });
+  onStop(() => informers.stop());
+  const follow = (node: Node): void => simulated.get(node.metadata.name ?? '')?.follow(node);
+  informers.informer(nodes).addHandler({ onAdd: follow, onUpdate: follow });
+  await informers.start();
+  await Promise.all([...simulated.values()].map((node) => node.start()));
+  const deadline = performance.now() + readyTimeoutMs;
+  for (;;) {
+    const problem = await missing(client, [...simulated.keys()]);
+    if (problem === undefined) return;
+    if (performance.now() > deadline) throw new Error(problem);
+    await delay(5, undefined, { signal });
+  }
+}
