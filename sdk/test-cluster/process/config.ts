@@ -27,7 +27,7 @@ export function clusterConfig({ config, directory }: StartRequest): Config {
   }
   const loaded = loadConfig(
     {
-      logLevel: 'fatal',
+      logLevel: 'silent',
       apiPort: 0,
       controlPort: 0,
       nodeMonitorPeriod: '1s',
