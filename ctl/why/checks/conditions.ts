@@ -1,0 +1,38 @@
+import type { AnyCondition } from '../../../daemon/apimachinery/conditions.ts';
+import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { Finding } from '../explanation.ts';
+import { eventsCommand } from '../words.ts';
+
+export type Condition = AnyCondition & { readonly observedGeneration?: number };
+
+/** The status that means trouble, by the end of a condition's type. Other types say nothing about health. */
+const badStatuses: readonly (readonly [RegExp, string])[] = [
+  [/(Degraded|Failed|Failure|Stalled|Error|Denied|Conflicted|NotReady)$/, 'True'],
+  [/^(Ready|Available|Healthy|Synced|Established|NamesAccepted|AbleToScale|ScalingActive)$/, 'False'],
+  [/^(Accepted|Programmed|ResolvedRefs)$/, 'False'],
+];
+/** An autoscaler whose target was scaled to zero. */
+const harmlessReasons: readonly unknown[] = ['ScalingDisabled'];
+
+/** The failing ones of `conditions`, which belong to `object` or to the part of it that `where` names. */
+export function failing(object: KubernetesObject, conditions: readonly Condition[] | undefined, where = ''): Finding[] {
+  return entriesOf(conditions).flatMap(({ type, status, reason, message, observedGeneration }) => {
+    const [, bad] = badStatuses.find(([pattern]) => pattern.test(type)) ?? [];
+    const isPending = bad === 'False' && status === 'Unknown';
+    if (bad === undefined || (status !== bad && !isPending) || harmlessReasons.includes(reason)) return [];
+    const isOutdated = (observedGeneration ?? Infinity) < (object.metadata?.generation ?? 0);
+    return {
+      id: 'Condition',
+      severity: isPending || isOutdated ? 'waiting' : 'fault',
+      summary: `${where}${type} is ${status}${reason ? ` (${reason})` : ''}`,
+      evidence: message ? [String(message)] : [],
+      next: 'its controller reports this; its events may say more',
+      command: eventsCommand(object),
+    };
+  });
+}
+
+/** For kinds without checks of their own. */
+export const checkConditions = (object: KubernetesObject): Finding[] =>
+  failing(object, (object as { status?: { conditions?: Condition[] } }).status?.conditions);

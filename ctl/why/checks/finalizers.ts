@@ -1,0 +1,75 @@
+import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+import { type Finding, isFault } from '../explanation.ts';
+import { type Check, type Found, findingsOf, type Walk } from '../walk.ts';
+import { age, commandFor, patchCommand, shortName, since, some } from '../words.ts';
+
+/** How long a controller may take to remove its finalizer before that is a fault. */
+const cleanUpMs = 5_000;
+
+/** Finalizers that wait for something that can be named. Removing one of these would skip a safeguard. */
+const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
+  'kubernetes.io/pvc-protection': (claim, { facts }) => {
+    const users = facts
+      .list(pods, { namespace: claim.metadata?.namespace })
+      ?.filter((pod) => !isPodTerminal(pod) && podInfoOf(pod).claims.includes(claim.metadata?.name ?? ''));
+    const leaving = users?.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
+    const names = users?.length ? some(users.map(shortName)) : 'a pod';
+    return {
+      id: 'Finalizer',
+      severity: leaving === false ? 'fault' : 'waiting',
+      summary: `the finalizer kubernetes.io/pvc-protection holds its deletion while ${names} uses it`,
+      next: "stop what uses the claim; the deletion then goes on, and may delete the volume's data",
+    };
+  },
+  'kubernetes.io/pv-protection': (volume) => {
+    const { spec, status } = volume as PersistentVolume;
+    const claim = { metadata: { namespace: spec?.claimRef?.namespace } };
+    return {
+      id: 'Finalizer',
+      severity: status?.phase === 'Bound' ? 'fault' : 'waiting',
+      summary: `the finalizer kubernetes.io/pv-protection holds its deletion while claim ${spec?.claimRef?.name} is bound to it`,
+      next: 'delete the claim first, if its data is no longer needed',
+      command: commandFor(claim, 'balsactl describe', `pvc/${spec?.claimRef?.name}`),
+    };
+  },
+  foregroundDeletion: (owner, { facts, follow }) => {
+    const { namespace, uid } = owner.metadata ?? {};
+    const held = [...(facts.list(replicasets, { namespace }) ?? []), ...(facts.list(pods, { namespace }) ?? [])]
+      .filter(({ metadata }) => metadata.deletionTimestamp && metadata.ownerReferences?.some((one) => one.uid === uid))
+      .flatMap(follow)
+      .filter(isFault);
+    const summary = 'the finalizer foregroundDeletion holds its deletion until the objects that it owns are gone';
+    return held.length > 0 ? held : { id: 'Finalizer', severity: 'waiting', summary };
+  },
+};
+
+function foreignFinalizer(object: KubernetesObject, finalizer: string, index: number, { facts }: Walk): Finding {
+  const { deletionTimestamp, managedFields = [] } = object.metadata ?? {};
+  const entry = JSON.stringify(`v:${JSON.stringify(finalizer)}`);
+  const manager = managedFields.find(({ fieldsV1 }) => JSON.stringify(fieldsV1 ?? {}).includes(entry))?.manager;
+  const path = `/metadata/finalizers/${index}`;
+  return {
+    id: 'Finalizer',
+    severity: since(deletionTimestamp, facts) < cleanUpMs ? 'waiting' : 'fault',
+    summary: `the finalizer ${finalizer} holds its deletion`,
+    evidence: [`deleted ${age(deletionTimestamp, facts)} ago${manager ? `; the finalizer was set by ${manager}` : ''}`],
+    next: "check the finalizer's controller. Only if that is gone for good, remove the finalizer, which skips its clean-up",
+    command: patchCommand(object, [
+      { op: 'test', path, value: finalizer },
+      { op: 'remove', path },
+    ]),
+  };
+}
+
+/** What holds an object that has been deleted. */
+export function checkFinalizers(object: KubernetesObject, walk: Walk): Found {
+  if (!object.metadata?.deletionTimestamp) return undefined;
+  return (object.metadata.finalizers ?? []).flatMap((finalizer, index) =>
+    findingsOf(own(knownFinalizers, finalizer)?.(object, walk) ?? foreignFinalizer(object, finalizer, index, walk)),
+  );
+}

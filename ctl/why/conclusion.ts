@@ -1,0 +1,56 @@
+import { escapeControls } from '../terminal.ts';
+import type { Cause, Explanation, ObjectName, Severity, Verdict } from './explanation.ts';
+
+const maxLineLength = 400;
+const maxEvidenceLines = 30;
+const order: readonly Severity[] = ['fault', 'waiting', 'note'];
+
+const escaped = (text: string): string => escapeControls(text).replaceAll('\n', '\\n');
+const line = (text: string): string =>
+  escaped(text.length > maxLineLength ? `${text.slice(0, maxLineLength)}...` : text);
+const printableName = (name: ObjectName): ObjectName => ({ ...name, name: escaped(name.name) });
+
+function printable({ id, severity, summary, evidence, next, command, objects, path }: Cause): Cause {
+  const lines = evidence.flatMap((text) => text.split(/\r?\n/)).filter((text) => text.trim() !== '');
+  const more = lines.length > maxEvidenceLines ? [`and ${lines.length - maxEvidenceLines} more lines`] : [];
+  return {
+    id,
+    severity,
+    summary: line(summary),
+    evidence: [...lines.slice(0, maxEvidenceLines).map(line), ...more],
+    ...(next === undefined ? {} : { next: line(next) }),
+    ...(command === undefined ? {} : { command: escaped(command) }),
+    objects: objects.map(printableName),
+    path: path.map(printableName),
+  };
+}
+
+/** Equal causes become one, with the objects of all. */
+function merged(causes: readonly Cause[]): Cause[] {
+  const groups = new Map<string, { cause: Cause; objects: Map<string, ObjectName> }>();
+  for (const cause of causes) {
+    const key = `${cause.id} ${cause.severity} ${cause.objects[0]?.kind} ${cause.summary}`;
+    const group = groups.get(key) ?? { cause, objects: new Map() };
+    groups.set(key, group);
+    for (const object of cause.objects) group.objects.set(`${object.namespace}/${object.name}`, object);
+  }
+  return [...groups.values()].map(({ cause, objects }) => ({ ...cause, objects: [...objects.values()] }));
+}
+
+/** Turns what a walk has found into the answer. `incomplete`: objects that could hold a fault were not readable. */
+export function conclude(found: Omit<Explanation, 'verdict'>, incomplete: boolean): Explanation {
+  const has = (wanted: Severity): boolean => found.causes.some(({ severity }) => severity === wanted);
+  const otherwise: Verdict = incomplete ? 'unknown' : 'healthy';
+  const verdict = has('fault') ? 'broken' : has('waiting') ? 'progressing' : otherwise;
+  // Beside a fault, what waits is most often waiting for it.
+  const shown = found.causes.filter(({ severity }) => verdict !== 'broken' || severity !== 'waiting');
+  return {
+    object: printableName(found.object),
+    verdict,
+    state: line(found.state),
+    causes: merged(shown)
+      .sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity))
+      .map(printable),
+    notChecked: found.notChecked.map((each) => ({ ...each, what: line(each.what), reason: line(each.reason) })),
+  };
+}

@@ -1,0 +1,79 @@
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+
+/** The names of causes. Scripts may rely on them; docs/guide/why.md explains each. */
+export const causeIds = [
+  ...['CrashLoop', 'ContainerFailed', 'ContainerExits', 'OOMKilled', 'CommandNotFound', 'CannotStart', 'Restarted'],
+  ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate', 'ImagePull', 'RunAsNonRoot'],
+  ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
+  ...['Unschedulable', 'SchedulingGates', 'NoScheduler', 'Starting'],
+  ...['Quota', 'LimitRange', 'PodSecurity', 'AdmissionDenied', 'WebhookDown', 'MissingServiceAccount', 'CreateFailed'],
+  ...['RolloutPaused', 'RolloutStuck', 'RollingOut', 'ScaledToZero', 'NoEligibleNode', 'JobFailed', 'Suspended'],
+  ...['SelectorMatchesNothing', 'TargetPort', 'NoEndpoints', 'LoadBalancerPending', 'NetworkPolicy'],
+  ...['MissingService', 'MissingServicePort', 'TLSSecret', 'IngressClass', 'RouteRejected', 'MissingGateway'],
+  ...['MissingClaim', 'MissingStorageClass', 'WaitForFirstConsumer', 'ClaimUnbound', 'ClaimLost'],
+  ...['NodeNotReady', 'NodePressure', 'MissingNode', 'Cordoned', 'DisruptionBudget'],
+  ...['Finalizer', 'Terminating', 'Condition'],
+] as const;
+export type CauseId = (typeof causeIds)[number];
+
+/** `fault`: someone has to act. `waiting`: it should pass by itself. `note`: nothing is wrong, but it may be the answer. */
+export type Severity = 'fault' | 'waiting' | 'note';
+
+export interface ObjectName {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly namespace?: string;
+  readonly name: string;
+}
+
+/** What a check says of the object that it was given. */
+export interface Finding {
+  readonly id: CauseId;
+  readonly severity: Severity;
+  /** One line. It does not name the object, so that equal causes of many objects are said once. */
+  readonly summary: string;
+  /** Figures, and the cluster's own words: messages, probe output, log lines. */
+  readonly evidence?: readonly string[];
+  /** The next step, in words. */
+  readonly next?: string;
+  /** A shell command for that step. */
+  readonly command?: string;
+}
+
+export interface Cause extends Finding {
+  readonly evidence: readonly string[];
+  /** The objects that have it. Evidence and command are those of the first. */
+  readonly objects: readonly ObjectName[];
+  /** The way from the object that was asked about to the first of `objects`, with both ends. */
+  readonly path: readonly ObjectName[];
+}
+
+/** `unknown`: no cause was found, but objects that could hold one were not readable. */
+export type Verdict = 'healthy' | 'progressing' | 'broken' | 'unknown';
+
+export interface NotChecked {
+  /** Such as `pods in namespace shop`. */
+  readonly what: string;
+  readonly reason: string;
+  readonly forbidden: boolean;
+}
+
+/** Its texts are single lines without control characters. They come from the cluster: a page must still escape markup. */
+export interface Explanation {
+  readonly object: ObjectName;
+  readonly verdict: Verdict;
+  /** Such as `2 of 3 pods are ready`; may be empty. */
+  readonly state: string;
+  /** Faults first. */
+  readonly causes: readonly Cause[];
+  readonly notChecked: readonly NotChecked[];
+}
+
+export const nameOf = ({ apiVersion = '', kind = '', metadata }: KubernetesObject): ObjectName => ({
+  apiVersion,
+  kind,
+  ...(metadata?.namespace ? { namespace: metadata.namespace } : {}),
+  name: metadata?.name ?? '',
+});
+
+export const isFault = ({ severity }: Finding): boolean => severity === 'fault';

@@ -1,0 +1,52 @@
+import type { LabelMatcher } from '../../daemon/apimachinery/label-selector.ts';
+import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
+import type { Event, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { NotChecked } from './explanation.ts';
+
+export interface ReadOptions {
+  /** It only improves a hint: a failure is not reported. */
+  readonly quiet?: boolean;
+}
+
+export interface Selection extends ReadOptions {
+  /** Absent: all namespaces. */
+  readonly namespace?: string | undefined;
+  readonly labels?: LabelMatcher;
+  /** For pods. */
+  readonly nodeName?: string;
+}
+
+export interface ListeningPort {
+  readonly protocol: string;
+  readonly port: number;
+  /** Only the pod itself can reach it. */
+  readonly loopback: boolean;
+}
+
+/**
+ * What checks know of the cluster. Every answer is immediate, and `undefined` means "not known": not read yet, not held, or
+ * forbidden. A check concludes nothing from that. Only `null` means that an object does not exist.
+ */
+export interface Facts {
+  /** Milliseconds since 1970. */
+  readonly now: number;
+  /** False for a survey of objects in memory, which leaves out the checks that cost much. */
+  readonly thorough: boolean;
+  get<T extends KubernetesObject>(
+    resource: Resource<T>,
+    namespace: string | undefined,
+    name: string,
+    options?: ReadOptions,
+  ): T | null | undefined;
+  list<T extends KubernetesObject>(resource: Resource<T>, selection?: Selection): readonly T[] | undefined;
+  /** As `list`, for a resource that is only known by a name such as `widgets.example.com`. */
+  listByName(resource: string, namespace: string): readonly KubernetesObject[] | undefined;
+  /** Newest first; none of an earlier object of the same name. */
+  events(object: KubernetesObject): readonly Event[];
+  logTail(pod: Pod, container: string, previous: boolean): readonly string[] | undefined;
+  listeningPorts(pod: Pod): readonly ListeningPort[] | undefined;
+  /** Whether a TCP port accepts a connection at the pod's loopback address. */
+  acceptsConnection(pod: Pod, port: number): boolean | undefined;
+  /** Records what could not be checked. `essential`: without it, the object cannot be called healthy. */
+  skip(notChecked: NotChecked, essential: boolean): void;
+}

@@ -1,0 +1,68 @@
+import { status } from '@grpc/grpc-js';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient, ExecResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ListeningPort } from './facts.ts';
+
+const execTimeoutMs = 10_000;
+/** A forwarded connection reports a refusal, but not its success. */
+const refusalTimeoutMs = 2_000;
+const maxTableBytes = 8 << 20;
+
+/** By the state of a socket in the kernel's tables: TCP_LISTEN, and TCP_CLOSE for an unconnected UDP socket. */
+const protocols: Readonly<Record<string, string>> = { '0A': 'TCP', '07': 'UDP' };
+/** 127.0.0.0/8, the same mapped to IPv6, and ::1, in little-endian words. */
+const loopback = /^(?:(?:0{16}FFFF0000)?[0-9A-F]{6}7F|0{24}01000000)$/;
+
+/** Parses the text of /proc/net/tcp, tcp6, udp and udp6. */
+export function parseSocketTables(text: string): ListeningPort[] {
+  return text.split('\n').flatMap((line) => {
+    const [, address = '', port = '', state = ''] = /^ *\d+: (\w+):(\w{4}) 0+:0000 (0A|07) /.exec(line) ?? [];
+    const protocol = protocols[state];
+    return protocol ? [{ protocol, port: Number.parseInt(port, 16), loopback: loopback.test(address) }] : [];
+  });
+}
+
+/** Reads the socket tables of a pod's network with its `cat`. Rejects if the image has none. */
+export async function listeningPorts(client: ControlClient, { metadata, spec }: Pod): Promise<ListeningPort[]> {
+  const call = client.exec({ deadline: Date.now() + execTimeoutMs });
+  // Hanging up is an error of the call, which nobody waits for any more.
+  call.on('error', () => {});
+  const value = {
+    namespace: metadata.namespace ?? '',
+    pod: metadata.name ?? '',
+    container: spec.containers[0]?.name ?? '',
+    command: ['cat', ...['tcp', 'tcp6', 'udp', 'udp6'].map((table) => `/proc/net/${table}`)],
+    stdin: false,
+    tty: false,
+  };
+  call.write({ request: { $case: 'start', value } });
+  let text = '';
+  try {
+    for await (const { response } of call as unknown as AsyncIterable<ExecResponse>) {
+      if (response?.$case === 'stdout') text += response.value.toString('latin1');
+      if (text.length > maxTableBytes) break;
+      // Without IPv6, two of the files are missing and the exit code is 1.
+      if (response?.$case === 'exit' && response.value.message === '' && text.includes('local_address'))
+        return parseSocketTables(text);
+    }
+  } finally {
+    call.cancel();
+  }
+  throw new Error('cannot read the socket tables');
+}
+
+/** Opens one forwarded connection and sends nothing. Rejects if the port cannot be tried. */
+export function acceptsConnection(client: ControlClient, { metadata }: Pod, port: number): Promise<boolean> {
+  const call = client.portForward({ deadline: Date.now() + refusalTimeoutMs });
+  const value = { namespace: metadata.namespace ?? '', pod: metadata.name ?? '', port };
+  call.write({ request: { $case: 'start', value } });
+  return new Promise<boolean>((resolve, reject) => {
+    call.on('data', () => resolve(true));
+    call.on('status', ({ code }) => code === status.OK && resolve(true));
+    call.on('error', (error: Error & { code?: status }) => {
+      if (error.code === status.DEADLINE_EXCEEDED) resolve(true);
+      else if (/inside namespace.*connection refused/s.test(error.message)) resolve(false);
+      else reject(error);
+    });
+  }).finally(() => call.cancel());
+}

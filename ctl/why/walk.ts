@@ -1,0 +1,69 @@
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { type Cause, type Finding, nameOf } from './explanation.ts';
+import type { Facts } from './facts.ts';
+
+/** What a check has at hand. */
+export interface Walk {
+  readonly facts: Facts;
+  /** The pod of `--from`, whose connections to the object are in question. */
+  readonly client: Pod | undefined;
+  /** The causes of another object. None if the walk has come from there. */
+  follow(object: KubernetesObject): readonly Cause[];
+}
+
+export type Found = Finding | readonly Finding[] | undefined;
+
+/** A row of a table of checks. It returns findings of its own, and the causes of objects that it has followed. */
+export type Check<T> = (object: T, walk: Walk) => Found;
+
+export const findingsOf = (found: Found): readonly Finding[] => [found ?? []].flat();
+
+/** A table whose rows are independent. */
+export const allOf =
+  <T>(...checks: readonly Check<T>[]): Check<T> =>
+  (object, walk) =>
+    checks.flatMap((check) => findingsOf(check(object, walk)));
+
+/** A table that has root causes above their symptoms: the first row that finds something decides. */
+export const firstOf =
+  <T>(...checks: readonly Check<T>[]): Check<T> =>
+  (object, walk) => {
+    for (const check of checks) {
+      const found = findingsOf(check(object, walk));
+      if (found.length > 0) return found;
+    }
+    return undefined;
+  };
+
+const isCause = (finding: Finding): finding is Cause => 'path' in finding;
+
+/** Runs `check` on `start`, and on every object that it follows. */
+export function walkFrom(start: KubernetesObject, check: Check<KubernetesObject>, facts: Facts, client?: Pod): Cause[] {
+  const visiting = new Set<string>();
+  const follow = (object: KubernetesObject): Cause[] => {
+    const name = nameOf(object);
+    const key = `${name.kind} ${name.namespace}/${name.name}`;
+    if (visiting.has(key)) return [];
+    visiting.add(key);
+    try {
+      return findingsOf(check(object, walk)).map((finding) =>
+        isCause(finding)
+          ? { ...finding, path: [name, ...finding.path] }
+          : { ...finding, evidence: finding.evidence ?? [], objects: [name], path: [name] },
+      );
+    } catch (error) {
+      // A custom resource without a schema may hold anything.
+      facts.skip(
+        { what: `${name.kind.toLowerCase()}/${name.name}`, reason: errorMessage(error), forbidden: false },
+        true,
+      );
+      return [];
+    } finally {
+      visiting.delete(key);
+    }
+  };
+  const walk: Walk = { facts, client, follow };
+  return follow(start);
+}

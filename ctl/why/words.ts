@@ -1,0 +1,54 @@
+import { humanDuration } from '../../daemon/apimachinery/duration.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { typedName } from '../objects.ts';
+import type { Facts } from './facts.ts';
+
+export const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
+
+/** `a, b, c and 2 more`. */
+export function some(items: readonly (string | number | undefined)[], limit = 3): string {
+  const distinct = [...new Set(items)];
+  const rest = distinct.length - limit;
+  return rest > 0 ? `${distinct.slice(0, limit).join(', ')} and ${rest} more` : distinct.join(', ');
+}
+
+export const labelText = (labels: Readonly<Record<string, string>> = {}): string =>
+  Object.entries(labels)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(',');
+
+/** Milliseconds since a time of the API; 0 if it is absent or ahead. */
+export const since = (time: string | null | undefined, { now }: Facts): number =>
+  Math.max(0, now - Date.parse(time ?? '')) || 0;
+
+export const age = (time: string | null | undefined, facts: Facts): string => humanDuration(since(time, facts));
+
+/** `deployment/web`, with the API group unless it is one that everybody leaves out. */
+export function shortName(object: KubernetesObject): string {
+  return typedName(object).replace(/^([^./]*)\.(apps|batch|policy|autoscaling|(networking|storage)\.k8s\.io)\//, '$1/');
+}
+
+const shellWord = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/** A command line in the namespace of `object`. The first of `words` is ours; the others are quoted for a shell. */
+export function commandFor(object: KubernetesObject, ...[start, ...words]: readonly (string | undefined)[]): string {
+  const namespace = object.metadata?.namespace;
+  const all = [...words, ...(namespace ? ['-n', namespace] : [])];
+  return [start, ...all.map((word) => shellWord(word ?? ''))].join(' ');
+}
+
+export const editCommand = (object: KubernetesObject): string => commandFor(object, 'balsactl edit', shortName(object));
+
+export const eventsCommand = (object: KubernetesObject): string =>
+  commandFor(object, 'balsactl describe', shortName(object));
+
+export const patchCommand = (object: KubernetesObject, patch: object): string =>
+  commandFor(
+    object,
+    'kubectl patch',
+    shortName(object),
+    ...(Array.isArray(patch) ? ['--type=json'] : ['--type=merge']),
+    '-p',
+    JSON.stringify(patch),
+  );
