@@ -25,7 +25,7 @@ function placesOf(command: Command, words: readonly string[] = []): readonly Pla
 const resources =
   'pods deployments services nodes namespaces configmaps secrets ingresses jobs cronjobs statefulsets daemonsets ' +
   'replicasets persistentvolumeclaims persistentvolumes serviceaccounts events endpointslices networkpolicies';
-const takesResource = ['get', 'describe', 'delete', 'scale', 'edit', 'explain', 'label', 'annotate'];
+const takesResource = ['get', 'describe', 'why', 'delete', 'scale', 'edit', 'explain', 'label', 'annotate'];
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 

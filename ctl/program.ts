@@ -28,6 +28,7 @@ import { addStatus } from './commands/status.ts';
 import { addToken } from './commands/token.ts';
 import { addTop } from './commands/top.ts';
 import { addVolume } from './commands/volume.ts';
+import { addWhy } from './commands/why.ts';
 
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')
@@ -59,6 +60,7 @@ for (const add of [
   addSecretsEncrypt,
   addDoctor,
   addDescribe,
+  addWhy,
   addEvents,
   addScale,
   addRollout,

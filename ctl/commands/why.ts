@@ -1,0 +1,54 @@
+import type { Command } from 'commander';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../call.ts';
+import { coloured } from '../colours.ts';
+import { exitCodes } from '../exit-codes.ts';
+import { get, parseReference } from '../objects.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output.ts';
+import { UsageError } from '../usage-error.ts';
+import type { Explanation } from '../why/explanation.ts';
+
+interface WhyFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly from?: string;
+  readonly passive?: boolean;
+}
+
+/** The pod of `--from`: `name`, `pod/name` or `namespace/name`. */
+async function clientPod(client: ControlClient, text: string, home: string): Promise<Pod> {
+  const [, namespace = home, name] = /^(?:pods?\/|([^/]+)\/)?([^/]+)$/.exec(text) ?? [];
+  if (name === undefined) throw new UsageError(`--from ${text}: expected a pod, as in web-0 or shop/web-0`);
+  const pod = await get<Pod>(client, { resource: 'pods', namespace, name });
+  if (!pod.status?.podIP) throw new Error(`--from ${text}: the pod has no address, so ask first why it does not run`);
+  return pod;
+}
+
+function exitCodeFor({ verdict, notChecked }: Explanation): number {
+  if (verdict === 'unknown')
+    return notChecked.some(({ forbidden }) => forbidden) ? exitCodes.forbidden : exitCodes.unavailable;
+  return verdict === 'broken' ? exitCodes.refused : exitCodes.ok;
+}
+
+/** `balsactl why <resource>/<name>`: the root cause of an object's trouble, and the next step. */
+export function addWhy(program: Command): void {
+  program
+    .command('why <resource> [name]')
+    .description('find out why an object does not work, and what to do next')
+    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .option('--from <[namespace/]pod>', 'also check that NetworkPolicies let this pod connect to it')
+    .option('--passive', "only read: do not look into a Service's pods for the ports that they listen on")
+    .addOption(jsonOption())
+    .action(async (resource: string, name: string | undefined, flags: WhyFlags) => {
+      const reference = parseReference(resource, name, flags.namespace);
+      const [{ why }, { explanationText }] = await Promise.all([import('../why/index.ts'), import('../why/text.ts')]);
+      const explanation = await withServer(program, async (client) => {
+        const from = flags.from === undefined ? undefined : await clientPod(client, flags.from, reference.namespace);
+        return why(client, reference, { from, passive: flags.passive });
+      });
+      process.stdout.write(
+        flags.output === 'json' ? toJson(explanation) : explanationText(explanation, coloured(process.stdout)),
+      );
+      process.exitCode = exitCodeFor(explanation);
+    });
+}

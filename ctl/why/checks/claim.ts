@@ -1,0 +1,134 @@
+import { isPodActive } from '../../../daemon/apimachinery/conditions.ts';
+import type { PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import {
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+  storageclasses,
+} from '../../../daemon/apimachinery/types/resources.ts';
+import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+import { type Finding, isFault } from '../explanation.ts';
+import { didYouMean, namesOf } from '../near-miss.ts';
+import { type Check, firstOf } from '../walk.ts';
+import { commandFor, eventsCommand, since, some } from '../words.ts';
+
+/** How long a claim may wait for a volume that exists or that Balsa makes, and for one of another provisioner. */
+const bindingMs = 5_000;
+const provisioningMs = 60_000;
+
+type Claim = PersistentVolumeClaim;
+
+const lost: Check<Claim> = (claim) =>
+  claim.status?.phase === 'Lost'
+    ? {
+        id: 'ClaimLost',
+        severity: 'fault',
+        summary: `its PersistentVolume ${claim.spec.volumeName} is gone, or belongs to another claim`,
+        next: 'create that PersistentVolume again, for the same storage',
+        command: eventsCommand(claim),
+      }
+    : undefined;
+
+const missingVolume: Check<Claim> = ({ spec: { volumeName } }, { facts }) =>
+  volumeName && facts.get(persistentvolumes, undefined, volumeName) === null
+    ? {
+        id: 'ClaimUnbound',
+        severity: 'fault',
+        summary: `PersistentVolume ${volumeName} does not exist${didYouMean(volumeName, namesOf(facts, persistentvolumes))}`,
+        next: 'create that volume, or create the claim again without volumeName',
+      }
+    : undefined;
+
+const missingClass: Check<Claim> = ({ spec: { storageClassName: name, volumeName } }, { facts }) => {
+  if (!name || volumeName || facts.get(storageclasses, undefined, name) !== null) return undefined;
+  const classes = namesOf(facts, storageclasses);
+  return {
+    id: 'MissingStorageClass',
+    severity: 'fault',
+    summary: `StorageClass ${name} does not exist${didYouMean(name, classes)}`,
+    evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
+    next: "create that class, or create the claim again with another: a claim's class cannot be changed",
+    command: 'balsactl get storageclasses',
+  };
+};
+
+const firstConsumer: Check<Claim> = (claim, { facts, follow }) => {
+  const { namespace, name = '', annotations } = claim.metadata;
+  if (claim.spec.volumeName || annotations?.['volume.kubernetes.io/selected-node']) return undefined;
+  const storageClass = facts.get(storageclasses, undefined, claim.spec.storageClassName ?? '');
+  const waits = storageClass
+    ? storageClass.volumeBindingMode === 'WaitForFirstConsumer'
+    : storageClass === undefined && facts.events(claim).some(({ reason }) => /^WaitFor/.test(reason ?? ''));
+  if (!waits) return undefined;
+  const users = facts
+    .list(pods, { namespace })
+    ?.filter((pod) => isPodActive(pod) && podInfoOf(pod).claims.includes(name));
+  const faults = users?.slice(0, 1).flatMap(follow).filter(isFault) ?? [];
+  if (faults.length > 0) return faults;
+  return {
+    id: 'WaitForFirstConsumer',
+    severity: users?.length ? 'waiting' : 'note',
+    summary: `it gets its volume once a pod that uses it is scheduled (WaitForFirstConsumer)${users?.length === 0 ? ', and no pod uses it yet' : ''}`,
+  };
+};
+
+const unbound: Check<Claim> = (claim, { facts }) => {
+  const { storageClassName, accessModes = [], resources } = claim.spec;
+  const storageClass = facts.get(storageclasses, undefined, storageClassName ?? '');
+  const waited = since(claim.metadata.creationTimestamp, facts);
+  const event = facts.events(claim).find(({ reason }) => reason !== 'ExternalProvisioning');
+  const found = { id: 'ClaimUnbound', command: eventsCommand(claim) } as const;
+  if (event?.type === 'Warning')
+    return {
+      ...found,
+      severity: 'fault',
+      summary: 'it gets no volume',
+      evidence: [event.message ?? ''],
+      next: 'correct what the message names',
+    };
+  if (storageClass === undefined) return undefined;
+  if (storageClass === null || storageClass.provisioner === 'kubernetes.io/no-provisioner')
+    return {
+      ...found,
+      severity: waited < bindingMs ? 'waiting' : 'fault',
+      summary: `no PersistentVolume matches it, and ${storageClass ? `StorageClass ${storageClassName} provisions none` : 'it has no StorageClass'}`,
+      evidence: [`it wants ${resources?.requests?.['storage']}, ${accessModes.join(' and ')}`],
+      next: 'create such a volume, or create the claim again with a class that provisions',
+      command: 'balsactl get persistentvolumes,storageclasses',
+    };
+  return {
+    ...found,
+    severity: waited < provisioningMs ? 'waiting' : 'fault',
+    summary: `the provisioner ${storageClass.provisioner} has not made its volume`,
+    next: 'check that this provisioner is installed and runs',
+  };
+};
+
+const checkUnbound = firstOf(lost, missingVolume, missingClass, firstConsumer, unbound);
+
+export const checkClaim: Check<Claim> = (claim, walk) =>
+  claim.status?.phase === 'Bound' ? undefined : checkUnbound(claim, walk);
+
+export const claimState = ({ spec, status }: Claim): string =>
+  status?.phase === 'Bound' ? `bound to ${spec.volumeName}` : (status?.phase ?? '').toLowerCase();
+
+/** The claims that a pending pod waits for. One that waits for the pod is no cause of the pod's. */
+export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
+  if (pod.status?.phase !== 'Pending') return undefined;
+  const { namespace } = pod.metadata;
+  return podInfoOf(pod).claims.flatMap((name): readonly Finding[] => {
+    const claim = facts.get(persistentvolumeclaims, namespace, name);
+    if (claim !== null) return claim ? follow(claim).filter(({ id }) => id !== 'WaitForFirstConsumer') : [];
+    // That of an ephemeral volume is made after the pod.
+    if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) return [];
+    return [
+      {
+        id: 'MissingClaim',
+        severity: 'fault',
+        summary: `PersistentVolumeClaim ${name} does not exist${didYouMean(name, namesOf(facts, persistentvolumeclaims, namespace))}`,
+        next: 'correct claimName, or create the claim',
+        command: commandFor(pod, 'balsactl get pvc'),
+      },
+    ];
+  });
+};

@@ -1,0 +1,299 @@
+import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
+import type {
+  Container,
+  ContainerStateTerminated,
+  ContainerStatus,
+  Event,
+  Pod,
+  Probe,
+} from '../../../daemon/apimachinery/types/core-v1.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+import { lastSeen } from '../../event-rows.ts';
+import type { CauseId, Finding } from '../explanation.ts';
+import { withoutSecretValues } from '../secret-values.ts';
+import { type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
+import { age, commandFor, count, since } from '../words.ts';
+import { editTemplate } from './pod-owner.ts';
+
+/** A run that lasted this long was no part of a crash loop: the kubelet's back-off starts again. */
+const stableMs = 600_000;
+/** A run that is younger than this has not shown that a crash loop is over. */
+const provingMs = 10_000;
+
+interface Subject {
+  readonly pod: Pod;
+  readonly spec: Container;
+  readonly status: ContainerStatus;
+  /** `container web` or `init container migrate`. */
+  readonly title: string;
+  /** It is restarted even after exit code 0. */
+  readonly runsForever: boolean;
+}
+
+const durationOf = ({ startedAt, finishedAt }: ContainerStateTerminated): number =>
+  Date.parse(finishedAt ?? '') - Date.parse(startedAt ?? '') || 0;
+
+/** The run whose end is the container's present trouble. A container in a crash loop also runs, for moments. */
+function failedRun({ status, runsForever }: Subject, { facts }: Walk): ContainerStateTerminated | undefined {
+  const { running, terminated } = status.state ?? {};
+  const run = terminated ?? status.lastState?.terminated;
+  if (run === undefined || (run.exitCode === 0 && !runsForever && run.reason !== 'OOMKilled')) return undefined;
+  if (running === undefined) return run;
+  const lasted = durationOf(run);
+  const isLooping = status.restartCount >= 2 && lasted < stableMs;
+  return isLooping && since(running.startedAt, facts) < Math.max(provingMs, 1.5 * lasted) ? run : undefined;
+}
+
+const eventOf = ({ pod, spec }: Subject, { facts }: Walk, reason: string, text: RegExp): Event | undefined =>
+  facts
+    .events(pod)
+    .find(
+      (event) =>
+        event.reason === reason &&
+        event.involvedObject.fieldPath?.endsWith(`{${spec.name}}`) &&
+        text.test(event.message ?? ''),
+    );
+
+const logsCommand = ({ pod, spec }: Subject, previous: boolean): string =>
+  commandFor(pod, 'balsactl logs', pod.metadata.name, '-c', spec.name, ...(previous ? ['-p'] : []));
+
+const restarts = ({ status }: Subject): string[] =>
+  status.restartCount > 0 ? [`restarted ${count(status.restartCount, 'time')}`] : [];
+
+const imageAdvice: readonly (readonly [RegExp, string])[] = [
+  [/^InvalidImageName/, 'correct the name of the image'],
+  [/^ErrImageNeverPull/, 'load the image with balsactl image import, or change imagePullPolicy'],
+  [/x509|certificate|HTTP response to HTTPS/i, "make the nodes trust the registry's CA, or let them use plain HTTP"],
+  [/unauthorized|denied|forbidden|authoriz/i, "check the image's name and the pod's imagePullSecrets"],
+  [/not found|manifest unknown|no match for platform/i, "correct the image's name or tag, or push the image"],
+  [/dial |no such host|timeout|lookup /i, "check the registry's name, and that the node can reach it"],
+];
+
+const imagePull: Check<Subject> = (subject, walk) => {
+  const { pod, spec, status, title } = subject;
+  const { reason = '', message = '' } = status.state?.waiting ?? {};
+  if (!/Image|RegistryUnavailable/.test(reason)) return undefined;
+  const told = message.includes('ErrImagePull: ') || reason !== 'ImagePullBackOff';
+  const said = told ? message : (eventOf(subject, walk, 'Failed', /^Failed to pull/)?.message ?? message);
+  const error = said.replace(
+    /^.*(ErrImagePull: |rpc error: code = \w+ desc = |failed to resolve reference "[^"]*": )/,
+    '',
+  );
+  const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
+  return {
+    id: 'ImagePull',
+    severity: 'fault',
+    summary: `${title} cannot get its image ${spec.image}`,
+    evidence: [error, secrets?.message ?? ''],
+    next: imageAdvice.find(([pattern]) => pattern.test(`${reason} ${error}`))?.[1] ?? "check the image's name",
+    command: editTemplate(pod, walk),
+  };
+};
+
+/** By what the kubelet or the runtime says of a container that it could not start. */
+const startErrors: readonly (readonly [RegExp, CauseId, string, string])[] = [
+  [
+    /runAsNonRoot|breaks non-root/,
+    'RunAsNonRoot',
+    'has runAsNonRoot, but no numeric user other than root',
+    'set securityContext.runAsUser to a number above 0, or use an image with such a user',
+  ],
+  [/couldn't find key/, 'MissingKey', 'needs a key that does not exist', 'add the key, or correct the reference'],
+  [
+    /^configmaps? ".*" not found/,
+    'MissingConfigMap',
+    'needs a ConfigMap that does not exist',
+    'create it, or correct the name',
+  ],
+  [/^secrets? ".*" not found/, 'MissingSecret', 'needs a Secret that does not exist', 'create it, or correct the name'],
+  [
+    /exec: .*(executable file not found|no such file or directory)/,
+    'CommandNotFound',
+    'cannot start: its command is not in the image',
+    'correct command or args; each word is an entry of its own, and no shell reads them',
+  ],
+  [/OOM-killed/, 'OOMKilled', 'runs out of memory before it starts', 'raise resources.limits.memory'],
+  [/^/, 'CannotStart', 'cannot start', 'correct what the message names'],
+];
+
+const cannotStart: Check<Subject> = (subject, walk) => {
+  const { waiting } = subject.status.state ?? {};
+  const run = failedRun(subject, walk);
+  const failure = waiting?.reason?.endsWith('Error') ? waiting : run?.reason === 'StartError' ? run : undefined;
+  if (failure === undefined) return undefined;
+  const message = (failure.message ?? '').replace(/^.*(unable to start container process|during container init): /, '');
+  const [, id, what, next] = startErrors.find(([pattern]) => pattern.test(message))!;
+  const evidence = [message.replace(/: unknown$| \(pod: .*\)$/, '')];
+  const command = editTemplate(subject.pod, walk);
+  return { id, severity: 'fault', summary: `${subject.title} ${what}`, evidence, next, command };
+};
+
+const outOfMemory: Check<Subject> = (subject, walk) => {
+  if (failedRun(subject, walk)?.reason !== 'OOMKilled') return undefined;
+  const limit = subject.spec.resources?.limits?.['memory'] ?? subject.pod.spec.resources?.limits?.['memory'];
+  return {
+    id: 'OOMKilled',
+    severity: 'fault',
+    summary: `${subject.title} was killed for lack of memory (OOMKilled), ${limit ? `at its limit of ${limit}` : 'without a limit of its own'}`,
+    evidence: restarts(subject),
+    next: limit
+      ? 'raise resources.limits.memory, or make the program use less'
+      : 'the node ran out of memory: set resources.requests.memory to what the program needs',
+    command: editTemplate(subject.pod, walk),
+  };
+};
+
+function probeText({ httpGet, tcpSocket, grpc, exec }: Probe): string {
+  if (httpGet) return `GET ${httpGet.path ?? '/'} on port ${httpGet.port}`;
+  if (exec) return `exec ${exec.command?.join(' ').replace(/\s+/g, ' ').slice(0, 80)}`;
+  return tcpSocket ? `TCP port ${tcpSocket.port}` : `gRPC on port ${grpc?.port}`;
+}
+
+/** The time from a container's start until a probe that never succeeds has failed often enough. */
+const allowanceMs = ({ initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 }: Probe): number =>
+  (initialDelaySeconds + periodSeconds * failureThreshold) * 1000;
+
+function probeOutput(subject: Subject, walk: Walk, kind: string): string[] {
+  const event = eventOf(subject, walk, 'Unhealthy', new RegExp(`^${kind} probe`, 'i'));
+  if (event === undefined) return [];
+  const output = (event.message ?? '').replace(/^\w+ probe (failed|errored[^:]*): ?/, '').trim();
+  return [`last output, ${age(new Date(lastSeen(event)).toISOString(), walk.facts)} ago: ${output || '(none)'}`];
+}
+
+const killingProbes = [
+  { id: 'StartupProbe', kind: 'startup', field: 'startupProbe', patience: 'raise its failureThreshold' },
+  { id: 'LivenessProbe', kind: 'liveness', field: 'livenessProbe', patience: 'add a startupProbe' },
+] as const;
+
+const killedByProbe: Check<Subject> = (subject, walk) => {
+  const run = failedRun(subject, walk);
+  if (run === undefined) return undefined;
+  for (const { id, kind, field, patience } of killingProbes) {
+    const probe = subject.spec[field];
+    const killing = probe && eventOf(subject, walk, 'Killing', new RegExp(`failed ${kind} probe`));
+    if (probe === undefined || killing === undefined) continue;
+    // Repeated events are throttled, so a run that ended as killed ones do may have none of its own.
+    const slackMs = [0, 137, 143].includes(run.exitCode) ? stableMs : 0;
+    if (lastSeen(killing) < Date.parse(run.startedAt ?? '') - slackMs) continue;
+    return {
+      id,
+      severity: 'fault',
+      summary: `${subject.title} is killed because its ${kind} probe fails (${probeText(probe)})`,
+      evidence: [...probeOutput(subject, walk, kind), ...restarts(subject)],
+      next: `correct the probe or the program; if it only starts slowly, ${patience}`,
+      command: editTemplate(subject.pod, walk),
+    };
+  }
+  return undefined;
+};
+
+const exitCodeMeanings: Readonly<Record<string, string>> = {
+  126: 'not executable',
+  127: 'command not found',
+  134: 'SIGABRT',
+  137: 'SIGKILL',
+  139: 'SIGSEGV',
+  143: 'SIGTERM',
+};
+
+function exitText({ exitCode }: ContainerStateTerminated): string {
+  const meaning = own(exitCodeMeanings, String(exitCode));
+  return `exit code ${exitCode}${meaning ? ` (${meaning})` : ''}`;
+}
+
+const crashed: Check<Subject> = (subject, walk) => {
+  const { pod, spec, status, title } = subject;
+  const run = failedRun(subject, walk);
+  if (run === undefined) return undefined;
+  const previous = status.state?.terminated === undefined;
+  const log = walk.facts.logTail(pod, spec.name, previous);
+  const output = log?.length
+    ? ['last log lines:', ...log.map((line) => `  ${line}`)]
+    : log
+      ? ['it logged nothing']
+      : [];
+  const found = {
+    severity: 'fault',
+    evidence: [...restarts(subject), run.message ?? '', ...output],
+    command: logsCommand(subject, previous),
+  } as const;
+  if (run.exitCode === 0)
+    return {
+      ...found,
+      id: 'ContainerExits',
+      summary: `${title} ends with exit code 0 and is restarted each time`,
+      next: 'keep its program in the foreground, or run it as a Job',
+      command: editTemplate(pod, walk),
+    };
+  const isFinal = pod.spec.restartPolicy === 'Never' || pod.status?.phase === 'Failed';
+  return {
+    ...found,
+    id: run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop',
+    summary: `${title} ${isFinal ? 'failed' : 'keeps crashing'} with ${exitText(run)}`,
+    next: 'read its whole log',
+  };
+};
+
+const notReady: Check<Subject> = (subject, walk) => {
+  const { spec, status, title } = subject;
+  const running = status.state?.running;
+  if (running === undefined || status.ready) return undefined;
+  if (spec.startupProbe !== undefined && status.started !== true)
+    return {
+      id: 'StartupProbe',
+      severity: 'waiting',
+      summary: `${title} has not passed its startup probe yet (${probeText(spec.startupProbe)})`,
+      evidence: probeOutput(subject, walk, 'startup'),
+    };
+  if (spec.readinessProbe === undefined) return undefined;
+  const probe = probeText(spec.readinessProbe);
+  const evidence = probeOutput(subject, walk, 'readiness');
+  if (since(running.startedAt, walk.facts) < Math.max(provingMs, allowanceMs(spec.readinessProbe))) {
+    const summary = `${title} has just started and has not passed its readiness probe yet (${probe})`;
+    return { id: 'ReadinessProbe', severity: 'waiting', summary, evidence };
+  }
+  return {
+    id: 'ReadinessProbe',
+    severity: 'fault',
+    summary: `${title} fails its readiness probe (${probe}), so it gets no traffic`,
+    evidence,
+    next: 'check that the probe asks for what the program serves; its log may say why it does not answer',
+    command: logsCommand(subject, false),
+  };
+};
+
+const restartedLately: Check<Subject> = (subject, { facts }) => {
+  const { state, lastState } = subject.status;
+  const run = lastState?.terminated;
+  if (!run?.finishedAt || state?.running === undefined || since(run.finishedAt, facts) > stableMs) return undefined;
+  return {
+    id: 'Restarted',
+    severity: 'note',
+    summary: `${subject.title} runs again after ${run.reason === 'OOMKilled' ? 'it ran out of memory' : exitText(run)}`,
+    evidence: [`${restarts(subject).join()}, last ${age(run.finishedAt, facts)} ago`],
+    next: 'read the log of the run before',
+    command: logsCommand(subject, true),
+  };
+};
+
+const checkContainer = firstOf(imagePull, cannotStart, outOfMemory, killedByProbe, crashed, notReady, restartedLately);
+
+export function checkContainers(pod: Pod, walk: Walk): Finding[] {
+  const lists = [
+    { noun: 'init container', specs: pod.spec.initContainers, statuses: pod.status?.initContainerStatuses },
+    { noun: 'container', specs: pod.spec.containers, statuses: pod.status?.containerStatuses },
+  ];
+  return lists.flatMap(({ noun, specs = [], statuses }) =>
+    specs.flatMap((spec) => {
+      const status = statuses?.find(({ name }) => name === spec.name);
+      // Once a pod has failed, the kubelet kills its sidecars and gives up on what has not started.
+      const isBystander =
+        pod.status?.phase === 'Failed' &&
+        (isSidecar(spec) || status?.state?.terminated?.reason === 'ContainerStatusUnknown');
+      if (status === undefined || isBystander) return [];
+      const policy = spec.restartPolicy ?? (noun === 'container' ? pod.spec.restartPolicy : undefined);
+      const subject = { pod, spec, status, title: `${noun} ${spec.name}`, runsForever: policy === 'Always' };
+      return findingsOf(checkContainer(subject, walk)).map((found) => withoutSecretValues(found, pod, walk.facts));
+    }),
+  );
+}

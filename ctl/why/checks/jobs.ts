@@ -1,0 +1,111 @@
+import { findCondition, isConditionTrue, isPodActive } from '../../../daemon/apimachinery/conditions.ts';
+import { isControlledBy } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
+import { jobs } from '../../../daemon/apimachinery/types/resources.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+import { lastSeen } from '../../event-rows.ts';
+import { type Cause, isFault } from '../explanation.ts';
+import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
+import { commandFor, count, patchCommand } from '../words.ts';
+import { checkLastCreate, explainRefusal } from './admission.ts';
+import { followPods } from './pod.ts';
+import { ownedPods } from './workloads.ts';
+
+const isComplete = ({ status }: Job): boolean =>
+  ['Complete', 'SuccessCriteriaMet'].some((type) => isConditionTrue(status?.conditions, type));
+
+const failureOf = ({ status }: Job) =>
+  status?.conditions?.find(({ type, status }) => status === 'True' && ['Failed', 'FailureTarget'].includes(type));
+
+const newest = <T extends KubernetesObject>(objects: readonly T[]): T | undefined =>
+  objects
+    .toSorted((a, b) => (a.metadata?.creationTimestamp ?? '').localeCompare(b.metadata?.creationTimestamp ?? ''))
+    .at(-1);
+
+function lastFailedAttempt(job: Job, walk: Walk): readonly Cause[] {
+  const pod = newest(ownedPods(job, walk)?.filter(({ status }) => status?.phase === 'Failed') ?? []);
+  return pod ? walk.follow(pod).filter(isFault) : [];
+}
+
+const suspended: Check<Job | CronJob> = (object) =>
+  object.spec?.suspend
+    ? {
+        id: 'Suspended',
+        severity: 'fault',
+        summary: `it is suspended, and starts no ${object.kind === 'Job' ? 'pods' : 'Jobs'}`,
+        next: 'if that is not intended, resume it',
+        command: patchCommand(object, { spec: { suspend: false } }),
+      }
+    : undefined;
+
+const failureTexts: Readonly<Record<string, (job: Job) => string>> = {
+  BackoffLimitExceeded: ({ spec }) => `it gave up at its backoffLimit of ${spec?.backoffLimit}`,
+  DeadlineExceeded: ({ spec }) => `it was stopped at its activeDeadlineSeconds of ${spec?.activeDeadlineSeconds}`,
+};
+
+const failed: Check<Job> = (job, walk) => {
+  const failure = failureOf(job);
+  if (failure === undefined) return undefined;
+  const known = own(failureTexts, failure.reason ?? '');
+  const attempt = failure.reason === 'DeadlineExceeded' ? [] : lastFailedAttempt(job, walk);
+  return [
+    ...attempt,
+    {
+      id: 'JobFailed',
+      severity: 'fault',
+      summary: known?.(job) ?? `it failed: ${failure.reason}`,
+      evidence: known ? [] : [failure.message ?? ''],
+      next: 'a failed Job does not run again: once the cause is fixed, delete it and create it again',
+    },
+  ];
+};
+
+const running: Check<Job> = (job, walk) => {
+  const active = ownedPods(job, walk)?.filter(isPodActive);
+  if (active === undefined) return undefined;
+  if (active.length > 0) return followPods(active, walk);
+  return firstOf<Job>(checkLastCreate, lastFailedAttempt)(job, walk);
+};
+
+export const checkJob: Check<Job> = (job, walk) =>
+  isComplete(job) ? undefined : firstOf<Job>(failed, suspended, running)(job, walk);
+
+export function jobState(job: Job): string {
+  if (isComplete(job)) return 'completed';
+  if (failureOf(job)) return 'failed';
+  if (findCondition(job.status?.conditions, 'Suspended')?.status === 'True') return 'suspended';
+  return `${count(job.status?.active ?? 0, 'pod')} active, ${job.status?.succeeded ?? 0} succeeded`;
+}
+
+const cannotCreateJob: Check<CronJob> = (cronJob, walk) => {
+  const lastRun = Date.parse(cronJob.status?.lastScheduleTime ?? '') || 0;
+  const event = walk.facts.events(cronJob).find(({ reason }) => /^(Failed|Successful)Create$/.test(reason ?? ''));
+  if (event?.reason !== 'FailedCreate' || lastSeen(event) < lastRun) return undefined;
+  return explainRefusal(cronJob, event.message ?? '', walk);
+};
+
+/** The Jobs that run, and the last one that ended. Failures before that are over. */
+const recentJobs: Check<CronJob> = (cronJob, { facts, follow }) => {
+  const owned = facts
+    .list(jobs, { namespace: cronJob.metadata.namespace })
+    ?.filter((job) => isControlledBy(job, cronJob));
+  const ended = new Set(owned?.filter((job) => isComplete(job) || failureOf(job)));
+  const last = newest([...ended]);
+  const retry = commandFor(
+    cronJob,
+    'kubectl create job',
+    `${cronJob.metadata.name}-retry`,
+    `--from=cronjob/${cronJob.metadata.name}`,
+  );
+  return owned
+    ?.filter((job) => job === last || !ended.has(job))
+    .flatMap(follow)
+    .map((cause) =>
+      cause.id === 'JobFailed'
+        ? { ...cause, next: 'once the cause is fixed, wait for the next run or start one', command: retry }
+        : cause,
+    );
+};
+
+export const checkCronJob = firstOf<CronJob>(suspended, allOf(cannotCreateJob, recentJobs));

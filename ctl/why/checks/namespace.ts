@@ -1,0 +1,74 @@
+import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { Resource } from '../../../daemon/apimachinery/resource.ts';
+import type { Namespace } from '../../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../../daemon/apimachinery/types/resources.ts';
+import type { Finding } from '../explanation.ts';
+import { allOf, type Check, firstOf } from '../walk.ts';
+import { since } from '../words.ts';
+import { checkFinalizers } from './finalizers.ts';
+
+/** How long the namespace controller may take over an empty namespace. */
+const finalizingMs = 5_000;
+
+const contents: readonly Resource[] = [
+  ...[resources.pods, resources.deployments, resources.replicasets, resources.statefulsets, resources.daemonsets],
+  ...[resources.jobs, resources.cronjobs, resources.services, resources.ingresses, resources.persistentvolumeclaims],
+];
+
+/** A survey reports the contents by themselves. */
+const brokenContents: Check<Namespace> = ({ metadata }, { facts, follow }) => {
+  if (!facts.thorough) return undefined;
+  const objects = contents.flatMap((resource) => facts.list(resource, { namespace: metadata.name }) ?? []);
+  const uids = new Set(objects.map((object) => object.metadata?.uid));
+  return objects
+    .filter((object) => !uids.has(controllerOf(object)?.uid ?? ''))
+    .flatMap(follow)
+    .filter(({ severity }) => severity !== 'note');
+};
+
+const trueConditions = ({ status }: Namespace) => status?.conditions?.filter((one) => one.status === 'True') ?? [];
+
+const remainingContent: Check<Namespace> = (namespace, { facts, follow }) => {
+  const message = trueConditions(namespace).find(({ type }) => type === 'NamespaceContentRemaining')?.message ?? '';
+  return [...message.matchAll(/(\S+?)\.? has \d+ resource/g)]
+    .flatMap(([, resource = '']) => facts.listByName(resource, namespace.metadata.name ?? '') ?? [])
+    .filter(({ metadata }) => metadata?.deletionTimestamp)
+    .flatMap(follow);
+};
+
+const deletionFailures: Check<Namespace> = (namespace) =>
+  trueConditions(namespace)
+    .filter(({ type }) => type.endsWith('Failure'))
+    .map(({ type, message = '' }) => ({
+      id: 'Terminating',
+      severity: 'fault',
+      summary: `its content cannot be deleted (${type})`,
+      evidence: [message],
+      ...(type.includes('Discovery') && {
+        next: 'repair or delete the APIService that is not available',
+        command: 'balsactl get apiservices',
+      }),
+    }));
+
+/** For a caller who may not see the content, the namespace's own report names the finalizers. */
+const reported: Check<Namespace> = (namespace, { facts }): Finding => {
+  const conditions = trueConditions(namespace);
+  const evidence = conditions.map(({ message = '' }) => message);
+  const isLate = since(namespace.metadata.deletionTimestamp, facts) > finalizingMs;
+  if (isLate && conditions.some(({ type }) => type === 'NamespaceFinalizersRemaining'))
+    return { id: 'Finalizer', severity: 'fault', summary: 'finalizers of its content hold its deletion', evidence };
+  const finalizers = namespace.spec?.finalizers ?? [];
+  if (isLate && finalizers.length > 0 && !finalizers.includes('kubernetes'))
+    return {
+      id: 'Finalizer',
+      severity: 'fault',
+      summary: `the finalizer ${finalizers.join(', ')} in its spec holds its deletion`,
+      next: "check the finalizer's controller; it is removed through the namespace's finalize subresource",
+    };
+  return { id: 'Terminating', severity: 'waiting', summary: 'its content is being deleted', evidence };
+};
+
+const checkTerminating = firstOf(allOf<Namespace>(deletionFailures, remainingContent, checkFinalizers), reported);
+
+export const checkNamespace: Check<Namespace> = (namespace, walk) =>
+  (namespace.metadata.deletionTimestamp ? checkTerminating : brokenContents)(namespace, walk);

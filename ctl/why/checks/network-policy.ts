@@ -1,0 +1,210 @@
+import { BlockList, isIPv6 } from 'node:net';
+import { isConditionTrue, isPodActive } from '../../../daemon/apimachinery/conditions.ts';
+import { isOurs, servingLabel } from '../../../daemon/apimachinery/ingress-class.ts';
+import { formatLabelSelector, matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
+import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { NetworkPolicy, NetworkPolicyPeer } from '../../../daemon/apimachinery/types/networking-v1.ts';
+import * as resources from '../../../daemon/apimachinery/types/resources.ts';
+import { type Direction, type PolicyRule, policyRules } from '../../../daemon/network/policy/policy-rules.ts';
+import type { Finding, Severity } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
+import type { Check, Walk } from '../walk.ts';
+import { editCommand, shortName, some } from '../words.ts';
+import { targetPortIn } from './target-port.ts';
+
+/** Where a connection goes. Without a port: to any. */
+interface Destination {
+  readonly pod: Pod;
+  readonly port?: number;
+  readonly protocol?: string;
+}
+
+/** The policies that isolate a pod in one direction, and what they allow. */
+interface Isolation {
+  readonly direction: Direction;
+  readonly policies: readonly NetworkPolicy[];
+  readonly rules: readonly PolicyRule[];
+}
+
+const addressOf = ({ status }: Pod): string => status?.podIP ?? '';
+
+/** Resolves the policies as the nodes do, with `peers` as the only other pods. Undefined: not isolated, or not known. */
+function isolationOf(pod: Pod, direction: Direction, peers: readonly Pod[], facts: Facts): Isolation | undefined {
+  const policies = facts.list(resources.networkpolicies, { namespace: pod.metadata.namespace });
+  if (!policies?.length) return undefined;
+  const selectsNamespaces = JSON.stringify(policies.map(({ spec }) => spec)).includes('"namespaceSelector"');
+  const namespaces = selectsNamespaces && peers.length > 0 ? facts.list(resources.namespaces) : [];
+  if (namespaces === undefined) return undefined;
+  const pods = [pod, ...peers.filter((peer) => peer.metadata.uid !== pod.metadata.uid)];
+  const resolved = policyRules({ nodeName: pod.spec.nodeName ?? '', policies, pods, namespaces })[direction];
+  const group = resolved.pods.get(addressOf(pod));
+  if (group === undefined) return undefined;
+  const names = group.split(' ');
+  return {
+    direction,
+    policies: policies.filter(({ metadata }) => names.includes(`${metadata.namespace}/${metadata.name}`)),
+    rules: resolved.groups.get(group) ?? [],
+  };
+}
+
+function isIn(address: string, cidr: string): boolean {
+  const [network = '', prefix] = cidr.split('/');
+  const list = new BlockList();
+  list.addSubnet(network, Number(prefix), isIPv6(network) ? 'ipv6' : 'ipv4');
+  return list.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');
+}
+
+const allowsPeer = ({ peers }: PolicyRule, address: string): boolean =>
+  peers === undefined ||
+  peers.ips.includes(address) ||
+  peers.blocks.some(({ cidr, except }) => isIn(address, cidr) && !except.some((hole) => isIn(address, hole)));
+
+const allowsPort = ({ ports }: PolicyRule, { pod, port, protocol }: Destination): boolean =>
+  ports === undefined ||
+  port === undefined ||
+  ports.ranges.some((range) => range.protocol === protocol && range.first <= port && port <= range.last) ||
+  ports.named.some((named) => named.protocol === protocol && named.port === port && named.ip === addressOf(pod));
+
+function peerText({ ipBlock, podSelector, namespaceSelector }: NetworkPolicyPeer): string {
+  if (ipBlock) return ipBlock.cidr;
+  const labels = (selector: typeof podSelector): string => formatLabelSelector(selector ?? {}).replace('<none>', '');
+  const where = labels(namespaceSelector) ? `namespaces with ${labels(namespaceSelector)}` : 'any namespace';
+  return `${labels(podSelector) ? `pods with ${labels(podSelector)}` : 'all pods'} in ${namespaceSelector ? where : 'its namespace'}`;
+}
+
+/** What each policy allows, in words. */
+function allowances({ direction, policies }: Isolation): string[] {
+  return policies.flatMap(({ metadata, spec }) => {
+    const rules =
+      direction === 'ingress'
+        ? spec.ingress?.map(({ from, ports }) => ({ peers: from, ports }))
+        : spec.egress?.map(({ to, ports }) => ({ peers: to, ports }));
+    if (!rules?.length) return `${metadata.name} allows no ${direction}`;
+    return rules.map(({ peers, ports }) => {
+      const numbers = ports?.map(
+        ({ port = 'all', endPort, protocol }) => `${port}${endPort ? `-${endPort}` : ''}/${protocol}`,
+      );
+      const who = peers?.map(peerText).join(' and ') || 'anywhere';
+      return `${metadata.name} allows ${direction} ${direction === 'ingress' ? 'from' : 'to'} ${who}, on ${numbers?.join(', ') || 'all ports'}`;
+    });
+  });
+}
+
+function finding(severity: Severity, isolation: Isolation, effect: string): Finding {
+  const { direction, policies } = isolation;
+  return {
+    id: 'NetworkPolicy',
+    severity,
+    summary: `NetworkPolicy ${some(policies.map(({ metadata }) => metadata.name))} ${effect}`,
+    evidence: allowances(isolation),
+    ...(severity === 'fault'
+      ? { next: `add an ${direction} rule that allows it`, command: editCommand(policies[0]!) }
+      : { next: 'to check one client, ask about its destination with --from <pod>' }),
+  };
+}
+
+const portText = ({ port }: Destination): string => (port === undefined ? '' : ` to port ${port}`);
+
+/** Both ends must allow a connection. */
+function blocksClient(client: Pod, to: Destination, facts: Facts): Finding[] {
+  if (client.metadata.uid === to.pod.metadata.uid) return [];
+  const isOwnNode = client.spec.hostNetwork || to.pod.spec.hostNetwork;
+  if (isOwnNode && client.spec.nodeName === to.pod.spec.nodeName) return [];
+  const ends = [
+    { isolation: isolationOf(client, 'egress', [to.pod], facts), peer: to.pod },
+    { isolation: isolationOf(to.pod, 'ingress', [client], facts), peer: client },
+  ];
+  return ends.flatMap(({ isolation, peer }) =>
+    isolation === undefined || isolation.rules.some((rule) => allowsPeer(rule, addressOf(peer)) && allowsPort(rule, to))
+      ? []
+      : finding('fault', isolation, `blocks ${isolation.direction} from ${shortName(client)}${portText(to)}`),
+  );
+}
+
+/** The nodes whose HAProxy sends an Ingress's requests to this Service. */
+function proxyNodes({ metadata: { namespace, name } }: Service, facts: Facts): readonly string[] | undefined {
+  const classes = facts.list(resources.ingressclasses, { quiet: true }) ?? [];
+  const isBackend = facts.list(resources.ingresses, { namespace })?.some((ingress) => {
+    const { defaultBackend, rules = [] } = ingress.spec;
+    const backends = [defaultBackend, ...rules.flatMap(({ http }) => http?.paths.map(({ backend }) => backend) ?? [])];
+    return isOurs(ingress, classes) && backends.some((backend) => backend?.service?.name === name);
+  });
+  if (!isBackend) return undefined;
+  return (facts.list(resources.nodes) ?? [])
+    .filter(
+      ({ metadata, status }) =>
+        metadata.labels?.[servingLabel] !== undefined && isConditionTrue(status?.conditions, 'Ready'),
+    )
+    .map(({ metadata }) => metadata.name ?? '');
+}
+
+/** Without a client in question, isolation is a fault only if it leaves the Service without any. */
+function blocksEverybody(service: Service, to: Destination, facts: Facts): Finding[] {
+  const alone = isolationOf(to.pod, 'ingress', [], facts);
+  const open = alone?.rules.filter((rule) => allowsPort(rule, to)) ?? [];
+  if (alone === undefined || open.some(({ peers }) => peers === undefined)) return [];
+  const limited = [finding('note', alone, `limits who may connect${portText(to)}`)];
+  if (open.some(({ peers }) => peers?.blocks.length)) return limited;
+  const proxies = proxyNodes(service, facts);
+  if (proxies !== undefined) {
+    // A pod's own node always reaches it.
+    const remote = proxies.filter((node) => node !== to.pod.spec.nodeName);
+    const effect = `blocks the Ingress proxy of other nodes${portText(to)}: it connects from the node, which only an ipBlock matches`;
+    return remote.length > 0 ? [finding('fault', alone, effect)] : limited;
+  }
+  if (open.length === 0) return [finding('fault', alone, `blocks all ingress${portText(to)}`)];
+  const everyPod = facts.list(resources.pods, { quiet: true });
+  const resolved = everyPod && isolationOf(to.pod, 'ingress', everyPod, facts);
+  const isUnmatched = resolved?.rules.every((rule) => !allowsPort(rule, to) || rule.peers?.ips.length === 0);
+  // The client may be a Job that does not run now.
+  return isUnmatched ? [finding('note', alone, `admits no pod that exists now${portText(to)}`)] : limited;
+}
+
+/** Egress rules of the Service's own namespace, where most of its clients are. */
+function blocksNeighbours(to: Destination, facts: Facts): Finding[] {
+  const { namespace } = to.pod.metadata;
+  const policies = facts.list(resources.networkpolicies, { namespace });
+  if (!policies?.some(({ spec }) => spec.policyTypes?.includes('Egress'))) return [];
+  const neighbours = facts.list(resources.pods, { namespace })?.filter(isPodActive) ?? [];
+  const distinct = new Map(neighbours.map((pod) => [matchLabels(pod.metadata.labels).toString(), pod]));
+  distinct.delete(matchLabels(to.pod.metadata.labels).toString());
+  const blocked = [...distinct.values()].flatMap((pod) => {
+    const isolation = isolationOf(pod, 'egress', [to.pod], facts);
+    const isAllowed = isolation?.rules.some((rule) => allowsPeer(rule, addressOf(to.pod)) && allowsPort(rule, to));
+    return isolation === undefined || isAllowed ? [] : { pod, isolation };
+  });
+  const [first] = blocked;
+  const clients = some(blocked.map(({ pod }) => shortName(pod)));
+  return first ? [finding('note', first.isolation, `blocks egress from ${clients}${portText(to)}`)] : [];
+}
+
+export function checkServicePolicies(service: Service, pods: readonly Pod[], { facts, client }: Walk): Finding[] {
+  if (!facts.thorough) return [];
+  // Policies tell pods apart by their labels.
+  const distinct = new Map(pods.filter(addressOf).map((pod) => [JSON.stringify(pod.metadata.labels), pod]));
+  return [...distinct.values()].slice(0, 10).flatMap((pod) =>
+    (service.spec.ports ?? []).flatMap((servicePort) => {
+      const port = targetPortIn(pod, servicePort);
+      if (port === undefined) return [];
+      const to = { pod, port, protocol: servicePort.protocol ?? 'TCP' };
+      return client
+        ? blocksClient(client, to, facts)
+        : [...blocksEverybody(service, to, facts), ...blocksNeighbours(to, facts)];
+    }),
+  );
+}
+
+/** An isolated pod is a healthy pod, unless the client in question cannot reach it. */
+export const checkPodPolicies: Check<Pod> = (pod, { facts, client }) => {
+  if (!facts.thorough || !addressOf(pod)) return undefined;
+  if (client !== undefined) return blocksClient(client, { pod }, facts);
+  return (['ingress', 'egress'] as const).flatMap((direction) => {
+    const isolation = isolationOf(pod, direction, [], facts);
+    if (isolation === undefined || isolation.rules.some(({ peers, ports }) => !peers && !ports)) return [];
+    return finding(
+      'note',
+      isolation,
+      `${isolation.rules.length === 0 ? 'blocks all' : 'limits'} its ${direction}`.replace('all its', 'all of its'),
+    );
+  });
+};

@@ -1,0 +1,86 @@
+import type { ConfigMap, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { withUsedVolumes } from '../../../daemon/kubelet/pods/used-volumes.ts';
+import type { Finding } from '../explanation.ts';
+import { didYouMean, namesOf } from '../near-miss.ts';
+import type { Walk } from '../walk.ts';
+import { commandFor, editCommand, some } from '../words.ts';
+
+const kinds = {
+  ConfigMap: { resource: configmaps, id: 'MissingConfigMap', create: 'kubectl create configmap' },
+  Secret: { resource: secrets, id: 'MissingSecret', create: 'kubectl create secret generic' },
+} as const;
+
+interface Source {
+  readonly name?: string | undefined;
+  readonly optional?: boolean;
+  readonly key?: string;
+  readonly items?: readonly { readonly key: string }[];
+}
+
+type Reference = readonly [kind: keyof typeof kinds, source: Source | undefined, user: string];
+
+/** What the containers that have yet to start need. A running container does not notice that its source is gone. */
+function* neededBy(pod: Pod): Generator<Reference> {
+  const statuses = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
+  const started = new Set(statuses.filter(({ state }) => !state?.waiting).map(({ name }) => name));
+  for (const { name, env = [], envFrom = [] } of [...(pod.spec.initContainers ?? []), ...pod.spec.containers]) {
+    if (started.has(name)) continue;
+    for (const { configMapRef, secretRef } of envFrom) {
+      yield ['ConfigMap', configMapRef, `the envFrom of container ${name}`];
+      yield ['Secret', secretRef, `the envFrom of container ${name}`];
+    }
+    for (const { name: variable, valueFrom } of env) {
+      yield ['ConfigMap', valueFrom?.configMapKeyRef, `variable ${variable} of container ${name}`];
+      yield ['Secret', valueFrom?.secretKeyRef, `variable ${variable} of container ${name}`];
+    }
+  }
+  if (started.size > 0 || pod.status?.phase !== 'Pending') return;
+  for (const { name, configMap, secret, projected } of withUsedVolumes(pod).spec.volumes ?? []) {
+    // The cluster's own volume: its ConfigMap follows a new namespace at once.
+    if (name.startsWith('kube-api-access-')) continue;
+    yield ['ConfigMap', configMap, `volume ${name}`];
+    yield ['Secret', secret && { ...secret, name: secret.secretName }, `volume ${name}`];
+    for (const source of projected?.sources ?? []) {
+      yield ['ConfigMap', source.configMap, `volume ${name}`];
+      yield ['Secret', source.secret, `volume ${name}`];
+    }
+  }
+}
+
+/** ConfigMaps, Secrets and keys that a pod needs and that do not exist. */
+export function checkReferences(pod: Pod, { facts }: Walk): Finding[] {
+  const { namespace } = pod.metadata;
+  return [...neededBy(pod)].flatMap(([kind, source, user]): Finding | Finding[] => {
+    if (!source?.name || source.optional) return [];
+    const { resource, id, create } = kinds[kind];
+    const keys = source.key === undefined ? (source.items ?? []).map(({ key }) => key) : [source.key];
+    const object: Pick<ConfigMap, 'metadata' | 'data' | 'binaryData'> | null | undefined =
+      kind === 'Secret' ? facts.get(secrets, namespace, source.name) : facts.get(configmaps, namespace, source.name);
+    if (object === undefined) return [];
+    if (object === null) {
+      // A list of Secrets would fetch all their values.
+      const hint = kind === 'Secret' ? '' : didYouMean(source.name, namesOf(facts, resource, namespace));
+      const literals = (keys.length > 0 ? keys : ['KEY']).map((key) => `--from-literal=${key}=VALUE`);
+      return {
+        id,
+        severity: 'fault',
+        summary: `${kind} ${source.name} does not exist${hint}`,
+        evidence: [`${user} needs it`],
+        next: 'correct the name, or create it with your values',
+        command: commandFor(pod, create, source.name, ...literals),
+      };
+    }
+    const present = Object.keys({ ...object.data, ...object.binaryData });
+    return keys
+      .filter((key) => !present.includes(key))
+      .map((key) => ({
+        id: 'MissingKey',
+        severity: 'fault',
+        summary: `${kind} ${source.name} has no key ${key}${didYouMean(key, present)}`,
+        evidence: [`${user} needs it`, `its keys: ${some(present, 8) || 'none'}`],
+        next: 'correct the reference, or add the key',
+        command: editCommand(object),
+      }));
+  });
+}

@@ -1,0 +1,208 @@
+import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { ContainerStatus, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+import { lastSeen } from '../../event-rows.ts';
+import { type Cause, type CauseId, nameOf } from '../explanation.ts';
+import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
+import { age, commandFor, eventsCommand, shortName, since } from '../words.ts';
+import { checkPodClaims } from './claim.ts';
+import { checkContainers } from './container.ts';
+import { checkFinalizers } from './finalizers.ts';
+import { checkPodPolicies } from './network-policy.ts';
+import { editTemplate } from './pod-owner.ts';
+import { checkReferences } from './pod-references.ts';
+import { checkScheduling } from './scheduling.ts';
+
+/** How long a kubelet may take beyond a pod's grace period. */
+const stoppingMs = 30_000;
+/** A pod that has not started after this long, and says nothing, is stuck. */
+const startingMs = 600_000;
+
+const statusesOf = ({ status }: Pod): ContainerStatus[] => [
+  ...(status?.initContainerStatuses ?? []),
+  ...(status?.containerStatuses ?? []),
+];
+
+/** The status of a pod on a node that is down is out of date, so this comes first. */
+const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
+  const { nodeName } = pod.spec;
+  if (!nodeName || (isPodReady(pod) && !pod.metadata.deletionTimestamp)) return undefined;
+  const node = facts.get(nodes, undefined, nodeName);
+  if (node === null)
+    return {
+      id: 'MissingNode',
+      severity: 'fault',
+      summary: `its node ${nodeName} does not exist`,
+      next: 'correct spec.nodeName, or leave it to the scheduler',
+      command: 'balsactl get nodes',
+    };
+  if (node === undefined || isConditionTrue(node.status?.conditions, 'Ready')) return undefined;
+  return follow(node).filter(({ id }) => id === 'NodeNotReady');
+};
+
+const stopping: Check<Pod> = (pod, walk) => {
+  const { deletionTimestamp, finalizers = [] } = pod.metadata;
+  if (finalizers.length > 0 && !statusesOf(pod).some(({ state }) => state?.running)) return checkFinalizers(pod, walk);
+  if (since(deletionTimestamp, walk.facts) < stoppingMs)
+    return { id: 'Terminating', severity: 'waiting', summary: 'it is shutting down, within its grace period' };
+  const warning = walk.facts.events(pod).find(({ type }) => type === 'Warning');
+  return {
+    id: 'Terminating',
+    severity: 'fault',
+    summary: `node ${pod.spec.nodeName} has not stopped it, though its grace period is over`,
+    evidence: warning && lastSeen(warning) >= Date.parse(deletionTimestamp ?? '') ? [warning.message ?? ''] : [],
+    next: "read balsad's log on that node",
+  };
+};
+
+/** The kubelet or a controller has ended the pod as a whole. */
+const endedByCluster: Check<Pod> = (pod, walk) => {
+  const { reason, message = '' } = pod.status ?? {};
+  if (!reason) return undefined;
+  if (reason !== 'Evicted')
+    return { id: 'PodFailed', severity: 'fault', summary: `it failed: ${reason}`, evidence: [message] };
+  const byLimit = /exceed(s|ed) (the|its).* limit/.test(message);
+  return {
+    id: 'Evicted',
+    severity: 'fault',
+    summary: `node ${pod.spec.nodeName} evicted it`,
+    evidence: [message],
+    next: byLimit ? 'raise that limit, or write less' : 'request what the pod uses, or relieve the node',
+    command: byLimit ? editTemplate(pod, walk) : `balsactl why node/${pod.spec.nodeName}`,
+  };
+};
+
+const failed: Check<Pod> = (pod) => ({
+  id: 'PodFailed',
+  severity: 'fault',
+  summary: 'it failed',
+  evidence: [findCondition(pod.status?.conditions, 'DisruptionTarget')?.message ?? ''],
+  next: 'read its events',
+  command: eventsCommand(pod),
+});
+
+/** What keeps the kubelet from starting any container, by the reason of its event. */
+const setUpFailures: Readonly<Record<string, readonly [CauseId, string]>> = {
+  FailedMount: ['MountFailed', 'a volume cannot be mounted'],
+  FailedMapVolume: ['MountFailed', 'a block volume cannot be mapped'],
+  FailedAttachVolume: ['MountFailed', 'a volume cannot be attached'],
+  FailedCreatePodSandBox: ['SandboxFailed', 'its sandbox cannot be created'],
+  NetworkNotReady: ['SandboxFailed', "its node's network is not ready"],
+  FailedPrepareDynamicResources: ['SandboxFailed', 'its devices cannot be prepared'],
+};
+
+const setUpFailed: Check<Pod> = (pod, walk) => {
+  const isBeingSetUp = statusesOf(pod).every(({ state }) =>
+    /^(ContainerCreating|PodInitializing)$/.test(state?.waiting?.reason ?? ''),
+  );
+  if (!isBeingSetUp || isConditionTrue(pod.status?.conditions, 'PodReadyToStartContainers')) return undefined;
+  // A later step, such as a pull, shows that the failure is over.
+  const event = walk.facts.events(pod).find(({ reason = '' }) => own(setUpFailures, reason) || /^Pull/.test(reason));
+  const [id, summary] = own(setUpFailures, event?.reason ?? '') ?? [];
+  if (id === undefined || summary === undefined) return undefined;
+  return {
+    id,
+    severity: 'fault',
+    summary: `${summary} on node ${pod.spec.nodeName}`,
+    evidence: [event?.message ?? ''],
+    next: 'correct what the message names; the node keeps trying',
+    command: eventsCommand(pod),
+  };
+};
+
+const readinessGates: Check<Pod> = ({ spec, status }, { facts }) => {
+  const containers = findCondition(status?.conditions, 'ContainersReady');
+  if (containers?.status !== 'True') return undefined;
+  return (spec.readinessGates ?? [])
+    .filter(({ conditionType }) => !isConditionTrue(status?.conditions, conditionType))
+    .map(({ conditionType }) => ({
+      id: 'ReadinessGate',
+      severity: since(containers.lastTransitionTime, facts) < stoppingMs ? 'waiting' : 'fault',
+      summary: `its readiness gate ${conditionType} is not True`,
+      evidence: [findCondition(status?.conditions, conditionType)?.message ?? ''],
+      next: 'check the controller that sets this condition',
+    }));
+};
+
+/** Nothing has failed. */
+const starting: Check<Pod> = (pod, { facts }) => {
+  if (isPodReady(pod)) return undefined;
+  const init = pod.status?.initContainerStatuses?.find(({ state, ready }) => state?.running && !ready);
+  const isLate = since(pod.metadata.creationTimestamp, facts) > startingMs && pod.status?.phase === 'Pending';
+  const severity = isLate ? 'fault' : 'waiting';
+  if (init !== undefined)
+    return {
+      id: 'Starting',
+      severity,
+      summary: `init container ${init.name} has not finished`,
+      evidence: [`running for ${age(init.state?.running?.startedAt, facts)}`],
+      next: 'see what it waits for',
+      command: commandFor(pod, 'balsactl logs', pod.metadata.name, '-c', init.name),
+    };
+  const [event] = facts.events(pod);
+  return {
+    id: 'Starting',
+    severity,
+    summary: isLate ? 'it has not started in over ten minutes' : 'it is starting',
+    evidence: event ? [`last event: ${event.message}`] : [],
+    ...(isLate && { next: 'read its events', command: eventsCommand(pod) }),
+  };
+};
+
+const checkLivePod = firstOf<Pod>(
+  nodeDown,
+  allOf(checkReferences, checkPodClaims),
+  checkScheduling,
+  setUpFailed,
+  allOf(checkContainers, readinessGates),
+  starting,
+);
+
+export const checkPod: Check<Pod> = (pod, walk) => {
+  const phase = pod.status?.phase;
+  if (pod.metadata.deletionTimestamp) return firstOf(nodeDown, stopping)(pod, walk);
+  if (phase === 'Succeeded') return undefined;
+  if (phase === 'Failed') return firstOf(endedByCluster, checkContainers, failed)(pod, walk);
+  return allOf(checkLivePod, checkPodPolicies)(pod, walk);
+};
+
+export function podState(pod: Pod): string {
+  if (pod.status?.phase === 'Succeeded') return 'completed';
+  if (pod.status?.phase === 'Failed') return 'failed';
+  return pod.spec.nodeName
+    ? `${isPodReady(pod) ? 'ready' : 'not ready'} on node ${pod.spec.nodeName}`
+    : 'not scheduled';
+}
+
+/** Equal for pods of one controller that are in the same state, and so have the same causes. */
+function likenessOf(pod: Pod): string {
+  const { metadata, spec, status } = pod;
+  const containers = statusesOf(pod).map(({ ready, state, lastState }) => {
+    const run = state?.terminated ?? lastState?.terminated;
+    return `${ready} ${state?.running !== undefined} ${state?.waiting?.reason} ${run?.reason} ${run?.exitCode}`;
+  });
+  const owner = [controllerOf(pod)?.uid ?? shortName(pod), metadata.labels?.['controller-revision-hash']];
+  const place = isPodReady(pod) && !metadata.deletionTimestamp ? [] : [spec.nodeName, ...podInfoOf(pod).claims];
+  const target = spec.nodeName ? [] : JSON.stringify([spec.affinity?.nodeAffinity, spec.schedulingGates]);
+  const deletion = [metadata.deletionTimestamp !== undefined, metadata.finalizers];
+  return [owner, status?.phase, status?.reason, isPodReady(pod), deletion, place, target, containers].join('|');
+}
+
+/** The causes of many pods. Of those that are alike, only the oldest is checked. */
+export function followPods(pods: readonly Pod[], { follow }: Walk): Cause[] {
+  const groups = new Map<string, Pod[]>();
+  for (const pod of pods) {
+    const key = likenessOf(pod);
+    if (!groups.get(key)?.push(pod)) groups.set(key, [pod]);
+  }
+  const born = ({ metadata }: Pod): string => `${metadata.creationTimestamp} ${metadata.name}`;
+  return [...groups.values()].flatMap((group) => {
+    const oldest = group.reduce((a, b) => (born(b) < born(a) ? b : a));
+    return follow(oldest).map((cause) =>
+      cause.path.length > 1 ? cause : { ...cause, objects: [oldest, ...group].map(nameOf) },
+    );
+  });
+}

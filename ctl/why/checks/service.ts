@@ -1,0 +1,176 @@
+import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
+import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
+import type { Pod, PodTemplateSpec, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
+import {
+  daemonsets,
+  deployments,
+  endpointslices,
+  pods,
+  services,
+  statefulsets,
+} from '../../../daemon/apimachinery/types/resources.ts';
+import type { Finding } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
+import { didYouMean, namesOf, nearestLabels } from '../near-miss.ts';
+import { allOf, type Check, type Found, type Walk } from '../walk.ts';
+import { commandFor, editCommand, eventsCommand, labelText, patchCommand, shortName, since, some } from '../words.ts';
+import { checkServicePolicies } from './network-policy.ts';
+import { followPods } from './pod.ts';
+import { checkTargetPorts } from './target-port.ts';
+
+/** How long a load balancer that says nothing may take. */
+const addressMs = 60_000;
+
+type Workload = KubernetesObject & { spec?: { replicas?: number; template?: PodTemplateSpec } };
+
+const hasSelector = ({ spec }: Service): boolean =>
+  spec.type !== 'ExternalName' && Object.keys(spec.selector ?? {}).length > 0;
+
+const selectedPods = ({ metadata, spec }: Service, facts: Facts): readonly Pod[] | undefined =>
+  facts.list(pods, { namespace: metadata.namespace, labels: matchLabels(spec.selector) });
+
+/** The selector matches no running pod. It may be right, and the pods' workload may be the cause. */
+function withoutPods(service: Service, matching: readonly Pod[], walk: Walk): Found {
+  const { facts } = walk;
+  const { namespace, name = '' } = service.metadata;
+  const selector = service.spec.selector ?? {};
+  const kinds: readonly Resource[] = [deployments, statefulsets, daemonsets];
+  const lists = kinds.map((resource) => facts.list(resource, { namespace }));
+  const workloads: readonly Workload[] = lists.flatMap((list) => list ?? []);
+  const labelsOf = ({ spec }: Workload) => spec?.template?.metadata?.labels;
+  const meant = workloads.filter((workload) => matchLabels(selector).matches(labelsOf(workload)));
+  if (meant.length > 0)
+    return meant.flatMap((workload): readonly Finding[] => {
+      if (workload.spec?.replicas !== 0) return walk.follow(workload);
+      const command = commandFor(workload, 'balsactl scale', shortName(workload), '--replicas', '1');
+      const summary = `it has no endpoints, because ${shortName(workload)} is scaled to zero`;
+      return [{ id: 'ScaledToZero', severity: 'note', summary, next: 'to serve again, scale it up', command }];
+    });
+  if (matching.length > 0)
+    return { id: 'NoEndpoints', severity: 'note', summary: 'all pods that it selects have ended or are being deleted' };
+
+  const others = facts.thorough ? (facts.list(pods, { namespace }) ?? []).filter(isPodActive) : [];
+  const samples = new Map(others.map((pod) => [controllerOf(pod)?.uid ?? pod.metadata.uid, pod]));
+  const near = nearestLabels<KubernetesObject>(
+    selector,
+    [
+      ...workloads.map((workload) => [workload, labelsOf(workload)] as const),
+      ...[...samples.values()].map((pod) => [pod, pod.metadata.labels] as const),
+    ],
+    name,
+  );
+  const found = {
+    id: 'SelectorMatchesNothing',
+    severity: 'fault',
+    summary: `its selector ${labelText(selector)} matches no pod`,
+  } as const;
+  if (near !== undefined)
+    return {
+      ...found,
+      evidence: [
+        `closest: ${near.object.kind === 'Pod' ? '' : 'the pods of '}${shortName(near.object)}, with ${labelText(near.labels)}`,
+      ],
+      next: 'if those are meant, correct the selector',
+      command: patchCommand(service, [{ op: 'replace', path: '/spec/selector', value: near.labels }]),
+    };
+  const elsewhere = facts.thorough ? facts.list(pods, { labels: matchLabels(selector), quiet: true }) : undefined;
+  const places = some(elsewhere?.map(({ metadata }) => metadata.namespace) ?? []);
+  return {
+    ...found,
+    evidence: places ? [`such pods run in namespace ${places}, but a Service selects only in its own`] : [],
+    next: "compare it with the pods' labels",
+    command: commandFor(service, 'balsactl get pods --show-labels'),
+  };
+}
+
+const selected: Check<Service> = (service, walk) => {
+  const matching = hasSelector(service) ? selectedPods(service, walk.facts) : undefined;
+  if (matching === undefined) return undefined;
+  const active = matching.filter(isPodActive);
+  if (active.length === 0) return withoutPods(service, matching, walk);
+  // What the policies mean for the pods is said of the Service.
+  const ofPods = followPods(active, walk).filter(({ id }) => id !== 'NetworkPolicy');
+  return [...checkTargetPorts(service, active, walk), ...checkServicePolicies(service, active, walk), ...ofPods];
+};
+
+const unmanaged: Check<Service> = (service, { facts }) => {
+  if (hasSelector(service) || service.spec.type === 'ExternalName') return undefined;
+  const labels = matchLabels({ 'kubernetes.io/service-name': service.metadata.name ?? '' });
+  const slices = facts.list(endpointslices, { namespace: service.metadata.namespace, labels });
+  if (slices === undefined || slices.some(({ endpoints }) => endpoints?.length)) return undefined;
+  return {
+    id: 'NoEndpoints',
+    severity: 'note',
+    summary: 'it has no selector, and no EndpointSlice gives it an address',
+    next: 'add a selector, or create an EndpointSlice for it',
+  };
+};
+
+const loadBalancer: Check<Service> = (service, { facts }) => {
+  const { metadata, spec, status } = service;
+  if (spec.type !== 'LoadBalancer' || status?.loadBalancer?.ingress?.length) return undefined;
+  const condition = findCondition(status?.conditions, 'balsa.io/NodeLoadBalancer');
+  const warning = facts.events(service).find(({ reason }) => reason === 'SyncLoadBalancerFailed');
+  const said = condition?.status === 'False' ? condition : warning;
+  const isRefused = said !== undefined && !['Waiting', 'AnotherLoadBalancer'].includes(said.reason ?? '');
+  const foreign = spec.loadBalancerClass && `nothing has served its loadBalancerClass ${spec.loadBalancerClass}`;
+  return {
+    id: 'LoadBalancerPending',
+    severity: isRefused || since(metadata.creationTimestamp, facts) > addressMs ? 'fault' : 'waiting',
+    summary: 'it has no external address',
+    evidence: [said?.message ?? foreign ?? 'no load balancer has answered'],
+    next: isRefused ? 'ask for another port or address, or free this one' : 'check that a load balancer runs for it',
+    command: isRefused ? editCommand(service) : eventsCommand(service),
+  };
+};
+
+export const checkService = allOf(selected, unmanaged, loadBalancer);
+
+export function serviceState(service: Service, facts: Facts): string {
+  if (service.spec.type === 'ExternalName') return `an alias of ${service.spec.externalName}`;
+  const active = hasSelector(service) ? selectedPods(service, facts)?.filter(isPodActive) : undefined;
+  if (active === undefined) return '';
+  if (active.length === 0) return 'no endpoints';
+  return `${active.filter(isPodReady).length} of ${active.length} ${active.length === 1 ? 'pod' : 'pods'} ready`;
+}
+
+export interface Backend {
+  readonly namespace: string | undefined;
+  readonly name: string;
+  readonly port: string | number | undefined;
+  /** Such as `shop.example.com/api`. */
+  readonly usedFor: string;
+}
+
+/** Checks a backend of an Ingress or a route. Only the port in use counts, and not how the Service is exposed. */
+export function checkBackend(route: KubernetesObject, backend: Backend, { facts, follow }: Walk): readonly Finding[] {
+  const { namespace, name, port, usedFor } = backend;
+  const service = facts.get(services, namespace, name);
+  if (service === undefined || service?.spec.type === 'ExternalName') return [];
+  const found = { severity: 'fault', command: editCommand(route) } as const;
+  if (service === null) {
+    const summary = `its backend Service ${name} does not exist${didYouMean(name, namesOf(facts, services, namespace))}`;
+    const next = 'correct the name, or create the Service';
+    return [{ ...found, id: 'MissingService', summary, evidence: [`it serves ${usedFor}`], next }];
+  }
+  const ports = service.spec.ports ?? [];
+  const used = ports.find((each) => (typeof port === 'string' ? each.name : each.port) === port);
+  if (used !== undefined)
+    return follow({ ...service, spec: { ...service.spec, type: 'ClusterIP', ports: [used] } } as Service);
+  const offered = some(
+    ports.map((each) => (each.name ? `${each.port} (${each.name})` : each.port)),
+    8,
+  );
+  const isTarget = ports.some(({ targetPort }) => targetPort === port);
+  return [
+    {
+      ...found,
+      id: 'MissingServicePort',
+      summary: `its backend Service ${name} has no port ${port}`,
+      evidence: [`the Service has: ${offered || 'none'}${isTarget ? `; ${port} is a targetPort` : ''}`],
+      next: "name one of the Service's ports",
+    },
+  ];
+}

@@ -1,0 +1,139 @@
+import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
+import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { ContainerPort, Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Finding } from '../explanation.ts';
+import { didYouMean } from '../near-miss.ts';
+import type { Walk } from '../walk.ts';
+import { commandFor, editCommand, shortName, since, some } from '../words.ts';
+import { editTemplate } from './pod-owner.ts';
+
+/** A container without a readiness probe is ready at once, and may need this long to listen. */
+const listeningMs = 10_000;
+/** Pods of this many controllers are looked into. */
+const maxSamples = 3;
+
+const declaredPorts = ({ spec }: Pod, protocol = 'TCP'): ContainerPort[] =>
+  [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)]
+    .flatMap(({ ports = [] }) => ports)
+    .filter((port) => (port.protocol ?? 'TCP') === protocol);
+
+/** The number that a Service's port leads to in a pod. */
+export function targetPortIn(pod: Pod, { port, targetPort = port, protocol }: ServicePort): number | undefined {
+  if (typeof targetPort === 'number') return targetPort;
+  return declaredPorts(pod, protocol).find(({ name }) => name === targetPort)?.containerPort;
+}
+
+function retarget(
+  service: Service,
+  { port, protocol = 'TCP' }: ServicePort,
+  candidates: readonly (number | string)[],
+): string {
+  // A strategic merge patch finds the entry by its port alone.
+  if (new Set(candidates).size !== 1 || protocol !== 'TCP') return editCommand(service);
+  const patch = { spec: { ports: [{ port, targetPort: candidates[0] }] } };
+  return commandFor(service, 'kubectl patch', shortName(service), '-p', JSON.stringify(patch));
+}
+
+function unknownName(service: Service, port: ServicePort, pod: Pod): Finding {
+  const declared = declaredPorts(pod, port.protocol);
+  const hint = didYouMean(
+    String(port.targetPort),
+    declared.flatMap(({ name }) => name ?? []),
+  );
+  const list = declared.map(({ name, containerPort }) => (name ? `${name} (${containerPort})` : containerPort));
+  return {
+    id: 'TargetPort',
+    severity: 'fault',
+    summary: `port ${port.port} leads to targetPort ${port.targetPort}, but no pod has a ${port.protocol} port of that name${hint}`,
+    evidence: [`${shortName(pod)} declares: ${some(list, 8) || 'no ports'}`],
+    next: "correct targetPort, or the container port's name",
+    command: retarget(
+      service,
+      port,
+      declared.map(({ name, containerPort }) => name ?? containerPort),
+    ),
+  };
+}
+
+/** Declaring a port is optional and proves nothing: only a look into the pod can show a fault. */
+function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk): Finding | undefined {
+  const { facts } = walk;
+  const { protocol = 'TCP' } = port;
+  const target = targetPortIn(pod, port);
+  if (target === undefined || protocol === 'SCTP') return undefined;
+  const declared = declaredPorts(pod, protocol).map(({ containerPort }) => containerPort);
+  const isYoung = pod.status?.containerStatuses?.some(
+    ({ state }) => since(state?.running?.startedAt, facts) < listeningMs,
+  );
+  const leads = `port ${port.port} leads to targetPort ${target}${protocol === 'TCP' ? '' : `/${protocol}`}`;
+  const found = {
+    id: 'TargetPort',
+    severity: isYoung ? 'waiting' : 'fault',
+    summary: `${leads}, where nothing listens${isYoung ? ' yet' : ''}`,
+    next: 'set targetPort to the port that the program listens on',
+  } as const;
+
+  const sockets = facts.listeningPorts(pod)?.filter((socket) => socket.protocol === protocol);
+  if (sockets !== undefined) {
+    const open = sockets.filter(({ loopback }) => !loopback).map((socket) => socket.port);
+    if (open.includes(target)) return undefined;
+    if (sockets.some((socket) => socket.port === target))
+      return {
+        ...found,
+        summary: `${leads}, where the program listens only on the loopback address`,
+        evidence: [`seen in ${shortName(pod)}`],
+        next: 'make it listen on 0.0.0.0 or ::',
+        command: editTemplate(pod, walk),
+      };
+    // On the host's network, the sockets are those of the whole node.
+    const own = pod.spec.hostNetwork ? open.filter((number) => declared.includes(number)) : open;
+    const evidence = [`${shortName(pod)} listens on ${own.length > 0 ? some(own, 8) : `no ${protocol} port`}`];
+    if (own.length > 0) return { ...found, evidence, command: retarget(service, port, own) };
+    return {
+      ...found,
+      evidence,
+      next: 'see why the program does not listen',
+      command: commandFor(pod, 'balsactl logs', pod.metadata.name),
+    };
+  }
+
+  const accepts = protocol === 'TCP' ? facts.acceptsConnection(pod, target) : undefined;
+  const isDeclared = declared.includes(target);
+  if (accepts || (accepts === undefined && (isDeclared || declared.length === 0))) return undefined;
+  const evidence = [
+    ...(accepts === false ? [`${shortName(pod)} refuses a connection to it`] : []),
+    `${shortName(pod)} declares: ${some(declared, 8) || 'no ports'}`,
+  ];
+  const command = retarget(
+    service,
+    port,
+    declared.filter((number) => number !== target),
+  );
+  if (accepts === false && !isDeclared) return { ...found, evidence, command };
+  // A forwarded connection goes to the loopback address, and a program may listen on the pod's address alone.
+  const doubt = isDeclared ? 'which refuses connections on the loopback address' : 'which the pods do not declare';
+  return {
+    ...found,
+    severity: 'note',
+    summary: `${leads}, ${doubt}`,
+    evidence,
+    next: `if nothing listens there, ${found.next}`,
+    command,
+  };
+}
+
+export function checkTargetPorts(service: Service, pods: readonly Pod[], walk: Walk): Finding[] {
+  // Clients of a headless Service connect to whatever port they like.
+  if (service.spec.clusterIP === 'None') return [];
+  const byController = new Map<string | undefined, Pod>();
+  for (const pod of pods) {
+    const key = controllerOf(pod)?.uid ?? pod.metadata.uid;
+    if (byController.size < maxSamples && isPodReady(pod) && !byController.has(key)) byController.set(key, pod);
+  }
+  return (service.spec.ports ?? []).flatMap((port) =>
+    pods.some((pod) => targetPortIn(pod, port) !== undefined)
+      ? [...byController.values()].flatMap((pod) => notListening(service, port, pod, walk) ?? [])
+      : unknownName(service, port, pods[0]!),
+  );
+}

@@ -1,0 +1,150 @@
+import { findCondition, isPodActive, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
+import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
+import { isControlledBy } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts';
+import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
+import { isCurrent, revisionsOf, rolloutProgress } from '../../rollout.ts';
+import { type Finding, isFault } from '../explanation.ts';
+import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
+import { commandFor, editCommand, eventsCommand, labelText, shortName } from '../words.ts';
+import { checkLastCreate, explainRefusal } from './admission.ts';
+import { followPods } from './pod.ts';
+
+type Workload = Deployment | ReplicaSet | StatefulSet | DaemonSet;
+
+export function ownedPods(owner: Workload | Job, { facts }: Walk): readonly Pod[] | undefined {
+  const labels = labelSelectorMatcher(owner.spec?.selector);
+  return facts.list(pods, { namespace: owner.metadata.namespace, labels })?.filter((pod) => isControlledBy(pod, owner));
+}
+
+const ownedSets = (deployment: Deployment, { facts }: Walk): readonly ReplicaSet[] | undefined =>
+  facts
+    .list(replicasets, {
+      namespace: deployment.metadata.namespace,
+      labels: labelSelectorMatcher(deployment.spec.selector),
+    })
+    ?.filter((set) => isControlledBy(set, deployment));
+
+const isDaemonSet = (workload: Workload): workload is DaemonSet => workload.kind === 'DaemonSet';
+
+function countsOf(workload: Workload): { wanted: number; ready: number } {
+  return isDaemonSet(workload)
+    ? { wanted: workload.status?.desiredNumberScheduled ?? 0, ready: workload.status?.numberReady ?? 0 }
+    : { wanted: workload.spec?.replicas ?? 1, ready: workload.status?.readyReplicas ?? 0 };
+}
+
+export function workloadState(workload: Workload): string {
+  const { wanted, ready } = countsOf(workload);
+  if (wanted === 0 && ready === 0) return isDaemonSet(workload) ? 'no pods' : 'scaled to zero';
+  return `${ready} of ${wanted} ${wanted === 1 ? 'pod' : 'pods'} ready`;
+}
+
+/** Pods that have ended were replaced, and those that stop in time are nobody's concern. */
+const checkPods: Check<Workload> = (workload, walk) => {
+  const owned = ownedPods(workload, walk) ?? [];
+  const leaving = owned.filter((pod) => pod.metadata.deletionTimestamp);
+  const evicted = owned.filter((pod) => isPodTerminal(pod) && pod.status?.reason && !pod.metadata.deletionTimestamp);
+  const { wanted, ready } = countsOf(workload);
+  return [
+    ...followPods(owned.filter(isPodActive), walk),
+    ...followPods(leaving, walk).filter(isFault),
+    ...(ready < wanted ? followPods(evicted, walk).map((cause) => ({ ...cause, severity: 'note' as const })) : []),
+  ];
+};
+
+const setCannotCreate: Check<ReplicaSet> = (set, walk) => {
+  const failure = findCondition(set.status?.conditions, 'ReplicaFailure');
+  const lacksPods = (set.status?.replicas ?? 0) < (set.spec?.replicas ?? 1);
+  return lacksPods && failure?.status === 'True' ? explainRefusal(set, failure.message ?? '', walk) : undefined;
+};
+
+const cannotCreate: Check<StatefulSet | DaemonSet> = (workload, walk) => {
+  const present = isDaemonSet(workload) ? workload.status?.currentNumberScheduled : workload.status?.replicas;
+  return (present ?? 0) < countsOf(workload).wanted ? checkLastCreate(workload, walk) : undefined;
+};
+
+const followSets: Check<Deployment> = (deployment, walk) =>
+  ownedSets(deployment, walk)
+    ?.flatMap(walk.follow)
+    .filter(({ id, path }) => id !== 'RollingOut' || path.length > 1);
+
+const paused: Check<Deployment> = (deployment, walk) => {
+  const sets = deployment.spec.paused ? ownedSets(deployment, walk) : undefined;
+  if (sets === undefined) return undefined;
+  const current = revisionsOf(deployment, sets).find((revision) => isCurrent(deployment, revision));
+  const { replicas = 0, updatedReplicas = 0 } = deployment.status ?? {};
+  const holdsChanges = countsOf(deployment).wanted > 0 && (current === undefined || updatedReplicas < replicas);
+  return {
+    id: 'RolloutPaused',
+    severity: holdsChanges ? 'fault' : 'note',
+    summary: `its rollout is paused, so ${holdsChanges ? 'its current template is not rolled out' : 'changes will not be rolled out'}`,
+    next: 'resume it',
+    command: commandFor(deployment, 'balsactl rollout resume', shortName(deployment)),
+  };
+};
+
+const noEligibleNode: Check<DaemonSet> = (set) => {
+  if (set.status?.observedGeneration !== set.metadata.generation || countsOf(set).wanted > 0) return undefined;
+  const selector = labelText(set.spec?.template.spec?.nodeSelector);
+  return {
+    id: 'NoEligibleNode',
+    severity: 'note',
+    summary: `no node matches its ${selector ? `nodeSelector ${selector}` : 'node affinity'} and tolerations`,
+    next: 'if it should run, label a node or correct the template',
+    command: editCommand(set),
+  };
+};
+
+/** A rollout that makes no progress is a cause only where none below it was found; otherwise it offers the way back. */
+function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): Finding[] {
+  const isOverdue = rolloutProgress(deployment).failed;
+  const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = deployment.status ?? {};
+  const hasFault = found.some(isFault);
+  const oldPodsServe = availableReplicas > 0 && updatedReplicas < replicas;
+  if (deployment.spec.paused || !(hasFault ? oldPodsServe : isOverdue)) return [];
+  const canUndo = revisionsOf(deployment, ownedSets(deployment, walk) ?? []).length > 1;
+  return [
+    {
+      id: 'RolloutStuck',
+      severity: hasFault ? 'note' : 'fault',
+      summary: isOverdue
+        ? `its rollout has made no progress for over ${deployment.spec.progressDeadlineSeconds}s`
+        : 'its rollout is not complete: pods of an earlier revision still run',
+      evidence: hasFault ? [] : found.flatMap(({ summary, evidence = [] }) => [`a pod: ${summary}`, ...evidence]),
+      next: canUndo ? 'if the last change is to blame, roll it back' : 'read its events',
+      command: canUndo
+        ? commandFor(deployment, 'balsactl rollout undo', shortName(deployment))
+        : eventsCommand(deployment),
+    },
+  ];
+}
+
+function isRolledOut(workload: Workload): boolean {
+  const { wanted, ready } = countsOf(workload);
+  const { spec } = workload as { spec?: { paused?: boolean; updateStrategy?: { type?: string } } };
+  // These do not replace their pods by themselves.
+  if (workload.kind === 'ReplicaSet' || spec?.paused || spec?.updateStrategy?.type === 'OnDelete')
+    return ready >= wanted;
+  return rolloutProgress(workload as Deployment).done;
+}
+
+/** A workload that is not complete never passes for healthy, even if no pod says why. */
+const withProgress =
+  <T extends Workload>(check: Check<T>): Check<T> =>
+  (workload, walk) => {
+    const found = findingsOf(check(workload, walk));
+    if (isRolledOut(workload) || found.some(({ severity }) => severity !== 'note')) return found;
+    // Without a look at the pods, a rollout cannot be told from a fault.
+    if (ownedPods(workload, walk) === undefined) return found;
+    return [...found, { id: 'RollingOut', severity: 'waiting', summary: 'its pods are being created or replaced' }];
+  };
+
+export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods));
+export const checkStatefulSet = withProgress(allOf<StatefulSet>(cannotCreate, checkPods));
+export const checkDaemonSet = withProgress(allOf<DaemonSet>(cannotCreate, checkPods, noEligibleNode));
+export const checkDeployment = withProgress<Deployment>((deployment, walk) => {
+  const found = findingsOf(allOf(paused, followSets)(deployment, walk));
+  return [...found, ...stuck(deployment, found, walk)];
+});

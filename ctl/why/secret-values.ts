@@ -1,0 +1,29 @@
+import { referencesOf } from '../../daemon/apimachinery/pod-references.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { secrets } from '../../daemon/apimachinery/types/resources.ts';
+import type { Finding } from './explanation.ts';
+import type { Facts } from './facts.ts';
+
+/** Shorter values would be found in every text. */
+const minLength = 4;
+
+/** The values of the pod's Secrets that the caller may read: each line of them, and their base64. Longest first. */
+function secretValues(pod: Pod, facts: Facts): string[] {
+  return referencesOf(pod)
+    .filter((reference) => reference.startsWith('secrets '))
+    .map((reference) => facts.get(secrets, pod.metadata.namespace, reference.split('/')[1] ?? '', { quiet: true }))
+    .flatMap((secret) => Object.values(secret?.data ?? {}))
+    .flatMap((encoded) => [encoded, ...Buffer.from(encoded, 'base64').toString().split('\n')])
+    .map((value) => value.trim())
+    .filter((value) => value.length >= minLength)
+    .sort((a, b) => b.length - a.length);
+}
+
+/** A container may print its Secrets. A survey holds none to compare with, so it keeps no container's output. */
+export function withoutSecretValues(finding: Finding, pod: Pod, facts: Facts): Finding {
+  if (!finding.evidence?.length) return finding;
+  if (!facts.thorough) return { ...finding, evidence: [] };
+  const values = secretValues(pod, facts);
+  const hidden = (text: string): string => values.reduce((rest, value) => rest.replaceAll(value, '[secret]'), text);
+  return { ...finding, evidence: finding.evidence.map(hidden) };
+}
