@@ -3,6 +3,7 @@
 // balsactl as npm installs it.
 import { requireBundles, requireNode } from './first-start.js';
 
-if (process.argv[2] === 'install') requireNode();
+const startsRealNodes = process.argv.includes('dev') && process.argv.includes('--real') && process.geteuid?.() === 0;
+if (process.argv[2] === 'install' || startsRealNodes) requireNode();
 else requireBundles();
 await import(new URL('../dist/balsactl.js', import.meta.url).href);

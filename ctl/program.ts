@@ -5,6 +5,7 @@ import { addCa } from './commands/ca.ts';
 import { addCompletion } from './commands/completion.ts';
 import { addDelete } from './commands/delete.ts';
 import { addDescribe } from './commands/describe.ts';
+import { addDev } from './commands/dev.ts';
 import { addDoctor } from './commands/doctor.ts';
 import { addEdit } from './commands/edit.ts';
 import { addEvents } from './commands/events.ts';
@@ -70,6 +71,7 @@ for (const add of [
   addLabel,
   addRun,
   addServer,
+  addDev,
   addInstall,
   addCompletion,
 ])

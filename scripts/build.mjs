@@ -1,6 +1,6 @@
 // npm run build: generated code, native addons, the bundles in dist/ and the images. Each step is skipped when nothing it
 // depends on has changed. With --bundles it ends before the first step that needs a compiler.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   copyFileSync,
@@ -49,7 +49,7 @@ const descriptions = 'descriptions.generated.json';
 
 async function bundles() {
   // esbuild is there once the packages are.
-  const { bundle } = await import('./bundle.mjs');
+  const { bundle, bundleAsScript } = await import('./bundle.mjs');
   await bundle(
     {
       balsad: 'daemon/main.ts',
@@ -58,11 +58,15 @@ async function bundles() {
       balsactl: 'ctl/main.ts',
       sdk: 'sdk/index.ts',
       testing: 'sdk/test-cluster/index.ts',
-      'test-cluster': 'sdk/test-cluster/process/test-cluster.ts',
+      'test-cluster': 'sdk/test-cluster/process/cached-main.ts',
     },
     'dist',
   );
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
+  await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js');
+  // The first test cluster writes V8's code cache for the next ones. Should it fail, as without loopback, they start more slowly.
+  const first = "import('./dist/testing.js').then((m) => m.startCluster()).then((cluster) => cluster.stop())";
+  spawnSync(process.execPath, ['-e', first], { cwd: root, stdio: 'ignore', timeout: 60_000 });
 }
 
 await step(

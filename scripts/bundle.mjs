@@ -1,4 +1,5 @@
 // Programs of this project as users run them: each in one file, without a loader of sources.
+import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -36,4 +37,26 @@ export async function bundle(entryPoints, outdir) {
       mode: text.startsWith('#!') ? 0o777 : 0o666,
     });
   }
+}
+
+/** For `vm.Script`, which takes a code cache: an expression that is a function of `require` and the bundle's URL, then its hash. */
+export async function bundleAsScript(entryPoint, outfile) {
+  const { outputFiles } = await build({
+    absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
+    entryPoints: [entryPoint],
+    outfile,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    format: 'cjs',
+    minifySyntax: true,
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta.url': '__bundleUrl', 'import.meta.resolve': 'undefined' },
+    banner: { js: '(function (require, __bundleUrl) {' },
+    footer: { js: '})' },
+    logLevel: 'warning',
+    write: false,
+  });
+  const [{ path, text }] = outputFiles;
+  writeFileSync(path, `${escapeNonAscii(text)}// ${createHash('sha256').update(text).digest('hex')}`);
 }

@@ -43,12 +43,13 @@ export function createCluster(
   const config = { ...given };
   const listeners = new Set<string>();
   confineNetwork([config.podCidr, config.serviceCidr], listeners);
+  const pki = createPki(config);
   const table: ComponentTable<ClusterParts, NodeEnv> = {
     ...nodeComponents,
     ...Object.fromEntries(leftOut.map((name) => [name, { ...nodeComponents[name], enabled: () => false }])),
     certificates: row({
-      start: async () => ({
-        pki: await createPki(config),
+      start: () => ({
+        pki,
         removedNodes: new RemovedNodes(removedNodesFile(config.dataDir), logger),
         lastAddress: undefined,
       }),
@@ -69,12 +70,12 @@ export function createCluster(
       },
     },
     nodes: row({
-      needs: ['certificates', 'api'],
-      start: (needs, context) => startNodes(request.nodes, listeners, needs, context),
+      needs: ['api'],
+      start: ({ api }, context) => startNodes(request.nodes, { api, ca: pki.authorities.ca, listeners }, context),
     }),
     kubeconfig: row({
-      needs: ['certificates', 'early-control'],
-      async start({ certificates: { pki }, 'early-control': control }) {
+      needs: ['early-control'],
+      async start({ 'early-control': control }) {
         const controlPort = await control.open();
         const tls = { ...clientTlsOf(pki, pki.leaves.admin) };
         const context = { server: `https://127.0.0.1:${config.apiPort}`, controlPort, ...tls };

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { type Config, ConfigError, loadConfig } from '../../../daemon/config/config.ts';
 import { optionGroups, optionRows } from '../../../daemon/config/options.ts';
 import type { StartRequest } from '../messages.ts';
-import { serverIp } from './network.ts';
+import { loadBalancerPool, serverIp } from './network.ts';
 
 /** The options that have the same effect as on a real server. */
 const supported: ReadonlySet<string> = new Set([
@@ -31,6 +31,7 @@ export function clusterConfig({ config, directory }: StartRequest): Config {
       apiPort: 0,
       controlPort: 0,
       nodeMonitorPeriod: '1s',
+      loadBalancerPool,
       ...config,
       dataDir: directory,
       runDir: directory,

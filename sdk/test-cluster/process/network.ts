@@ -1,7 +1,8 @@
 import { BlockList, isIPv4, Socket } from 'node:net';
 
 /** Reserved for benchmarks (RFC 2544). The API refuses loopback addresses as endpoints, so nodes cannot have those. */
-const nodeCidr = '198.18.0.0/24';
+const hostCidr = '198.18.0.0/23';
+export const loadBalancerPool = '198.18.1.1-198.18.1.254';
 export const serverIp = '198.18.0.254';
 export const nodeIp = (index: number): string => `198.18.0.${index + 1}`;
 
@@ -12,7 +13,7 @@ export const nodeIp = (index: number): string => `198.18.0.${index + 1}`;
  */
 export function confineNetwork(cidrs: readonly string[], listeners: ReadonlySet<string>): void {
   const simulated = new BlockList();
-  for (const [network = '', bits] of [nodeCidr, ...cidrs].map((cidr) => cidr.split('/')))
+  for (const [network = '', bits] of [hostCidr, ...cidrs].map((cidr) => cidr.split('/')))
     simulated.addSubnet(network, Number(bits));
   const { connect } = Socket.prototype;
   Socket.prototype.connect = function (this: Socket, ...args: unknown[]): Socket {

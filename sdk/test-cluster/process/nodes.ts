@@ -6,11 +6,11 @@ import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { createEventRecorder } from '../../../daemon/client/event-recorder.ts';
 import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
 import { kubeletSettings } from '../../../daemon/config/kubelet-settings.ts';
-import type { NodeContext, NodeNeeds } from '../../../daemon/node/components.ts';
+import type { NodeContext } from '../../../daemon/node/components.ts';
 import { administrator } from '../../../daemon/node/identities.ts';
 import type { CheckedOptions } from '../options.ts';
 import { nodeIp } from './network.ts';
-import { SimulatedNode } from './simulated-node.ts';
+import { type Shared, SimulatedNode } from './simulated-node.ts';
 
 const readyTimeoutMs = 120_000;
 
@@ -38,13 +38,12 @@ async function missing(client: ApiClient, names: readonly string[]): Promise<str
 /** Starts the simulated nodes, and resolves when pods can run on them. */
 export async function startNodes(
   options: CheckedOptions['nodes'],
-  listeners: Set<string>,
-  { certificates: { pki }, api }: NodeNeeds<'certificates' | 'api'>,
+  { api, ca, listeners }: Pick<Shared, 'api' | 'ca' | 'listeners'>,
   { config, logger, signal, onStop }: Pick<NodeContext, 'config' | 'logger' | 'signal' | 'onStop'>,
 ): Promise<void> {
   const client = api.clientFor(administrator);
   const events = createEventRecorder(client, { component: 'simulator', logger });
-  const shared = { api, client, events, pki, config, settings: kubeletSettings(config), listeners, logger };
+  const shared = { api, client, events, ca, config, settings: kubeletSettings(config), listeners, logger };
   const simulated = new Map(options.map((node, index) => [node.name, new SimulatedNode(node, nodeIp(index), shared)]));
   onStop(() => Promise.all([...simulated.values()].map((node) => node.stop())));
   const informers = createSharedInformers(client, logger, { signal });

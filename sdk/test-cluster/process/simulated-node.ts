@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import type { ApiServer } from '../../../daemon/api/api-server.ts';
+import { servingLabel } from '../../../daemon/apimachinery/ingress-class.ts';
 import { unitsOf } from '../../../daemon/apimachinery/quantity.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import type { EventRecorder } from '../../../daemon/client/event-recorder.ts';
 import { leafRows } from '../../../daemon/cluster/pki/layout.ts';
-import type { Pki } from '../../../daemon/cluster/pki/pki.ts';
 import type { Config } from '../../../daemon/config/config.ts';
 import type { KubeletSettings } from '../../../daemon/config/kubelet-settings.ts';
 import { silentConditions } from '../../../daemon/controllers/node/node-health.ts';
@@ -14,19 +14,21 @@ import { hollowHost } from '../../../daemon/kubelet/hollow/hollow-host.ts';
 import { type Kubelet, startKubelet } from '../../../daemon/kubelet/kubelet.ts';
 import type { Logger } from '../../../daemon/lib/logger.ts';
 import { Mutex } from '../../../daemon/lib/mutex.ts';
+import { runsHaproxy } from '../../../daemon/node/routes.ts';
 import type { NodeOptions } from '../options.ts';
 import { checkNodeSimulation } from '../simulations.ts';
 import { annotationOf, readSimulation } from './annotation.ts';
+import type { Ca } from './certificate.ts';
 import { issueLeaf } from './pki.ts';
 import { SimulatedRuntime } from './simulated-runtime.ts';
 
 /** What the nodes of a cluster share. */
-interface Shared {
+export interface Shared {
   readonly api: ApiServer;
   /** The administrator's. */
   readonly client: ApiClient;
   readonly events: EventRecorder;
-  readonly pki: Pki;
+  readonly ca: Ca;
   readonly config: Config;
   readonly settings: KubeletSettings;
   /** See `confineNetwork`. */
@@ -88,10 +90,9 @@ export class SimulatedNode {
 
   async #bringUp(): Promise<void> {
     if (this.#kubelet !== undefined) return;
-    const { api, pki, config, settings, listeners, logger } = this.#shared;
+    const { api, ca, config, settings, listeners, logger } = this.#shared;
     const { name: nodeName, maxPods } = this.#options;
-    const { ca } = pki.authorities;
-    const pair = await issueLeaf(ca, kubeletLeaf, { ...config, nodeName, nodeIp: this.#ip });
+    const pair = issueLeaf(ca, kubeletLeaf, { ...config, nodeName, nodeIp: this.#ip });
     this.#kubelet = await startKubelet({
       client: api.clientFor({ name: `system:node:${nodeName}`, groups: ['system:nodes', 'system:authenticated'] }),
       nodeName,
@@ -103,6 +104,7 @@ export class SimulatedNode {
       clusterDns: [config.clusterDns],
       clusterDomain: config.clusterDomain,
       resolvConf: '/dev/null',
+      nodeLabels: { [servingLabel]: runsHaproxy(config) ? 'true' : null },
       maxPods,
       settings,
       logger: logger.child({ node: nodeName }),

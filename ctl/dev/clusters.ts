@@ -1,0 +1,95 @@
+import { readFileSync } from 'node:fs';
+import { realCluster } from './real/real-cluster.ts';
+import { simulatedCluster } from './simulated-cluster.ts';
+import { ClusterState, clusterNames, type Shape, withLock } from './state.ts';
+
+const isRoot = (): boolean => process.geteuid?.() === 0;
+const isRunning = (state: ClusterState, { real }: Shape): boolean =>
+  (real ? realCluster : simulatedCluster).isRunning(state);
+
+export const describeShape = ({ nodes, real }: Shape): string =>
+  `${nodes} ${real ? 'real' : 'simulated'} node${nodes === 1 ? '' : 's'}`;
+
+/** Of either kind: a start that was killed has not said which it was. */
+async function remove(state: ClusterState): Promise<void> {
+  await simulatedCluster.stop(state);
+  if (isRoot()) await realCluster.stop(state);
+  state.remove();
+}
+
+async function start(state: ClusterState, shape: Shape): Promise<void> {
+  const interrupted = new AbortController();
+  const interrupt = (): void => interrupted.abort(new Error('interrupted'));
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+  for (const signal of signals) process.on(signal, interrupt);
+  try {
+    state.create();
+    state.markReady(
+      shape,
+      await (shape.real ? realCluster : simulatedCluster).start(state, shape.nodes, interrupted.signal),
+    );
+  } catch (error) {
+    await remove(state);
+    interrupted.signal.throwIfAborted();
+    throw error;
+  } finally {
+    for (const signal of signals) process.off(signal, interrupt);
+  }
+}
+
+export interface RunningCluster extends Shape {
+  readonly kubeconfig: string;
+  readonly kubeconfigPath: string;
+}
+
+/** Starts the cluster, unless it runs and is as `wanted` says. */
+export async function up(name: string, wanted: Partial<Shape>): Promise<RunningCluster> {
+  if (wanted.real && !isRoot())
+    throw new Error('--real needs root for namespaces and containers: use sudo, or leave it out for simulated nodes');
+  const state = new ClusterState(name);
+  return withLock(state.id, async () => {
+    const down = `balsactl dev down --name ${name}`;
+    let { shape } = state;
+    if (shape !== undefined && isRunning(state, shape)) {
+      if ((wanted.nodes ?? shape.nodes) !== shape.nodes || (wanted.real ?? shape.real) !== shape.real)
+        throw new Error(
+          `the cluster ${name} is up with ${describeShape(shape)}: use another --name, or end it with ${down}`,
+        );
+    } else {
+      if (shape?.real)
+        throw new Error(
+          `the cluster ${name} has stopped, and its volumes are in ${state.directory}: remove it with ${down}`,
+        );
+      await remove(state);
+      shape = { nodes: wanted.nodes ?? 1, real: wanted.real ?? false };
+      await start(state, shape);
+    }
+    const { kubeconfigPath } = state;
+    return { ...shape, kubeconfigPath, kubeconfig: readFileSync(kubeconfigPath, 'utf8') };
+  });
+}
+
+/** Ends the cluster and removes all that it has on this host. Returns whether there was one. */
+export function down(name: string): Promise<boolean> {
+  const state = new ClusterState(name);
+  return withLock(state.id, async () => {
+    const existed = state.exists || simulatedCluster.isRunning(state) || (isRoot() && realCluster.isRunning(state));
+    await remove(state);
+    return existed;
+  });
+}
+
+export interface ListedCluster extends Partial<Shape> {
+  readonly name: string;
+  readonly status: 'running' | 'stopped' | 'incomplete';
+  readonly kubeconfigPath: string;
+}
+
+export function list(): ListedCluster[] {
+  return clusterNames().map((name) => {
+    const state = new ClusterState(name);
+    const { shape, kubeconfigPath } = state;
+    const status = shape === undefined ? 'incomplete' : isRunning(state, shape) ? 'running' : 'stopped';
+    return { name, status, ...shape, kubeconfigPath };
+  });
+}

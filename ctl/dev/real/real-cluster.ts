@@ -1,0 +1,48 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import type { CreateTokenResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../../call.ts';
+import { connect } from '../../connection.ts';
+import type { ClusterState } from '../state.ts';
+import { hasProcesses, removeCgroups } from './cgroups.ts';
+import { createNetwork, hostForwards, removeNetwork } from './network.ts';
+import { adminKubeconfigOf, nodeName, startNode } from './node.ts';
+
+async function joinOptions(kubeconfig: string): Promise<NodeJS.ProcessEnv> {
+  const client = connect({ kubeconfig });
+  const request = { role: 'agent', ttlSeconds: 3600n, description: 'balsactl dev up' };
+  const { address, token } = await call<CreateTokenResponse>((done) => client.createToken(request, done)).finally(() =>
+    client.close(),
+  );
+  return { BALSA_JOIN: address, BALSA_TOKEN: token };
+}
+
+/** One server and its agents, each a balsad with its own containerd. All their processes are in the cluster's cgroup. */
+export const realCluster = {
+  async start(state: ClusterState, nodes: number, signal: AbortSignal): Promise<string> {
+    const network = await createNetwork(state);
+    await startNode(state, network, 1, {}, signal);
+    const kubeconfig = adminKubeconfigOf(state);
+    const options = nodes > 1 ? await joinOptions(kubeconfig) : {};
+    const failed = new AbortController();
+    const either = AbortSignal.any([signal, failed.signal]);
+    const agents = Array.from({ length: nodes - 1 }, (_, index) =>
+      startNode(state, network, index + 2, options, either),
+    );
+    await Promise.all(agents).finally(() => failed.abort());
+    if (!hostForwards())
+      process.stderr.write(
+        'hint: the nodes reach only this host, since net.ipv4.ip_forward is 0; load images with balsactl image import\n',
+      );
+    const name = `balsa-${state.name}`;
+    return writeKubeconfig(name, `${name}-admin`, readKubeconfig(kubeconfig));
+  },
+  isRunning: (state: ClusterState): boolean => hasProcesses(join(state.id, nodeName(1))),
+  /** Mounts, namespaces and the nodes' links end with their processes. */
+  async stop(state: ClusterState): Promise<void> {
+    // A simulated cluster's host may have no iptables.
+    if (existsSync(join(state.directory, 'switch.log')) || hasProcesses(state.id)) removeNetwork(state);
+    await removeCgroups(state.id);
+  },
+};

@@ -1,0 +1,43 @@
+// Runs the bundle of main.ts from V8's code cache, which halves a cluster's start. Node 20 has no compile cache of its own.
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { Script } from 'node:vm';
+
+const bundle = new URL('./test-cluster-main.js', import.meta.url);
+const cacheFile = new URL(`./test-cluster-${process.versions.v8}-${process.arch}.cache`, import.meta.url);
+const source = readFileSync(bundle, 'latin1');
+/** The bundle's last line is its hash. V8 compares only the length of a source. */
+const hash = Buffer.from(source.slice(source.lastIndexOf('\n')));
+
+function readCache(): Buffer | undefined {
+  try {
+    const file = readFileSync(cacheFile);
+    return file.subarray(-hash.length).equals(hash) ? file.subarray(0, -hash.length) : undefined;
+  } catch {
+    return undefined; // This version of Node has not run it yet.
+  }
+}
+
+/** At the end, so that it has the functions that a cluster uses. */
+function writeCache(): void {
+  const draft = new URL(`${cacheFile}.${process.pid}`);
+  try {
+    writeFileSync(draft, '');
+  } catch {
+    return; // The package is another user's: each start compiles it.
+  }
+  try {
+    writeFileSync(draft, Buffer.concat([script.createCachedData(), hash]), { flush: true });
+    renameSync(draft, cacheFile);
+  } catch {
+    rmSync(draft, { force: true }); // A full disk is no reason to fail a test.
+  }
+}
+
+const cachedData = readCache();
+const script = new Script(source, { filename: bundle.href, cachedData });
+const isStale = cachedData === undefined || script.cachedDataRejected === true;
+// A failed start has run little. Files of the Debian package and the archive are not ours to add to.
+const mayWrite = bundle.pathname.endsWith('/dist/test-cluster-main.js');
+if (isStale && mayWrite) process.on('exit', (code) => code === 0 && writeCache());
+script.runInThisContext()(createRequire(bundle), bundle.href);
