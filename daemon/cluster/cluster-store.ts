@@ -13,8 +13,15 @@ const etcdsOwn = {
   snapshots: "back it up with etcdctl snapshot save, and keep a copy of a server's pki directory",
 };
 
+/** Throws an ApiError on a test cluster, which has no disk, no other server and no way to join it. */
+export function refuseOnTestCluster(store: ClusterStore, what: string): void {
+  if (!isExternal(store) && store.isInMemory)
+    throw apiError('BadRequest', `a test cluster has no ${what}; balsactl dev up --real starts one that has`);
+}
+
 /** Returns the embedded store. On an external etcd, throws an ApiError that names the tool for the task. */
 export function requireEmbedded(store: ClusterStore, task: keyof typeof etcdsOwn): RunningStore {
   if (isExternal(store)) throw apiError('BadRequest', `this cluster is stored in an external etcd: ${etcdsOwn[task]}`);
+  refuseOnTestCluster(store, task);
   return store;
 }

@@ -59,6 +59,8 @@ export interface Cluster extends AsyncDisposable {
 
 /** A process that hangs is killed after this long. */
 const stopTimeoutMs = 10_000;
+/** The sandboxes of some test runners lack the symbol; compilers then use this one. */
+const asyncDispose: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 const administrator = { name: 'kubernetes-admin', groups: ['system:masters', 'system:authenticated'] };
 
 const objectFields = { namespace: text };
@@ -115,6 +117,6 @@ export function connectCluster({ child, ended }: ClusterProcess, access: Cluster
       await running().simulate(target, simulation, namespace);
     },
     stop,
-    [Symbol.asyncDispose]: stop,
+    [asyncDispose]: stop,
   };
 }

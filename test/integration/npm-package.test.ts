@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -7,6 +7,7 @@ import t from 'tap';
 import { nodeOptions } from '../../scripts/node-options.mjs';
 import { createTestNodesOf, requireRoot } from './cluster/test-node.ts';
 import { freshClone } from './installation/fresh-clone.ts';
+import { checkRealCluster, checkSimulatedClusters, createProject } from './installation/test-cluster-guide.ts';
 import { deployAndFetch, greeting } from './installation/web-deployment.ts';
 
 /** Balsa installed by npm, from a clone in which nothing was built. */
@@ -46,6 +47,16 @@ for (const [name, source] of Object.entries(ways))
     const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', process.execPath, balsactl, '--version'];
     await t.rejects(run('setpriv', asNobody), /not built yet.* once, as root: node \S+setup\.mjs/);
 
+    const [installed, project] = [join(prefix, 'lib/node_modules/balsa'), join(prefix, 'project')];
+    if (name === 'tarball') {
+      createProject(project, installed);
+      const script = "import('balsa/testing').then((balsa) => balsa.startCluster()).then((cluster) => cluster.stop())";
+      const both = await Promise.all([1, 2].map(() => run(process.execPath, ['-e', script], { cwd: project })));
+      t.equal(both.filter(({ stderr }) => stderr.includes('building')).length, 1, 'of two first tests, one builds');
+      t.notOk(existsSync(join(installed, 'build')), 'without a compiler');
+      await t.test('the guide to test clusters', (t) => checkSimulatedClusters(t, project, join(prefix, 'bin')));
+    }
+
     const [node] = createTestNodesOf(t, { balsad: [balsad], balsactl: [balsactl] }, 1);
     await node!.start(800_000);
     t.match(await deployAndFetch(node!), greeting);
@@ -56,6 +67,11 @@ for (const [name, source] of Object.entries(ways))
     const before = readFileSync(node!.log, 'utf8').length;
     await node!.start();
     t.notMatch(readFileSync(node!.log, 'utf8').slice(before), /balsa: building/, 'the second start builds nothing');
+    if (name === 'tarball')
+      await t.test('balsactl dev up --real, beside that node', async (t) => {
+        await checkRealCluster(t, project, join(prefix, 'bin'), join(installed, 'dist/images/demo.tar'));
+        t.match(await deployAndFetch(node!), greeting);
+      });
   });
 
 await t.test('a host without apt is told what it lacks', async (t) => {

@@ -141,6 +141,25 @@ await t.test('by hand balsad has the options of the service, unless the environm
   t.match(seen, /^BALSA_DATA_DIR=\/of the service$/m);
 });
 
+await t.test('the unpacked balsactl starts a simulated cluster, and adds no file to the package', async (t) => {
+  const files = (): string[] => readdirSync(inPackage('usr/lib/balsa'));
+  const before = files();
+  const env = { TMPDIR: directory, KUBECONFIG: join(directory, 'kubeconfig') };
+  const balsactl = (...args: string[]): string =>
+    execFileSync(process.execPath, [inPackage('usr/lib/balsa/balsactl.js'), ...args], {
+      encoding: 'utf8',
+      env,
+      stdio: 'pipe',
+    });
+  try {
+    writeFileSync(env.KUBECONFIG, balsactl('dev', 'up'));
+    t.match(balsactl('get', 'nodes'), /^node-1 +Ready /m);
+  } finally {
+    balsactl('dev', 'down');
+  }
+  t.same(files(), before);
+});
+
 await t.test('the unpacked balsad becomes Ready, says so to systemd, and answers balsactl', async (t) => {
   const socket = join(directory, 'notify');
   const listener = spawn('python3', ['-c', listenForNotifications, socket], { stdio: ['ignore', 'pipe', 'inherit'] });

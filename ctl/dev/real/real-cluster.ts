@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import type { CreateTokenResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../../call.ts';
 import { connect } from '../../connection.ts';
+import { rawJson } from '../../raw.ts';
 import type { ClusterState } from '../state.ts';
 import { hasProcesses, removeCgroups } from './cgroups.ts';
 import { createNetwork, hostForwards, removeNetwork } from './network.ts';
@@ -16,6 +18,18 @@ async function joinOptions(kubeconfig: string): Promise<NodeJS.ProcessEnv> {
     client.close(),
   );
   return { BALSA_JOIN: address, BALSA_TOKEN: token };
+}
+
+/** Pods are refused until the controllers have created their ServiceAccount. */
+async function waitForDefaultAccount(kubeconfig: string, signal: AbortSignal): Promise<void> {
+  const client = connect({ kubeconfig });
+  const path = '/api/v1/namespaces/default/serviceaccounts';
+  try {
+    while ((await rawJson<{ items: unknown[] }>(client, path)).items.length === 0)
+      await delay(100, undefined, { signal });
+  } finally {
+    client.close();
+  }
 }
 
 /** One server and its agents, each a balsad with its own containerd. All their processes are in the cluster's cgroup. */
@@ -31,6 +45,7 @@ export const realCluster = {
       startNode(state, network, index + 2, options, either),
     );
     await Promise.all(agents).finally(() => failed.abort());
+    await waitForDefaultAccount(kubeconfig, signal);
     if (!hostForwards())
       process.stderr.write(
         'hint: the nodes reach only this host, since net.ipv4.ip_forward is 0; load images with balsactl image import\n',
@@ -41,8 +56,11 @@ export const realCluster = {
   isRunning: (state: ClusterState): boolean => hasProcesses(join(state.id, nodeName(1))),
   /** Mounts, namespaces and the nodes' links end with their processes. */
   async stop(state: ClusterState): Promise<void> {
-    // A simulated cluster's host may have no iptables.
-    if (existsSync(join(state.directory, 'switch.log')) || hasProcesses(state.id)) removeNetwork(state);
-    await removeCgroups(state.id);
+    try {
+      // A simulated cluster's host may have no iptables.
+      if (existsSync(join(state.directory, 'switch.log')) || hasProcesses(state.id)) removeNetwork(state);
+    } finally {
+      await removeCgroups(state.id);
+    }
   },
 };

@@ -47,7 +47,7 @@ import { GrpcError } from '../../transport/grpc/status.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
-import { type ClusterStore, isExternal, requireEmbedded } from '../cluster-store.ts';
+import { type ClusterStore, isExternal, refuseOnTestCluster, requireEmbedded } from '../cluster-store.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
 import { authorityHash, formatToken } from '../join/token.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
@@ -242,6 +242,7 @@ export async function startControlServer(
       for await (const chunk of podLogs(caller, request, signal)) yield { chunk };
     }),
     createToken: unary(async (caller, { role, ttlSeconds, description }) => {
+      refuseOnTestCluster(store, 'join port');
       if (role === 'server') requireHiddenFromEtcd();
       const made = await createToken(caller, { role, ttlSeconds: Number(ttlSeconds), description });
       return { token: formatToken({ ...made, authorityHash: hash() }), address: options.joinAddress };
@@ -282,9 +283,10 @@ export async function startControlServer(
       await store.store.compact(Number(wanted));
       return { revision: wanted };
     }),
-    listCertificates: administrative("see this server's certificates", async () => ({
-      certificates: [...certificatesIn(join(options.config.dataDir, 'pki'))],
-    })),
+    listCertificates: administrative("see this server's certificates", async () => {
+      refuseOnTestCluster(store, 'certificate files');
+      return { certificates: [...certificatesIn(join(options.config.dataDir, 'pki'))] };
+    }),
     daemonLogs: streaming((caller, request, signal) => {
       requireAdministrator(caller.identity, "read this server's logs");
       return daemonLogs(request, signal);
@@ -309,6 +311,7 @@ export async function startControlServer(
     rotate: (call) =>
       streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>((_, request, signal) => {
         requireAdministrator(callerOf(call), 'rotate the CAs');
+        refuseOnTestCluster(store, 'CA rotation');
         requireHiddenFromEtcd();
         return rotateAuthorities(removal().client, store, request, signal);
       })(call),

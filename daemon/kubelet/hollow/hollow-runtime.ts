@@ -304,7 +304,7 @@ export class HollowRuntime implements ContainerRuntime {
   }
 
   async exec(): Promise<string> {
-    throw new RuntimeError('Unimplemented', 'a hollow container runs nothing');
+    throw new RuntimeError('Unimplemented', 'a simulated container runs no program');
   }
 
   attach = this.exec;

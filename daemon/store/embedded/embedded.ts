@@ -82,6 +82,8 @@ export interface EmbeddedStoreOptions {
 
 export interface RunningStore {
   readonly store: Store;
+  /** Set for a test cluster. */
+  readonly isInMemory?: true;
   /** Where clients are served, once they are. */
   readonly clientAddress: { readonly host: string; readonly port: number } | undefined;
   readonly peerAddress: { readonly host: string; readonly port: number } | undefined;

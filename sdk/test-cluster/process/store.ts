@@ -3,13 +3,14 @@ import type { RunningStore } from '../../../daemon/store/embedded/embedded.ts';
 import { MemoryStore } from '../../../daemon/store/memory-store.ts';
 
 function refuse(): never {
-  throw apiError('BadRequest', 'a test cluster keeps its objects in memory: it has one member and no snapshots');
+  throw apiError('BadRequest', 'a test cluster has one member, and no snapshots');
 }
 
 export function startMemoryStore(): RunningStore {
   const store = new MemoryStore();
   return {
     store,
+    isInMemory: true,
     clientAddress: undefined,
     peerAddress: undefined,
     memberId: 1n,

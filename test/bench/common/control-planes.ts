@@ -97,8 +97,8 @@ export const kubernetesVersions = (): string =>
 
 type KubernetesFlags = Partial<Record<'etcd' | 'apiserver' | 'scheduler' | 'controllerManager', readonly string[]>>;
 
-/** etcd, kube-apiserver, kube-controller-manager and kube-scheduler, with their default feature gates and limits but for `flags`. */
-export async function startKubernetes(plane: ControlPlane, flags: KubernetesFlags = {}): Promise<void> {
+/** Writes the keys and the kubeconfig. `start` starts etcd and kube-apiserver, and does not wait for them. */
+export function prepareApiserver(plane: ControlPlane, flags: KubernetesFlags = {}) {
   const ca = newAuthority('bench-ca');
   const serving = servingCertificate(ca, 'IP:127.0.0.1');
   const admin = clientCertificate(ca, 'admin', ['system:masters']);
@@ -115,20 +115,30 @@ export async function startKubernetes(plane: ControlPlane, flags: KubernetesFlag
   };
   writeFileSync(plane.kubeconfig, JSON.stringify(kubeconfig));
 
-  await plane.start(apiserverEtcd(), [`--data-dir=${plane.directory}/etcd`, ...(flags.etcd ?? [])]);
-  await plane.start(programPath('kube-apiserver'), [
-    '--etcd-servers=http://127.0.0.1:2379',
-    `--advertise-address=${nodeAddress}`,
-    `--tls-cert-file=${plane.file('serving.crt', serving.cert)}`,
-    `--tls-private-key-file=${plane.file('serving.key', serving.key)}`,
-    `--client-ca-file=${caFile}`,
-    `--service-account-key-file=${accountKey}`,
-    `--service-account-signing-key-file=${accountKey}`,
-    '--service-account-issuer=https://kubernetes.default.svc.cluster.local',
-    '--service-cluster-ip-range=10.96.0.0/12',
-    '--authorization-mode=Node,RBAC',
-    ...(flags.apiserver ?? []),
-  ]);
+  const [etcd, apiserver] = [apiserverEtcd(), programPath('kube-apiserver')];
+  const start = async (): Promise<void> => {
+    await plane.start(etcd, [`--data-dir=${plane.directory}/etcd`, ...(flags.etcd ?? [])]);
+    await plane.start(apiserver, [
+      '--etcd-servers=http://127.0.0.1:2379',
+      `--advertise-address=${nodeAddress}`,
+      `--tls-cert-file=${plane.file('serving.crt', serving.cert)}`,
+      `--tls-private-key-file=${plane.file('serving.key', serving.key)}`,
+      `--client-ca-file=${caFile}`,
+      `--service-account-key-file=${accountKey}`,
+      `--service-account-signing-key-file=${accountKey}`,
+      '--service-account-issuer=https://kubernetes.default.svc.cluster.local',
+      '--service-cluster-ip-range=10.96.0.0/12',
+      '--authorization-mode=Node,RBAC',
+      ...(flags.apiserver ?? []),
+    ]);
+  };
+  return { caFile, accountKey, start };
+}
+
+/** etcd, kube-apiserver, kube-controller-manager and kube-scheduler, with their default feature gates and limits but for `flags`. */
+export async function startKubernetes(plane: ControlPlane, flags: KubernetesFlags = {}): Promise<void> {
+  const { caFile, accountKey, start } = prepareApiserver(plane, flags);
+  await start();
   await plane.waitFor('get --raw /readyz');
   const component = [`--kubeconfig=${plane.kubeconfig}`, '--secure-port=0', '--leader-elect=false'];
   await plane.start(programPath('kube-scheduler'), [...component, ...(flags.scheduler ?? [])]);

@@ -1,0 +1,26 @@
+import { execFileSync } from 'node:child_process';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
+import t from 'tap';
+import { createCa } from './certificate.ts';
+
+t.test("OpenSSL's strict checks accept a certificate for its purpose, from its CA alone", async (t) => {
+  const ca = createCa('kubernetes');
+  // Contents of under 128, under 256 and more bytes have different headers.
+  const names = ['10.96.0.1', '::1', 'localhost', `${'a'.repeat(60)}.`.repeat(3).concat('example')];
+  const pair = ca.issue({ commonName: 'jürgen', organizations: ['one', 'two'], names, usages: ['server'] });
+  const directory = t.testdir({ ca: ca.cert, other: createCa('kubernetes').cert, leaf: pair.cert });
+  const verify = (trusted: string, purpose: string) => () =>
+    execFileSync(
+      'openssl',
+      ['verify', '-x509_strict', '-purpose', purpose, '-CAfile', join(directory, trusted), join(directory, 'leaf')],
+      { stdio: 'pipe' },
+    );
+  t.doesNotThrow(verify('ca', 'sslserver'));
+  t.throws(verify('ca', 'sslclient'));
+  t.throws(verify('other', 'sslserver'));
+  const leaf = new X509Certificate(pair.cert);
+  t.equal(leaf.subject, 'O=one\nO=two\nCN=jürgen');
+  t.equal(leaf.subjectAltName, `IP Address:10.96.0.1, DNS:localhost, DNS:${names[3]}`);
+  t.ok(leaf.checkPrivateKey(createPrivateKey(pair.key)));
+});
