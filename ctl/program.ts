@@ -12,6 +12,7 @@ import { addEvents } from './commands/events.ts';
 import { addExec } from './commands/exec.ts';
 import { addExplain } from './commands/explain.ts';
 import { addGet } from './commands/get.ts';
+import { addHistory } from './commands/history.ts';
 import { addImage } from './commands/image.ts';
 import { addInstall } from './commands/install.ts';
 import { addLabel } from './commands/label.ts';
@@ -28,6 +29,7 @@ import { addSnapshot } from './commands/snapshot.ts';
 import { addStatus } from './commands/status.ts';
 import { addToken } from './commands/token.ts';
 import { addTop } from './commands/top.ts';
+import { addTrace } from './commands/trace.ts';
 import { addVolume } from './commands/volume.ts';
 import { addWhy } from './commands/why.ts';
 
@@ -63,6 +65,8 @@ for (const add of [
   addDescribe,
   addWhy,
   addEvents,
+  addHistory,
+  addTrace,
   addScale,
   addRollout,
   addTop,

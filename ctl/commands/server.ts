@@ -63,7 +63,7 @@ export function addServer(program: Command): void {
     });
   program
     .command('compact')
-    .description("compact the store's history now; the API server also does so every few minutes")
+    .description('compact the store now, and discard what balsactl history shows')
     .option('--revision <number>', 'revision to compact up to (default: the latest)', '0')
     .addOption(jsonOption())
     .action((flags: OutputFlags & { revision: string }) => {

@@ -18,6 +18,7 @@ import { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import { InProcessClient } from './in-process-client.ts';
 import type { Fence } from './registry/fence.ts';
 import { type ApiEnv, type ApiParts, apiComponents } from './server/components.ts';
+import type { HistoryOptions } from './server/history.ts';
 
 export interface ApiServerOptions {
   readonly store: Store;
@@ -53,6 +54,8 @@ export interface ApiServerOptions {
   readonly audit?: { readonly policyFile: string; readonly logPath: string; readonly rotation?: AuditRotation };
   /** An EncryptionConfiguration: what is sealed in the store, and with which keys. Absent: nothing is. */
   readonly encryptionConfig?: string;
+  /** Absent: the changes of objects are not recorded. */
+  readonly history?: HistoryOptions;
   readonly access?: AccessOptions;
   /** How much is served at once, reads and writes together; default: 600. */
   readonly maxRequestsInflight?: number;

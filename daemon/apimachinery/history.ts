@@ -13,7 +13,7 @@ export interface ObjectState {
 
 export interface RecordedChange extends ObjectState {
   readonly type: 'Created' | 'Modified' | 'Deleted';
-  /** With milliseconds. Absent: no server recorded the change. */
+  /** With milliseconds. Absent: unknown. */
   readonly time?: string;
   /** False: the change was made at `time` or earlier; the server that made it left no record. */
   readonly isTimeExact: boolean;

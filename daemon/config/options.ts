@@ -504,6 +504,18 @@ export const optionGroups = {
       help: 'total size of stored objects, such as 200Mi, above which creates are refused; if unset, an eighth of the heap',
     },
     {
+      name: 'historyRetention',
+      kind: 'duration',
+      fallback: '24h0m0s',
+      help: 'how long changes of objects are kept for balsactl history and trace; 0s keeps none',
+    },
+    {
+      name: 'historyMaxBytes',
+      kind: 'string',
+      fallback: '256Mi',
+      help: 'disk space for those changes, above which the oldest are dropped',
+    },
+    {
       name: 'requestTimeout',
       kind: 'duration',
       fallback: '1m0s',

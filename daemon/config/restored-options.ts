@@ -56,6 +56,7 @@ export const clusterOptionNames: readonly (keyof Config)[] = [
   'admissionControlConfigFile',
   'maxRequestsInflight',
   'maxMutatingRequestsInflight',
+  'historyRetention',
   'requestTimeout',
   'shutdownDelayDuration',
   'nodeMonitorGracePeriod',

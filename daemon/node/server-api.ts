@@ -64,6 +64,12 @@ export async function startApi(
     access: accessOf(config),
     maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
     maxStoredBytes: config.maxStoredBytes,
+    history: {
+      directory: join(config.dataDir, 'history'),
+      retentionMs: config.historyRetention,
+      maxBytes: config.historyMaxBytes,
+      encrypted: { store: running.store, keys: needs['secrets-encryption'] },
+    },
     enableAdmissionPlugins: config.enableAdmissionPlugins,
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,

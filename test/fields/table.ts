@@ -565,6 +565,7 @@ const optionRows: readonly Row[] = [
   ),
   options(unit('node/components'), 'role'),
   options(unit('api/registry/storage-limit'), 'maxStoredBytes'),
+  options(unit('api/history/history'), 'historyRetention historyMaxBytes'),
   options(unit('api/http/request-timeout'), 'requestTimeout'),
   options(unit('cluster/external-etcd/client-options'), 'etcdCafile etcdCertfile etcdKeyfile'),
   options(unit('kubelet/other-runtimes'), 'cgroupDriver'),

@@ -66,7 +66,7 @@ export function writeParameters(exchange: Exchange, query: URLSearchParams, kind
 }
 
 /** Without `fieldManager`, the client's name is the start of its user agent. */
-function managerOf(exchange: Exchange): string {
+export function managerOf(exchange: Exchange): string {
   const agent = exchange.headers['user-agent'];
   if (typeof agent !== 'string') return 'unknown';
   return agent.split('/', 1)[0]!.slice(0, maxFieldManager) || 'unknown';

@@ -27,7 +27,7 @@ import { checkListOptions, listParameters, selectionFrom, selectorsOf } from './
 import { sendList } from './list-response.ts';
 import { negotiate, negotiateAnswer, type Representation } from './negotiate.ts';
 import { checkForm } from './object-forms.ts';
-import { includeObjectParameter, writeParameters } from './options.ts';
+import { includeObjectParameter, managerOf, writeParameters } from './options.ts';
 import { patchTypeOf, readPatch } from './patch-body.ts';
 import { representationFor } from './representation.ts';
 import { checkMethod, isBeyondItsNamespace, isInScope, namespaceOf } from './resource-paths.ts';
@@ -43,6 +43,11 @@ export interface HandlerContext {
   readonly warnings: string[];
 }
 
+/** Answers with the history of an object. */
+export interface HistoryServer {
+  serve(context: HandlerContext, row: ResourceRow): Promise<void>;
+}
+
 /** Core resources that clients are told to leave, at every use of them. */
 const deprecations: ReadonlyMap<string, string> = new Map([
   ['componentstatuses', 'v1 ComponentStatus is deprecated in v1.19+'],
@@ -54,8 +59,10 @@ export class ResourceHandler {
   readonly #api: ResourceApi;
   /** Groups that are not those of custom resources. */
   readonly #ownGroups: ReadonlySet<string>;
+  readonly #history: HistoryServer | undefined;
 
-  constructor(api: ResourceApi) {
+  constructor(api: ResourceApi, history?: HistoryServer) {
+    this.#history = history;
     this.#api = api;
     this.#ownGroups = new Set([...builtInGroups, ...[...api.virtual.values()].map(({ kind }) => kind.group)]);
   }
@@ -96,7 +103,9 @@ export class ResourceHandler {
     };
     switch (info.verb) {
       case 'get':
-        return this.#get(context, row);
+        if (!isTrue(info.query.get('history'))) return this.#get(context, row);
+        if (this.#history === undefined) throw badRequest('history is off on this server: see --history-retention');
+        return this.#history.serve(context, row);
       case 'list':
         return this.#list(context, row);
       case 'watch':
@@ -329,7 +338,8 @@ export class ResourceHandler {
 
   /** The options of a deletion are read apart from those of other writes. */
   #deletion(context: HandlerContext, dryRun: boolean): WriteRequest {
-    const write = this.#writeOf(context, { dryRun, fieldManager: '', fieldValidation: 'Ignore' });
+    const fieldManager = managerOf(context.exchange);
+    const write = this.#writeOf(context, { dryRun, fieldManager, fieldValidation: 'Ignore' });
     return { ...write, deletesUnreadable: context.request.name !== '' };
   }
 

@@ -107,7 +107,7 @@ export class Deletion {
         continue;
       }
       if (write.dryRun) return this.#gone(row, view);
-      const result = await this.#objects.remove(current, write.fence);
+      const result = await this.#objects.remove(current, write);
       if ('revision' in result) return this.#gone(row, view, result.revision);
       current = await afterLosing(result.newer);
     }
@@ -131,7 +131,7 @@ export class Deletion {
     const admission = { ...target, operation: 'DELETE' as const, identity, dryRun, warn, notes, options };
     await this.#admission.admit(admission);
     await this.#admission.validate(admission);
-    const result = dryRun ? undefined : await this.#objects.remove(stored, write.fence);
+    const result = dryRun ? undefined : await this.#objects.remove(stored, write);
     if (result !== undefined && 'newer' in result) throw modified(row.handle, name);
     return { status: successStatus(row.handle, name, undefined) };
   }

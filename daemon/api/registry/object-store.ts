@@ -6,7 +6,7 @@ import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
 import type { OwnWrite } from '../watchcache/own-writes.ts';
 import { readable, type UnreadableObject } from '../watchcache/unreadable-object.ts';
 import { decodeKeyValue, storeKey, type WatchCaches } from '../watchcache/watch-caches.ts';
-import { checkFence, type Fence, holding, whoHolds } from './fence.ts';
+import { checkFence, holding, whoHolds } from './fence.ts';
 import type { Growth, StorageLimit } from './storage-limit.ts';
 import { encodeForStore, type StoredObject, viewOf } from './stored-object.ts';
 import type { WriteRequest } from './write-request.ts';
@@ -16,13 +16,19 @@ const maxObjectBytes = 1.5 * 1024 * 1024;
 /** The most that a deletion adds to an object: a time, a grace period, finalizers and a phase. */
 const deletionMarkBytes = 512;
 
-type Writer = Pick<WriteRequest, 'identity' | 'fence'>;
+type Writer = Pick<WriteRequest, 'identity' | 'fence' | 'fieldManager'>;
+
+/** Hears of each write that the store has taken from this server. */
+export interface WriteObserver {
+  written(storage: string, revision: number, manager: string, user: string): void;
+}
 
 /** Objects in the store, each write conditional on the revision it was computed from. */
 export class ObjectStore {
   readonly #store: Store;
   readonly #hub: WatchCaches;
   readonly #limit: StorageLimit;
+  observer: WriteObserver | undefined;
 
   constructor(store: Store, hub: WatchCaches, limit: StorageLimit) {
     this.#limit = limit;
@@ -72,7 +78,7 @@ export class ObjectStore {
     name: string,
     object: KubernetesObject,
     lease: bigint | undefined,
-    { identity, fence }: Writer,
+    { identity, fence, fieldManager }: Writer,
   ): Promise<StoredObject> {
     const write = await this.#begin(row, key, object);
     const storedKey = storeKey(write.row, key);
@@ -89,6 +95,7 @@ export class ObjectStore {
     );
     checkFence(fence, result);
     if (!result.succeeded) throw alreadyExists(row.handle, name);
+    this.observer?.written(row.storage, result.revision, fieldManager, identity.name);
     return viewOf(write.at(result.revision), row);
   }
 
@@ -98,7 +105,7 @@ export class ObjectStore {
     current: StoredObject,
     object: KubernetesObject,
     lease: bigint | undefined,
-    { identity, fence }: Writer,
+    { identity, fence, fieldManager }: Writer,
   ): Promise<{ written: StoredObject } | { newer: StoredObject | undefined }> {
     const write = await this.#begin(row, current.key, object);
     const key = storeKey(write.row, current.key);
@@ -116,13 +123,14 @@ export class ObjectStore {
     );
     checkFence(fence, result);
     if (!result.succeeded) return { newer: this.#newer(write.row, current.key, result.responses[0]) };
+    this.observer?.written(row.storage, result.revision, fieldManager, identity.name);
     return { written: await viewOf(write.at(result.revision), row) };
   }
 
   /** Deletes `current`; as `replace` when it has changed since. */
   async remove(
     current: StoredObject,
-    fence?: Fence,
+    { identity, fence, fieldManager }: Writer,
   ): Promise<{ revision: number } | { newer: StoredObject | undefined }> {
     const key = storeKey(current.row, current.key);
     const result = await this.#call(() =>
@@ -134,6 +142,7 @@ export class ObjectStore {
     );
     checkFence(fence, result);
     if (!result.succeeded) return { newer: this.#newer(current.row, current.key, result.responses[0]) };
+    this.observer?.written(current.row.storage, result.revision, fieldManager, identity.name);
     return { revision: result.revision };
   }
 

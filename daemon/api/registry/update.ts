@@ -96,7 +96,7 @@ export class Update {
       let newer: StoredObject | undefined;
       const done = await this.#parts.reservations.holding(held, async () => {
         const result = mayBeRemoved(next)
-          ? await this.#parts.objects.remove(replaced, write.fence)
+          ? await this.#parts.objects.remove(replaced, write)
           : await this.#parts.objects.replace(row, replaced, next, await this.#parts.eventLeases.leaseFor(row), write);
         if ('written' in result) return result.written;
         if ('revision' in result) return dryRunResult(row, key, replaced.revision, next);

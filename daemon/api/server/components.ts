@@ -1,6 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { type ComponentContext, type ComponentTable, componentsOf } from '../../lib/components/component.ts';
-import type { Store } from '../../store/store.ts';
 import { keepPolicyStatus } from '../admission/policy/policy-status.ts';
 import { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { ApiServerOptions } from '../api-server.ts';
@@ -15,9 +14,10 @@ import type { Registry } from '../registry/registry.ts';
 import { measureStorage } from '../registry/storage-metrics.ts';
 import { type Admission, createAdmission } from './admission.ts';
 import { type Auth, createAuth } from './auth.ts';
+import { type History, startHistory } from './history.ts';
 import { type Listener, openAudit, startFairness, startListener } from './listener.ts';
 import { createExtensions, createResources, type Extensions, type Resources } from './resources.ts';
-import { startRegistry, wrapStore } from './storage.ts';
+import { type Encryption, startRegistry, wrapStore } from './storage.ts';
 import { writeSystemObjects } from './system-objects.ts';
 
 export interface ApiEnv {
@@ -28,11 +28,12 @@ export interface ApiEnv {
 
 /** What rows give to the rows below. */
 export interface ApiParts {
-  encryption: { readonly store: Store };
+  encryption: Encryption;
   admission: Admission;
   registry: Registry;
   'webhook-client': WebhookClient;
   auth: Auth;
+  history: History | undefined;
   resources: Resources;
   extensions: Extensions;
   audit: AuditLog | undefined;
@@ -53,12 +54,17 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   registry: row({ needs: ['encryption', 'admission'], start: startRegistry }),
   'webhook-client': row({ needs: ['registry'], start: ({ registry }) => new WebhookClient(registry) }),
   auth: row({ needs: ['registry'], start: createAuth }),
+  history: row({
+    needs: ['encryption', 'registry', 'auth'],
+    start: startHistory,
+    health: (history) => history?.recorder.problem,
+  }),
   resources: row({ needs: ['registry', 'auth', 'admission'], start: createResources }),
   extensions: row({ needs: ['registry', 'resources', 'webhook-client'], start: createExtensions }),
   audit: row({ start: openAudit }),
   fairness: row({ needs: ['registry'], start: startFairness }),
   listener: row({
-    needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness'],
+    needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness', 'history'],
     sources: ['api/'],
     // An answer such as NotFound that an in-process client has left unhandled.
     ignores: isApiError,

@@ -50,7 +50,7 @@ export type Listener = Awaited<ReturnType<typeof listen>>;
 
 /** Opens the port, and hands each request to the handler chain. */
 export async function startListener(
-  needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness'>,
+  needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness' | 'history'>,
   { options, phase, onStop }: ApiContext,
 ): Promise<Listener> {
   const {
@@ -80,7 +80,7 @@ export async function startListener(
   chain = new HandlerChain({
     authenticators: auth.authenticators,
     authorizer: auth.authorizer,
-    resources: new ResourceHandler(api),
+    resources: new ResourceHandler(api, needs.history?.handler),
     ...(audit === undefined ? {} : { audit }),
     paths: createPathHandler({
       discovery: extensions.discovery,

@@ -1,4 +1,4 @@
-import { encryptedStore } from '../../store/encryption/encrypted-store.ts';
+import { encryptedStore, type Keyrings } from '../../store/encryption/encrypted-store.ts';
 import type { Store } from '../../store/store.ts';
 import { EncryptionKeys } from '../encryption/encryption-keys.ts';
 import { formatMebibytes, heapBytes, memoryBudget } from '../memory-budget.ts';
@@ -12,13 +12,18 @@ import { resourceRows } from '../resources/table.ts';
 import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import type { ApiContext, ApiNeeds } from './components.ts';
 
+export interface Encryption {
+  readonly store: Store;
+  readonly keys?: Keyrings;
+}
+
 /** Returns the store as the registry sees it: with metrics, and encrypted as `--encryption-provider-config` says. */
-export function wrapStore(_: unknown, { options, logger, onStop }: ApiContext): { readonly store: Store } {
+export function wrapStore(_: unknown, { options, logger, onStop }: ApiContext): Encryption {
   const measured = measuredStore(options.store, resourceRows);
   if (options.encryptionConfig === undefined) return { store: measured };
   const keys = new EncryptionKeys(options.encryptionConfig, resourceRows, logger);
   onStop(keys.follow());
-  return { store: encryptedStore(measured, keys, logger) };
+  return { store: encryptedStore(measured, keys, logger), keys };
 }
 
 /** Loads the stored objects into the watch caches. */

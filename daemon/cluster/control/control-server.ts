@@ -42,6 +42,7 @@ import type { ComponentStatus } from '../../lib/components/component.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { compactWithHistory } from '../../store/history-mark.ts';
 import { StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
@@ -280,7 +281,7 @@ export async function startControlServer(
     }),
     compact: administrative('compact the store', async ({ revision }) => {
       const wanted = revision === 0n ? BigInt((await store.store.status()).revision) : revision;
-      await store.store.compact(Number(wanted));
+      await compactWithHistory(store.store, Number(wanted));
       return { revision: wanted };
     }),
     listCertificates: administrative("see this server's certificates", async () => {

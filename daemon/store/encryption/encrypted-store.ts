@@ -18,6 +18,24 @@ export interface Keyrings {
   keyringOf(key: Buffer): Pick<Keyring, 'seal' | 'open'> | undefined;
 }
 
+/** Opens a stored value. One that no key opens is returned as it is, after `onFailure`. */
+export function openValue(
+  keys: Keyrings,
+  key: Buffer,
+  value: Buffer,
+  onFailure?: (error: DecryptionError) => void,
+): Buffer {
+  const keyring = value.length === 0 ? undefined : keys.keyringOf(key);
+  if (keyring === undefined) return value;
+  try {
+    return keyring.open(value, key);
+  } catch (error) {
+    if (!(error instanceof DecryptionError)) throw error;
+    onFailure?.(error);
+    return value;
+  }
+}
+
 /**
  * A store that seals what is written below the prefixes of encrypted resources, and opens what is read. Whoever holds the disk,
  * a snapshot or the etcd API sees sealed values alone. A value that cannot be opened is handed on as it is, and logged: its
@@ -29,16 +47,10 @@ export function encryptedStore(store: Store, keys: Keyrings, logger: Logger): St
     const keyring = put.ignoreValue === true ? undefined : keyringOf(put.key);
     return keyring === undefined ? put : { ...put, value: keyring.seal(put.value, put.key) };
   };
+  const logFailure = (err: DecryptionError): void => logger.error({ err }, 'cannot decrypt a stored value');
   const opened = (kv: KeyValue): KeyValue => {
-    const keyring = kv.value.length === 0 ? undefined : keyringOf(kv.key);
-    if (keyring === undefined) return kv;
-    try {
-      return { ...kv, value: keyring.open(kv.value, kv.key) };
-    } catch (error) {
-      if (!(error instanceof DecryptionError)) throw error;
-      logger.error({ err: error }, 'cannot decrypt a stored value');
-      return kv;
-    }
+    const value = openValue(keys, kv.key, kv.value, logFailure);
+    return value === kv.value ? kv : { ...kv, value };
   };
   const previous = <T extends { readonly prevKv?: KeyValue }>(result: T): T =>
     result.prevKv === undefined ? result : { ...result, prevKv: opened(result.prevKv) };

@@ -34,7 +34,8 @@ export const clients = 32;
 
 /**
  * An API server in this process with load generators in others on the same machine. `BALSA_BENCH_STORE=memory` leaves
- * the store out of the picture, `BALSA_BENCH_SECONDS` is the time for each row.
+ * the store out of the picture, `BALSA_BENCH_HISTORY=off` the history of objects;
+ * `BALSA_BENCH_SECONDS` is the time for each row.
  */
 export interface BenchServer {
   readonly server: TestingServer;
@@ -53,8 +54,14 @@ export async function startBenchServer(): Promise<BenchServer> {
   const embedded =
     process.env['BALSA_BENCH_STORE'] === 'memory'
       ? undefined
-      : await startEmbeddedStore({ dataDir: directory, nodeName: 'bench', logger: createLogger('store', 'error') });
-  const server = await startTestingServer({ store: embedded?.store ?? new MemoryStore() });
+      : await startEmbeddedStore({
+          dataDir: join(directory, 'store'),
+          nodeName: 'bench',
+          logger: createLogger('store', 'error'),
+        });
+  const retentionMs = process.env['BALSA_BENCH_HISTORY'] === 'off' ? 0 : 86_400_000;
+  const history = { directory: join(directory, 'history'), retentionMs, maxBytes: '256Mi' };
+  const server = await startTestingServer({ store: embedded?.store ?? new MemoryStore(), settings: { history } });
   let collections = 0;
   new PerformanceObserver((list) => {
     const entries = list.getEntries() as unknown as { detail: { kind: number } }[];

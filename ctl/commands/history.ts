@@ -1,0 +1,46 @@
+import { type Command, Option } from 'commander';
+import { withServer } from '../call.ts';
+import { parseMoment } from '../history/times.ts';
+import { parseReference } from '../objects.ts';
+import { jsonOption, type OutputFlags } from '../output.ts';
+import { rawText } from '../raw.ts';
+import { UsageError } from '../usage-error.ts';
+
+interface HistoryFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly at?: string;
+  readonly limit: string;
+  readonly status: boolean;
+  readonly showSecrets?: boolean;
+  readonly full?: boolean;
+}
+
+/** `balsactl history <object>`: what changed, when, and who did it. */
+export function addHistory(program: Command): void {
+  program
+    .command('history <resource> [name]')
+    .description('show the changes of an object, also of a deleted one, as in history deployment/web')
+    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .option('--at <when>', 'print the object as it was: at a revision, a duration ago (8h) or a time (22:30)')
+    .addOption(new Option('--limit <count>', 'number of recent changes to show').default('50').conflicts('at'))
+    .option('--no-status', 'leave out changes of the status alone')
+    .option('--show-secrets', "show a Secret's values")
+    .option('--full', 'with --at, keep the status and what the cluster has set; with -o json, add each state')
+    .addOption(jsonOption())
+    .action(async (resource: string, name: string | undefined, flags: HistoryFlags) => {
+      if (!/^[1-9]\d*$/.test(flags.limit)) throw new UsageError(`--limit ${flags.limit}: expected a number above 0`);
+      if (flags.full === true && flags.at === undefined && flags.output === undefined)
+        throw new UsageError('--full needs --at or -o json');
+      const request = {
+        reference: parseReference(resource, name, flags.namespace),
+        at: flags.at === undefined ? undefined : parseMoment(flags.at),
+        limit: Number(flags.limit),
+        withoutStatus: !flags.status,
+        showSecrets: flags.showSecrets === true,
+        isFull: flags.full === true,
+        asJson: flags.output === 'json',
+      };
+      const { runHistory } = await import('../history/run.ts');
+      await withServer(program, (client) => runHistory((path) => rawText(client, path), request));
+    });
+}

@@ -1,0 +1,23 @@
+import type { Command } from 'commander';
+import { withServer } from '../call.ts';
+import { parseReference } from '../objects.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output.ts';
+import { rawText } from '../raw.ts';
+
+/** `balsactl trace <deployment or pod>`: where the time went. */
+export function addTrace(program: Command): void {
+  program
+    .command('trace <resource> [name]')
+    .description("time each step from a Deployment's last rollout, or a pod's creation, to its endpoint")
+    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(jsonOption())
+    .action(async (resource: string, name: string | undefined, flags: OutputFlags & { namespace?: string }) => {
+      const reference = parseReference(resource, name, flags.namespace);
+      const [{ traceObject }, { formatTrace }] = await Promise.all([
+        import('../trace/trace.ts'),
+        import('../trace/format.ts'),
+      ]);
+      const trace = await withServer(program, (client) => traceObject((path) => rawText(client, path), reference));
+      process.stdout.write(flags.output === 'json' ? toJson(trace) : formatTrace(trace));
+    });
+}

@@ -1,0 +1,66 @@
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
+import { coloured } from '../colours.ts';
+import { exitCodes } from '../exit-codes.ts';
+import type { ObjectReference } from '../objects.ts';
+import { readHistory } from './changes.ts';
+import { formatHistory, formatRange, oneLine } from './format.ts';
+import { asManifest } from './manifest.ts';
+import { objectPath } from './object-path.ts';
+import type { GetText } from './pages.ts';
+import { stateAt } from './state-at.ts';
+import type { Moment } from './times.ts';
+
+export interface HistoryRequest {
+  readonly reference: ObjectReference;
+  readonly at: Moment | undefined;
+  readonly limit: number;
+  readonly withoutStatus: boolean;
+  readonly showSecrets: boolean;
+  readonly isFull: boolean;
+  readonly asJson: boolean;
+}
+
+function warn(warnings: readonly string[]): void {
+  for (const warning of warnings) process.stderr.write(`Warning: ${oneLine(warning)}\n`);
+}
+
+function notFound(message: string): void {
+  process.stderr.write(`balsactl: ${oneLine(message)}\n`);
+  process.exitCode = exitCodes.notFound;
+}
+
+async function printState(get: GetText, path: string, name: string, request: HistoryRequest): Promise<void> {
+  const { state, lastRevision, range, warnings } = await stateAt(get, path, request.at!, request.showSecrets);
+  warn(warnings);
+  if (state === undefined)
+    return notFound(`${name} did not exist then, as far as the history ${formatRange(range)} tells`);
+  const { object, unreadable, revision } = state;
+  if (unreadable !== undefined) throw new Error(`revision ${revision} of ${name} is unreadable: ${unreadable}`);
+  if (object === undefined) {
+    const hint = lastRevision === undefined ? '' : `; --at ${lastRevision} shows its last state`;
+    return notFound(`${name} was deleted by then, in revision ${revision}${hint}`);
+  }
+  if (object.kind === 'Secret' && object.apiVersion === 'v1' && !request.showSecrets)
+    warn(['the values are hidden, so this cannot be applied: add --show-secrets']);
+  const shown = request.isFull ? object : asManifest(object);
+  process.stdout.write(request.asJson ? `${stringifyExact(shown, 2)}\n` : writeYaml(shown));
+}
+
+/** Does what `balsactl history` was asked. */
+export async function runHistory(get: GetText, request: HistoryRequest): Promise<void> {
+  const { served, path } = await objectPath(get, request.reference);
+  const name = `${served.kind.toLowerCase()}/${request.reference.name}`;
+  if (request.at !== undefined) return printState(get, path, name, request);
+  const { isKnown, ...history } = await readHistory(get, path, request);
+  warn(history.warnings);
+  if (!isKnown) {
+    const where = served.namespaced ? ` in namespace ${request.reference.namespace || 'default'}` : '';
+    return notFound(`${name} does not exist${where}, and has no changes ${formatRange(history)}`);
+  }
+  if (!request.asJson) process.stdout.write(formatHistory(name, history, coloured(process.stdout)));
+  else {
+    const changes = history.changes.map(({ object, ...change }) => (request.isFull ? { ...change, object } : change));
+    process.stdout.write(`${stringifyExact({ ...history, changes }, 2)}\n`);
+  }
+}

@@ -1,0 +1,90 @@
+import type { RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { KubernetesObject, ObjectList, Resource } from '../../daemon/apimachinery/resource.ts';
+import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { type GetText, historyPages, NoHistoryError } from '../history/pages.ts';
+
+export interface Revision<T> extends Omit<RecordedChange, 'object'> {
+  readonly object?: T | undefined;
+  readonly before?: T | undefined;
+}
+
+/** An object that changes all the time is not read further back than this. */
+const maxPages = 25;
+
+/** gRPC's codes, as the control API passes the API's refusals on. */
+const [invalidArgument, notFound, permissionDenied] = [3, 5, 7];
+const codeOf = (error: unknown): unknown => (error as { code?: unknown }).code;
+const detailsOf = (error: unknown): string => (error as { details?: string }).details ?? errorMessage(error);
+
+/** Reads one namespace for a trace. What the caller may not read, or the server does not keep, becomes a note. */
+export class Source {
+  readonly #get: GetText;
+  readonly namespace: string;
+  readonly notes = new Set<string>();
+  /** By the server's clock, once it has told it. */
+  now: number = Date.now();
+
+  constructor(get: GetText, namespace: string) {
+    this.#get = get;
+    this.namespace = namespace;
+  }
+
+  async get<T extends KubernetesObject>(resource: Resource<T>, name: string): Promise<T> {
+    return JSON.parse(await this.#get(resourcePath(resource, { namespace: this.namespace, name }))) as T;
+  }
+
+  /** Undefined if it is gone or forbidden. */
+  find<T extends KubernetesObject>(resource: Resource<T>, name: string): Promise<T | undefined> {
+    return this.get(resource, name).catch((error: unknown) =>
+      codeOf(error) === notFound ? undefined : this.#ifForbidden(error, resource),
+    );
+  }
+
+  /** Undefined if that is forbidden. */
+  async list<T extends KubernetesObject>(
+    resource: Resource<T>,
+    selectors: { readonly labelSelector?: string; readonly fieldSelector?: string } = {},
+  ): Promise<readonly T[] | undefined> {
+    const path = resourcePath(resource, { namespace: this.namespace }) + queryString(selectors);
+    const text = await this.#get(path).catch((error: unknown) => this.#ifForbidden(error, resource));
+    return text === undefined ? undefined : (JSON.parse(text) as ObjectList<T>).items;
+  }
+
+  /** Returns an object's revisions, oldest first, from the newest that `isStart` accepts; or all that there are. */
+  async revisions<T extends KubernetesObject>(
+    resource: Resource<T>,
+    name: string,
+    isStart: (revision: Revision<T>) => boolean,
+  ): Promise<Revision<T>[]> {
+    let revisions: Revision<T>[] = [];
+    let pages = 0;
+    try {
+      for await (const page of historyPages(
+        this.#get,
+        resourcePath(resource, { namespace: this.namespace, name }),
+        {},
+      )) {
+        const { changes, previous, warnings } = page;
+        this.now = Date.parse(page.now);
+        for (const warning of warnings) this.notes.add(warning);
+        const older = changes.map(
+          (change, index) => ({ ...change, before: (changes[index - 1] ?? previous)?.object }) as Revision<T>,
+        );
+        const start = older.map(isStart).lastIndexOf(true);
+        revisions = [...older.slice(Math.max(start, 0)), ...revisions];
+        if (start !== -1 || ++pages === maxPages) break;
+      }
+    } catch (error) {
+      if (error instanceof NoHistoryError || codeOf(error) === invalidArgument) this.notes.add(detailsOf(error));
+      else this.#ifForbidden(error, resource);
+    }
+    return revisions;
+  }
+
+  #ifForbidden(error: unknown, { resource }: Pick<Resource, 'resource'>): undefined {
+    if (codeOf(error) !== permissionDenied) throw error;
+    this.notes.add(`you may not read ${resource}, so their steps are missing`);
+    return undefined;
+  }
+}
