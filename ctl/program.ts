@@ -19,6 +19,7 @@ import { addLabel } from './commands/label.ts';
 import { addLogs } from './commands/logs.ts';
 import { addMember } from './commands/member.ts';
 import { addNode } from './commands/node.ts';
+import { addPlugin } from './commands/plugin.ts';
 import { addPortForward } from './commands/port-forward.ts';
 import { addRollout } from './commands/rollout.ts';
 import { addRun } from './commands/run.ts';
@@ -61,6 +62,7 @@ for (const add of [
   addImage,
   addCa,
   addSecretsEncrypt,
+  addPlugin,
   addDoctor,
   addDescribe,
   addWhy,

@@ -57,6 +57,7 @@ async function bundles() {
       'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
       balsactl: 'ctl/main.ts',
       sdk: 'sdk/index.ts',
+      'plugin-process': 'sdk/plugin-process/main.ts',
       testing: 'sdk/test-cluster/index.ts',
       'test-cluster': 'sdk/test-cluster/process/cached-main.ts',
     },

@@ -11,13 +11,18 @@ import { formatAge, formatBytes, formatColumns } from '../columns.ts';
 import { atHost, type ConnectionFlags, connect } from '../connection.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { jsonOption, toJson } from '../output.ts';
+import { pluginDifferences } from '../plugin-differences.ts';
+import { escapeControls } from '../terminal.ts';
 import { roleOf } from './member.ts';
 
 /** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
 const answerTimeoutMs = 3000;
 
 /** What each member that answers says of itself, by the member's id. */
-async function askMembers(flags: ConnectionFlags, reply: StatusResponse): Promise<ReadonlyMap<bigint, StatusResponse>> {
+export async function askMembers(
+  flags: ConnectionFlags,
+  reply: StatusResponse,
+): Promise<ReadonlyMap<bigint, StatusResponse>> {
   const answers = await Promise.all(
     reply.members.map(async (member) => {
       if (member.id === reply.store?.memberId) return reply;
@@ -40,7 +45,7 @@ async function askMembers(flags: ConnectionFlags, reply: StatusResponse): Promis
 type OfServer<T> = T & { readonly server: string };
 
 /** What `pick` finds in the answer of each server, with that server's name. */
-function ofEveryServer<T>(
+export function ofEveryServer<T>(
   reply: StatusResponse,
   answers: ReadonlyMap<bigint, StatusResponse>,
   pick: (answer: StatusResponse) => readonly T[],
@@ -50,6 +55,15 @@ function ofEveryServer<T>(
     return pick(answer).map((item) => ({ server, ...item }));
   });
 }
+
+/** Compares the servers that answer. One of a release without plug-ins runs none. */
+export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): string[] =>
+  pluginDifferences(ofEveryServer(reply, answers, (answer) => [{ plugins: answer.plugins?.items ?? [] }]));
+
+export const printDifferingPlugins = (differences: readonly string[]): string =>
+  differences.length === 0
+    ? ''
+    : `\nPlug-ins differ between the servers:\n${differences.map((line) => `  ${escapeControls(line)}\n`).join('')}`;
 
 /** A count, and a table of those that do not run or have been restarted. */
 function printComponents(components: readonly OfServer<Component>[]): string {
@@ -94,6 +108,7 @@ function print(
   stores: ReadonlyMap<bigint, StoreStatus>,
   checks: readonly OfServer<FailingCheck>[],
   components: readonly OfServer<Component>[],
+  differences: readonly string[],
   now: number,
 ): string {
   const newest = [...stores.values()].reduce((most, { raftIndex }) => (raftIndex > most ? raftIndex : most), 0n);
@@ -125,7 +140,7 @@ function print(
     const rows = checks.map(({ server, name, reason }) => [server, name, reason]);
     parts.push('\nAPI: not ready\n', formatColumns(['server', 'check', 'reason'], rows));
   }
-  parts.push(printComponents(components));
+  parts.push(printComponents(components), printDifferingPlugins(differences));
   if (reply.apiError !== '') return `${parts.join('')}\nNodes and pods: unknown: ${reply.apiError}\n`;
   const nodeStatus = (node: StatusResponse['nodes'][number]): string =>
     `${node.ready ? 'Ready' : 'NotReady'}${node.unschedulable ? ',SchedulingDisabled' : ''}`;
@@ -169,16 +184,24 @@ export function addStatus(program: Command): void {
         const stores = new Map([...answers].map(([id, { store }]) => [id, store!]));
         const failingChecks = ofEveryServer(reply, answers, (answer) => answer.failingChecks);
         const components = ofEveryServer(reply, answers, (answer) => answer.components);
+        const differences = differingPlugins(reply, answers);
         process.stdout.write(
           flags.output === 'json'
-            ? toJson({ ...reply, failingChecks, components, stores: [...stores.values()] })
-            : print(reply, stores, failingChecks, components, Date.now()),
+            ? toJson({
+                ...reply,
+                failingChecks,
+                components,
+                pluginDifferences: differences,
+                stores: [...stores.values()],
+              })
+            : print(reply, stores, failingChecks, components, differences, Date.now()),
         );
         if (reply.store?.leaderId === 0n && !reply.store.isExternal && reply.members.length > 1)
           process.stderr.write(`hint: ${noQuorumHint}\n`);
         const well =
           failingChecks.length === 0 &&
           components.every(({ state }) => state !== 'failed' && state !== 'unhealthy') &&
+          differences.length === 0 &&
           reply.apiError === '' &&
           (reply.store?.errors.length ?? 0) === 0 &&
           reply.members.every(({ id }) => stores.has(id)) &&

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Identity } from '../apimachinery/identity.ts';
+import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { backgroundWork } from '../lib/background-work.ts';
@@ -66,6 +67,8 @@ export interface ApiServerOptions {
   readonly disableAdmissionPlugins?: readonly string[];
   /** An AdmissionConfiguration. */
   readonly admissionConfigFile?: string;
+  /** Those of `--plugin-dir`. */
+  readonly plugins?: LoadedPlugins | undefined;
   /** The StorageClass `local-path` is not created. */
   readonly withoutLocalPath?: boolean;
   /** `metrics.k8s.io` is not served. */

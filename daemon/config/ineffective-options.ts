@@ -14,6 +14,7 @@ const dependencies: readonly Dependency[] = [
   { options: /^externalCni/, needs: '--disable network', isMet: (config) => isDisabled(config, 'network') },
   { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
+  { options: /^pluginDir$/, needs: '--role server', isMet: (config) => config.role.includes('server') },
 ];
 
 function isDefault(config: Config, row: OptionRow): boolean {

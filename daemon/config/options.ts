@@ -688,12 +688,12 @@ export const optionGroups = {
       help: 'number of finished pods to keep before the oldest are deleted; 0 keeps all',
     },
   ],
-  'Not implemented': [
+  'Plug-ins': [
     {
       name: 'pluginDir',
       kind: 'path',
       fallback: '',
-      help: 'has no effect but a warning in the log: no plug-ins are loaded',
+      help: 'directory of TypeScript plug-ins that a server runs, and reloads when they change',
     },
   ],
 } as const satisfies Record<string, readonly OptionRow[]>;

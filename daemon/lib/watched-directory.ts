@@ -21,6 +21,8 @@ export interface WatchedDirectoryOptions {
   readonly directory: string;
   /** Makes the directory at the start. Otherwise it is a problem while it is missing. */
   readonly create: boolean;
+  /** Names of files and directories to leave out. */
+  readonly ignores?: readonly string[];
   /** Is given the regular files in the order of their names. While it returns problems, it is called again. */
   readonly sync: (files: readonly FoundFile[], signal: AbortSignal) => Promise<FileProblems>;
   readonly retry: BackoffLimits;
@@ -59,6 +61,11 @@ export class WatchedDirectory {
       restarts: 0,
       message,
     }));
+  }
+
+  /** Resolves when the round in flight, such as the first, has ended. */
+  async scanned(): Promise<void> {
+    await this.#running;
   }
 
   async stop(): Promise<void> {
@@ -119,6 +126,7 @@ export class WatchedDirectory {
     seen.add(real);
     this.#watch(directory);
     for (const entry of (await readdir(directory)).filter((name) => !name.startsWith('.')).sort()) {
+      if (this.#options.ignores?.includes(entry)) continue;
       const [name, path] = [join(below, entry), join(directory, entry)];
       try {
         const status = await stat(path);

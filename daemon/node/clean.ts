@@ -35,7 +35,7 @@ export const addCleanOptions = (command: Command): Command =>
 const leftovers = ['local-path', 'lost+found'];
 /** What balsad makes in a data directory: see docs/reference/data-directory.md. */
 const ownEntries =
-  /^(store|history|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|kubelet-memory|logs|checkpoint|containerd|cni|ingress|audit(-[\dT.-]+)?\.log|(format|cluster|external-etcd|restored-options)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
+  /^(store|history|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|kubelet-memory|logs|checkpoint|plugin-versions|containerd|cni|ingress|audit(-[\dT.-]+)?\.log|(format|cluster|external-etcd|restored-options)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
 /** Directories that the host's other programs keep their files in. */
 const sharedDirectories = [
   '/',

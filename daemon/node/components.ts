@@ -14,9 +14,16 @@ import { isDisabled, type Part } from '../config/parts.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import type { Router } from '../haproxy/router.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
-import type { Component, ComponentContext, ComponentStatus, ComponentTable } from '../lib/components/component.ts';
+import type {
+  Component,
+  ComponentContext,
+  ComponentStatus,
+  ComponentTable,
+  Stoppable,
+} from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
+import type { PluginHost } from '../plugins/plugin-host.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
 import * as checkpoint from './checkpoint.ts';
@@ -27,6 +34,7 @@ import { type OfflineMode, waitForServer } from './offline.ts';
 import * as routes from './routes.ts';
 import * as api from './server-api.ts';
 import * as control from './server-control.ts';
+import { startPlugins } from './server-plugins.ts';
 import * as store from './server-store.ts';
 
 /** What every component of a node is given. */
@@ -42,6 +50,8 @@ export interface NodeEnv {
     isLeader: boolean;
     /** Set while the API server runs. */
     removal: NodeRemoval | undefined;
+    /** Set on a server with `--plugin-dir`. */
+    plugins?: PluginHost;
     readonly offline: OfflineMode;
     readonly components: () => readonly ComponentStatus[];
     readonly failedServerComponents: () => string | undefined;
@@ -51,6 +61,7 @@ export interface NodeEnv {
 /** What rows give to the rows below. */
 export interface NodeParts {
   containerd: Containerd | undefined;
+  plugins: PluginHost | undefined;
   certificates: store.Certificates;
   'secrets-encryption': SecretsKeys;
   store: store.ServerStore;
@@ -61,6 +72,7 @@ export interface NodeParts {
   'certificate-changes': RotationFollower;
   leader: leader.Leader;
   informers: SharedInformers;
+  'plugin-controllers': Stoppable | undefined;
   'agent-certificates': access.AgentPki;
   checkpoint: CheckpointWriter | undefined;
   access: access.AgentAccess;
@@ -106,6 +118,7 @@ const startsOffline = (config: Config): boolean => config.offlineStart;
 const usesEtcd = (config: Config): boolean => config.storeEndpoints.length > 0;
 const embedsStore = (config: Config): boolean => !usesEtcd(config);
 const disablesParts = (config: Config): boolean => (config.disable ?? []).length > 0;
+const hasPlugins = (config: Config): boolean => config.pluginDir !== '';
 const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
 
 /** Everything that starts and stops on a node, in the order of the start. */
@@ -121,6 +134,13 @@ export const nodeComponents = {
 
   'disabled-parts': on('agent', { when: disablesParts, start: removeDisabledParts }),
 
+  // They load beside the store. The API waits for them, so that it admits no request without them.
+  plugins: on('server', {
+    when: hasPlugins,
+    mode: 'parallel',
+    start: startPlugins,
+    children: (host) => host.components(),
+  }),
   certificates: on('server', { start: store.openCertificates }),
   'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
   store: on('server', { needs: ['certificates'], start: store.startStore }),
@@ -150,12 +170,17 @@ export const nodeComponents = {
   quorum: on('server', { needs: ['store', 'membership-check', 'secrets-encryption'], start: store.joinQuorum }),
   online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
   api: on('server', {
-    needs: ['certificates', 'store', 'secrets-encryption'],
+    needs: ['plugins', 'certificates', 'store', 'secrets-encryption'],
     // The state that all requests share. The API server's own table restarts its other parts.
     sources: ['api/watchcache/', 'api/flowcontrol/', 'api/customresources/custom-resources.ts'],
     ignores: isApiError,
     start: api.startApi,
     children: (server) => server.components(),
+  }),
+  'plugin-clients': on('server', {
+    when: hasPlugins,
+    needs: ['plugins', 'api'],
+    start: ({ plugins, api }) => plugins?.connect(api),
   }),
   'api-address': on('server', {
     when: (config) => config.apiAddress !== undefined,
@@ -176,13 +201,22 @@ export const nodeComponents = {
   'leader-election': on('server', { when: usesEtcd, needs: ['store', 'api'], start: leader.startLeaderElection }),
   leader: on('leader', { needs: ['store', 'api'], start: leader.becomeLeader }),
   'leader-leases': on('leader', { needs: ['store', 'leader'], start: leader.startLeaderLeases }),
-  scheduler: on('leader', { needs: ['leader'], sources: ['scheduler/'], start: leader.startLeaderScheduler }),
+  scheduler: on('leader', {
+    needs: ['plugins', 'leader'],
+    sources: ['scheduler/'],
+    start: leader.startLeaderScheduler,
+  }),
   informers: on('leader', { needs: ['leader'], start: leader.createControllerInformers }),
   'server-labels': on('leader', { needs: ['store', 'leader', 'informers'], start: leader.startServerLabels }),
   controllers: on('leader', {
     needs: ['certificates', 'api', 'leader', 'informers'],
     sources: ['controllers/'],
     start: leader.startLeaderControllers,
+  }),
+  'plugin-controllers': on('leader', {
+    when: hasPlugins,
+    needs: ['plugins', 'leader'],
+    start: ({ plugins, leader }) => plugins?.lead(leader),
   }),
   'ingress-status': on('leader', {
     when: routes.servesIngress,

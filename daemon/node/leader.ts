@@ -71,13 +71,13 @@ export function startLeaderLeases(
 }
 
 export function startLeaderScheduler(
-  { leader }: NodeNeeds<'leader'>,
+  { plugins, leader }: NodeNeeds<'plugins' | 'leader'>,
   { logger, signal, onStop }: NodeContext,
 ): Promise<Stoppable> {
   const client = leader.clientFor(systemUser('kube-scheduler'));
   const informers = createSharedInformers(client, logger, { signal });
   onStop(() => informers.stop());
-  return startScheduler({ client, informers, logger });
+  return startScheduler({ client, informers, loadedPlugins: plugins, logger });
 }
 
 /** Shared by the controllers. A start that waits for them, as for an unreadable object, is given up when they stop. */

@@ -58,8 +58,6 @@ export async function startNode(
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   collectProcessMetrics(metrics);
-  if (configured.pluginDir !== '')
-    logger.warn({ pluginDir: configured.pluginDir }, '--plugin-dir has no effect: this release loads no plug-ins');
   mkdirSync(configured.dataDir, { recursive: true, mode: 0o700 });
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);

@@ -30,7 +30,7 @@ export const clientTlsOf = (pki: LivePki, pair: KeyPair): { cert: string; key: s
 export const adminKubeconfigPath = (config: Config): string => join(config.dataDir, 'admin.kubeconfig');
 
 export async function startApi(
-  needs: NodeNeeds<'certificates' | 'store' | 'secrets-encryption'>,
+  needs: NodeNeeds<'plugins' | 'certificates' | 'store' | 'secrets-encryption'>,
   { config, node, logger, log, signal }: NodeContext,
 ): Promise<ApiServer> {
   const { pki, removedNodes, lastAddress } = needs.certificates;
@@ -73,6 +73,7 @@ export async function startApi(
     enableAdmissionPlugins: config.enableAdmissionPlugins,
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,
+    plugins: needs.plugins,
     withoutLocalPath: isDisabled(config, 'local-path'),
     withoutMetrics: isDisabled(config, 'metrics'),
     requestTimeoutMs: config.requestTimeout,

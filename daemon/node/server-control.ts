@@ -53,6 +53,7 @@ export function startEarlyControl(
     isRevoked: removedNodes.isRevoked,
     removal: () => node.removal,
     components: node.components,
+    plugins: () => node.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,
     version,

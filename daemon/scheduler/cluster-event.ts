@@ -13,6 +13,8 @@ export type ClusterEvent =
   /** Devices were published or freed, or a DeviceClass changed. */
   | { readonly kind: 'DeviceChange' }
   | { readonly kind: 'ResourceClaimChange'; readonly key: string }
+  /** A TypeScript plug-in has changed, or a node's annotations, which only they read. */
+  | { readonly kind: 'PluginChange' }
   | { readonly kind: 'NamespaceChange' };
 
 export type ClusterEventKind = ClusterEvent['kind'];
@@ -26,6 +28,7 @@ export const clusterEventKinds: readonly ClusterEventKind[] = [
   'VolumeChange',
   'DeviceChange',
   'ResourceClaimChange',
+  'PluginChange',
   'NamespaceChange',
 ];
 

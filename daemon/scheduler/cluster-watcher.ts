@@ -45,6 +45,8 @@ export function watchCluster(options: ClusterWatcherOptions): () => void {
         cache.setNode(node);
         if (schedulesOtherwise(node, old)) {
           queue.handle({ kind: 'NodeUpdate', node, old });
+        } else if (!equalJson(node.metadata.annotations, old.metadata.annotations)) {
+          queue.handle({ kind: 'PluginChange' });
         }
       },
       onDelete: (node) => cache.removeNode(node.metadata.name ?? ''),

@@ -17,12 +17,16 @@ export function rejection(reason: string, unresolvable = false): Rejection {
   return { reasons: [reason], unresolvable };
 }
 
+/** What the TypeScript plug-ins say of a pod, by the name of the node: why it may not go there, or their weighted score. */
+export type PluginVerdicts = ReadonlyMap<string, Rejection | number>;
+
 /** One attempt to find a node for one pod. */
 export interface Cycle {
   readonly pod: PodInfo;
   readonly cache: SchedulerCache;
   readonly listers: SchedulerListers;
   readonly client: ApiClient;
+  readonly verdicts?: PluginVerdicts | undefined;
 }
 
 /** Judges nodes for the pod of one cycle. `node` may be a what-if copy of the node in the cache. */

@@ -8,6 +8,7 @@ import { nodeResourcesBalancedAllocation, nodeResourcesFit } from './plugins/nod
 import { nodeVolumeLimits } from './plugins/node-volume-limits.ts';
 import { podTopologySpread } from './plugins/pod-topology-spread.ts';
 import { taintToleration } from './plugins/taint-toleration.ts';
+import { typescriptPlugins } from './plugins/typescript-plugins.ts';
 import { volumeBinding } from './plugins/volume-binding.ts';
 import { volumeRestrictions } from './plugins/volume-restrictions.ts';
 import { volumeZone } from './plugins/volume-zone.ts';
@@ -28,6 +29,7 @@ export const defaultPlugins: readonly SchedulerPlugin[] = [
   podTopologySpread,
   interPodAffinity,
   dynamicResources,
+  typescriptPlugins,
   nodeResourcesBalancedAllocation,
   imageLocality,
 ];

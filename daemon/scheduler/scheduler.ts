@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
 import {
   csidrivers,
   csinodes,
@@ -39,6 +40,8 @@ export interface SchedulerOptions {
   /** Pods that ask for another scheduler are left to it. */
   readonly schedulerName?: string;
   readonly plugins?: readonly SchedulerPlugin[];
+  /** Those of `--plugin-dir`. */
+  readonly loadedPlugins?: LoadedPlugins | undefined;
   readonly clock?: Clock;
   /** Breaks ties between equal nodes. */
   readonly random?: () => number;
@@ -91,6 +94,7 @@ export async function startScheduler(options: SchedulerOptions): Promise<Schedul
     nominated,
     placer: new PodPlacer({ plugins, nominated, random }),
     plugins,
+    loadedPlugins: options.loadedPlugins,
     recorder,
     logger,
     clock,

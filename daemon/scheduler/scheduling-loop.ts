@@ -1,4 +1,5 @@
 import { isApiError, isTooLate } from '../apimachinery/api-error.ts';
+import type { LoadedPlugins, PluginHooks } from '../apimachinery/plugin-hooks.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -12,7 +13,8 @@ import { fitMessage, noNodesMessage } from './fit-error.ts';
 import { countAlgorithm, countAttempt, countPreemption, countScheduledPod, setCacheSize } from './metrics.ts';
 import type { NodeInfo } from './node-info.ts';
 import type { NominatedPods } from './nominated-pods.ts';
-import type { Cycle, Reservation, SchedulerPlugin } from './plugin.ts';
+import type { Cycle, PluginVerdicts, Reservation, SchedulerPlugin } from './plugin.ts';
+import { askPlugins } from './plugins/typescript-plugins.ts';
 import type { PodInfo } from './pod-info.ts';
 import { PodStatusWriter } from './pod-status-writer.ts';
 import { type Candidate, findPreemption } from './preemption.ts';
@@ -28,6 +30,7 @@ export interface SchedulingLoopOptions {
   readonly nominated: NominatedPods;
   readonly placer: PodPlacer;
   readonly plugins: readonly SchedulerPlugin[];
+  readonly loadedPlugins?: LoadedPlugins | undefined;
   readonly recorder: EventRecorder;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -52,6 +55,10 @@ export class SchedulingLoop {
   #binding = 0;
   #running = false;
   #scheduled = false;
+  /** Pods are decided in order, so the next one waits while TypeScript plug-ins are asked. */
+  #isAsking = false;
+  #pluginChanges = 0;
+  #unsubscribe: (() => void) | undefined;
 
   constructor(options: SchedulingLoopOptions) {
     this.#options = options;
@@ -62,11 +69,16 @@ export class SchedulingLoop {
 
   start(): void {
     this.#running = true;
+    this.#unsubscribe = this.#options.loadedPlugins?.onChange(() => {
+      this.#pluginChanges++;
+      this.queue.handle({ kind: 'PluginChange' });
+    });
     this.#kick();
   }
 
   async stop(): Promise<void> {
     this.#running = false;
+    this.#unsubscribe?.();
     this.queue.close();
     await Promise.all(this.#writes);
   }
@@ -83,12 +95,14 @@ export class SchedulingLoop {
 
   #slice(): void {
     const end = performance.now() + sliceMs;
-    while (this.#running && this.#binding < maxBinding) {
+    while (this.#running && !this.#isAsking && this.#binding < maxBinding) {
       const queued = this.queue.pop();
       if (queued === undefined) {
         break;
       }
-      this.#attempt(queued);
+      const toAsk = this.#options.loadedPlugins?.plugins.filter(({ schedules }) => schedules);
+      if (toAsk?.length) void this.#askAndAttempt(queued, toAsk);
+      else this.#attempt(queued);
       if (performance.now() >= end) {
         this.#kick();
         break;
@@ -97,10 +111,35 @@ export class SchedulingLoop {
     setCacheSize(this.#options.cache.nodes.length, this.#options.cache.podCount);
   }
 
-  #attempt(queued: QueuedPod): void {
+  async #askAndAttempt(queued: QueuedPod, plugins: readonly PluginHooks[]): Promise<void> {
+    const { cache } = this.#options;
+    const { uid, pod } = queued.info;
+    const start = performance.now();
+    const changes = this.#pluginChanges;
+    const nodes = cache.nodes.map(({ node }) => node!);
+    this.#isAsking = true;
+    try {
+      const verdicts = await askPlugins(plugins, pod, nodes);
+      if (!this.#running || !this.queue.has(uid)) return;
+      this.#attempt(queued, verdicts);
+      // The queue does not hear of what happens while a pod is in flight.
+      const isStale =
+        changes !== this.#pluginChanges ||
+        this.queue.hasChanged(queued) ||
+        cache.nodes.some(({ node }, index) => node !== nodes[index]);
+      if (isStale) this.queue.retry(uid);
+    } catch (error) {
+      if (this.queue.has(uid)) this.#failed(queued, error, start);
+    } finally {
+      this.#isAsking = false;
+      this.#kick();
+    }
+  }
+
+  #attempt(queued: QueuedPod, verdicts?: PluginVerdicts): void {
     const { cache, listers, client, placer } = this.#options;
     const start = performance.now();
-    const cycle: Cycle = { pod: queued.info, cache, listers, client };
+    const cycle: Cycle = { pod: queued.info, cache, listers, client, verdicts };
     try {
       if (cache.nodes.length === 0) {
         this.#unschedulable(queued, noNodesMessage, new Set(), start);

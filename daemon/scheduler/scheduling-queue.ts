@@ -181,6 +181,20 @@ export class SchedulingQueue {
     this.#move(entry, 'backoff', 'ScheduleAttemptFailure');
   }
 
+  /** What an unschedulable pod was judged by has changed meanwhile. */
+  retry(uid: string): void {
+    const entry = this.#entries.get(uid);
+    if (entry?.place === 'unschedulable') {
+      this.#retry(entry, 'PluginChange');
+    }
+  }
+
+  /** Whether the pod asks for something else than when it was taken from the queue. */
+  hasChanged({ info }: QueuedPod): boolean {
+    const entry = this.#entries.get(info.uid);
+    return entry !== undefined && asksOtherwise(entry.info.pod, info.pod);
+  }
+
   /** Something happened in the cluster: pods that it may help are tried again. */
   handle(event: ClusterEvent): void {
     for (const entry of [...this.#interested.get(event.kind)!]) {

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { checkFields, type FieldRule, text } from './fields.ts';
 
 export interface NodeOptions {
@@ -17,6 +18,8 @@ export interface ClusterOptions {
   readonly nodes?: number | readonly NodeOptions[];
   /** Options of the API server and the controllers, named as in balsad's configuration file. */
   readonly config?: Readonly<Record<string, unknown>>;
+  /** A directory of plug-ins, as for `--plugin-dir`. The start fails if one does not load. */
+  readonly pluginDir?: string;
 }
 
 /** Each node has an address in one /24, and a /24 for its pods. */
@@ -32,6 +35,7 @@ const clusterFields: Record<keyof ClusterOptions, FieldRule> = {
     accepts: (value) => isWhole(Array.isArray(value) ? value.length : value, 0, maxNodes),
   },
   config: { expected: 'an object', accepts: isMap },
+  pluginDir: text,
 };
 
 const nodeFields: Record<keyof NodeOptions, FieldRule> = {
@@ -55,7 +59,7 @@ export interface CheckedOptions {
 
 /** Returns the options with their defaults. Throws a TypeError that names the one that is wrong. */
 export function checkOptions(options: ClusterOptions): CheckedOptions {
-  const { nodes = 1, config = {} } = checkFields<ClusterOptions>(options, clusterFields, 'options');
+  const { nodes = 1, config = {}, pluginDir } = checkFields<ClusterOptions>(options, clusterFields, 'options');
   const each = (typeof nodes === 'number' ? Array.from({ length: nodes }, () => ({})) : nodes).map((node, index) => {
     const given = checkFields<NodeOptions>(node, nodeFields, `nodes[${index}]`);
     const { name = `node-${index + 1}`, labels = {}, cpus = 32, memory = '128Gi', maxPods = 110 } = given;
@@ -63,5 +67,5 @@ export function checkOptions(options: ClusterOptions): CheckedOptions {
   });
   const twice = each.find(({ name }, index) => each.findIndex((other) => other.name === name) !== index);
   if (twice !== undefined) throw new TypeError(`nodes: two are named ${JSON.stringify(twice.name)}`);
-  return { nodes: each, config };
+  return { nodes: each, config: pluginDir === undefined ? config : { ...config, pluginDir: resolve(pluginDir) } };
 }

@@ -582,7 +582,7 @@ const optionRows: readonly Row[] = [
   ),
   options(unit('cluster/backup/s3/s3'), 'etcdS3Region etcdS3BucketLookupType etcdS3Timeout'),
   options('test/stacks/wireguard.test.ts', 'networkEncryption'),
-  reported('a warning in the log at the start', integration('kubelet-features'), { options: 'pluginDir' }),
+  options(integration('cluster-plugins'), 'pluginDir'),
 ];
 
 export const rows: readonly Row[] = [...podRows, ...workloadRows, ...storageRows, ...networkRows, ...optionRows];

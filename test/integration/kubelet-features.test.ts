@@ -10,7 +10,7 @@ import { inPrivateNetwork } from './network-lab/private-network.ts';
 if (inPrivateNetwork(t, import.meta.url)) {
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' }).trim();
   const isModern = !/ v?1\.\d+\.\d+/.test(run('containerd', '--version'));
-  const node = createTestNode(t, '--plugin-dir=/nowhere');
+  const node = createTestNode(t);
   const at = (path: string) => join(node.directory, path);
   // The root of a user namespace must reach the run directory, as it can reach /run.
   chmodSync(node.directory, 0o711);
@@ -104,10 +104,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const warnings = (name: string) => () =>
     node.kubectl(['get', 'events', `--field-selector=type=Warning,involvedObject.name=${name}`]);
   const kubelet = (path: string) => node.kubectl(['get', '--raw', `/api/v1/nodes/${node.name}/proxy${path}`]);
-
-  await t.test('--plugin-dir is reported', async (t) => {
-    await eventuallyMatches(t, () => readFileSync(node.log, 'utf8'), /--plugin-dir has no effect/);
-  });
 
   await t.test('local directories and disks, and huge pages, are mounted as they say', async (t) => {
     await ready('storage');

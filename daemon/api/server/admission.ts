@@ -5,6 +5,7 @@ import { defaultPlugins } from '../admission/default-plugins.ts';
 import { MutatingPolicies } from '../admission/policy/mutating-policies.ts';
 import { ValidatingPolicies } from '../admission/policy/validating-policies.ts';
 import type { AdmissionVariables } from '../admission/policy/variables.ts';
+import { typescriptPlugins } from '../admission/typescript-plugins.ts';
 import { unreadablePolicies } from '../admission/unreadable-policies.ts';
 import { Webhooks } from '../admission/webhook/webhooks.ts';
 import type { ApiServerOptions } from '../api-server.ts';
@@ -48,6 +49,7 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
       webhooks.mutating,
       new ValidatingPolicies(registry, variables).plugin,
       webhooks.validating,
+      ...(options.plugins === undefined ? [] : [typescriptPlugins(registry, options.plugins)]),
     ],
   });
   return { chain: new AdmissionChain(plugins), webhooks };

@@ -19,6 +19,7 @@ import {
   type ControlServer,
   ControlService,
   type LogsRequest,
+  type Plugin,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ImagesServer, ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
 import {
@@ -79,6 +80,7 @@ export interface ControlServerOptions {
   /** Undefined until the API server has started. */
   readonly removal: () => NodeRemoval | undefined;
   readonly components: () => readonly ComponentStatus[];
+  readonly plugins?: () => Plugin[];
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -231,7 +233,12 @@ export async function startControlServer(
     };
 
   const handlers: ControlServer = {
-    status: unary((caller) => clusterStatus(caller, store, version, options.components)),
+    status: unary((caller) =>
+      clusterStatus(caller, store, version, options.components, () => ({
+        directory: options.config.pluginDir,
+        items: options.plugins?.() ?? [],
+      })),
+    ),
     get: unary(getObjects),
     watch: streaming(async function* (caller, request, signal) {
       for await (const event of watchObjects(caller, request, signal)) yield { event };

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type {
   Node as NodeReply,
+  Plugins,
   StatusResponse,
   UnhealthyPod,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
@@ -135,6 +136,7 @@ export async function clusterStatus(
   store: ClusterStore,
   version: string,
   components: () => readonly ComponentStatus[],
+  plugins: () => Plugins,
 ): Promise<StatusResponse> {
   const ofStore = await storeStatus(store);
   const isDown = isExternal(store) ? ofStore.members.length === 0 : ofStore.store?.leaderId === 0n;
@@ -153,6 +155,7 @@ export async function clusterStatus(
     ...ofStore,
     failingChecks: checks,
     components: isAdministrator ? [...components()] : [],
+    plugins: isAdministrator ? plugins() : undefined,
     apiError: isApiError(listed) ? listed.message : '',
     nodes: nodes.map(nodeReply),
     unhealthyPods: unhealthy.slice(0, unhealthyPodsShown),

@@ -8,6 +8,7 @@ import type { Logger } from '../../../daemon/lib/logger.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from '../../../daemon/node/components.ts';
 import { OfflineMode } from '../../../daemon/node/offline.ts';
 import { adminKubeconfigPath, clientTlsOf } from '../../../daemon/node/server-api.ts';
+import { startPlugins } from '../../../daemon/node/server-plugins.ts';
 import type { ClusterAccess, StartRequest } from '../messages.ts';
 import { confineNetwork } from './network.ts';
 import { startNodes } from './nodes.ts';
@@ -47,6 +48,8 @@ export function createCluster(
   const table: ComponentTable<ClusterParts, NodeEnv> = {
     ...nodeComponents,
     ...Object.fromEntries(leftOut.map((name) => [name, { ...nodeComponents[name], enabled: () => false }])),
+    // A test's plug-ins have the rights of the test, whoever owns their files.
+    plugins: { ...nodeComponents.plugins, start: (needs, context) => startPlugins(needs, context, false) },
     certificates: row({
       start: () => ({
         pki,
@@ -69,6 +72,13 @@ export function createCluster(
         return api;
       },
     },
+    'plugins-loaded': row({
+      needs: ['plugins', 'plugin-controllers'],
+      start({ plugins }) {
+        const broken = plugins?.components().find(({ state }) => state === 'unhealthy');
+        if (broken !== undefined) throw new Error(`plug-in ${broken.name}: ${broken.message}`);
+      },
+    }),
     nodes: row({
       needs: ['api'],
       start: ({ api }, context) => startNodes(request.nodes, { api, ca: pki.authorities.ca, listeners }, context),

@@ -1,0 +1,63 @@
+import type { Command } from 'commander';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call, withServer } from '../call.ts';
+import { formatAge, formatColumns } from '../columns.ts';
+import type { ConnectionFlags } from '../connection.ts';
+import { exitCodes } from '../exit-codes.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output.ts';
+import { askMembers, differingPlugins, ofEveryServer, printDifferingPlugins } from './status.ts';
+
+const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];
+
+async function list(program: Command, flags: OutputFlags): Promise<void> {
+  const reply = await withServer(program, (client) => call<StatusResponse>((done) => client.status({}, done)));
+  if (reply.plugins === undefined)
+    throw new Error('listing plug-ins takes the group system:masters, and a server of a release that has them');
+  const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
+  const plugins = ofEveryServer(reply, answers, (answer) => answer.plugins?.items ?? []);
+  const differences = differingPlugins(reply, answers);
+  const silent = reply.members.filter(({ id }) => !answers.has(id)).map(({ name }) => name);
+  const rows = plugins.map((plugin) => {
+    const ago =
+      plugin.errorUnixSeconds === 0n ? '' : ` (${formatAge(Date.now() / 1000 - Number(plugin.errorUnixSeconds))} ago)`;
+    return [
+      plugin.server,
+      plugin.name,
+      plugin.state,
+      plugin.hooks.join(',') || '-',
+      plugin.failurePolicy || '-',
+      plugin.digest || '-',
+      plugin.memoryMib === 0 ? '-' : `${plugin.memoryMib}Mi`,
+      String(plugin.restarts),
+      plugin.error === ''
+        ? ''
+        : `${plugin.errorLocation === '' ? '' : `${plugin.errorLocation}: `}${plugin.error}${ago}`,
+    ];
+  });
+  const { directory } = reply.plugins;
+  const none =
+    directory === '' ? 'No plug-ins: start the servers with --plugin-dir.\n' : `No plug-ins in ${directory}.\n`;
+  process.stdout.write(
+    flags.output === 'json'
+      ? toJson({ plugins, differences, silentServers: silent })
+      : (rows.length === 0 ? none : formatColumns(headings, rows)) + printDifferingPlugins(differences),
+  );
+  for (const server of silent) process.stderr.write(`the server ${server} does not answer\n`);
+  const isWell =
+    differences.length === 0 &&
+    silent.length === 0 &&
+    plugins.every(({ state }) => state === 'running' || state === 'loading');
+  process.exitCode = isWell ? exitCodes.ok : exitCodes.refused;
+}
+
+export function addPlugin(program: Command): void {
+  program
+    .command('plugin')
+    .description('the TypeScript plug-ins in --plugin-dir')
+    .command('list')
+    .description(
+      "every server's plug-ins with their state, restarts and last error; fails if one does not run, or servers differ",
+    )
+    .addOption(jsonOption())
+    .action((flags: OutputFlags) => list(program, flags));
+}

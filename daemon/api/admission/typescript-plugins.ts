@@ -1,0 +1,130 @@
+import type {
+  AdmissionAnswer,
+  AdmissionHookName,
+  LoadedPlugins,
+  PluginHooks,
+} from '../../apimachinery/plugin-hooks.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import { selfIdentity } from '../bootstrap/bootstrap.ts';
+import type { Registry } from '../registry/registry.ts';
+import type { ResourceRow } from '../resources/resource-row.ts';
+import { internalError } from '../status-errors.ts';
+import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
+import { type ObjectView, objectView } from './object-view.ts';
+import { matchRequest } from './webhook/matching.ts';
+
+const leaseNamespaces = ['kube-node-lease', 'kube-system'];
+/** What a node writes to stay in the cluster. */
+const nodesOwn = ['nodes', 'certificatesigningrequests'];
+
+/** No plug-in sees what keeps the servers and the nodes running, so a broken one cannot stop them. */
+function isExempt({ row: { handle }, namespace, identity }: AdmissionRequest): boolean {
+  if (identity.name === selfIdentity.name) return true;
+  if (handle.group === 'coordination.k8s.io') return leaseNamespaces.includes(namespace);
+  return nodesOwn.includes(handle.resource) && identity.groups.includes('system:nodes');
+}
+
+/** They are often half of an object, and of no use to a hook. */
+function withoutManagedFields(object: KubernetesObject | undefined): KubernetesObject | undefined {
+  if (object?.metadata?.managedFields === undefined) return object;
+  return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
+}
+
+/** A write through `scale` is shown as the whole object, which is what the hook's type says. */
+const viewOf = (request: AdmissionRequest, shown: ResourceRow): ObjectView =>
+  objectView(request.subresource === 'scale' ? { ...request, subresource: '' } : request, shown);
+
+function applyFailurePolicy({ name, failsOpen }: PluginHooks, request: AdmissionRequest, cause: string): undefined {
+  if (!failsOpen) throw internalError(`plug-in ${JSON.stringify(name)} failed: ${cause}`);
+  request.notes?.annotate(`failed-open.plugins.balsa.io/${name}`, cause);
+  return undefined;
+}
+
+/** Returns undefined if the plug-in failed and its policy is to ignore that. */
+async function ask(
+  plugin: PluginHooks,
+  hook: AdmissionHookName,
+  request: AdmissionRequest,
+  view: ObjectView,
+): Promise<AdmissionAnswer | undefined> {
+  const { operation, namespace, subresource, identity, dryRun } = request;
+  const started = performance.now();
+  try {
+    const answer = await plugin.admit(hook, {
+      operation: operation as 'CREATE' | 'UPDATE' | 'DELETE',
+      namespace,
+      subresource,
+      user: identity,
+      dryRun,
+      object: withoutManagedFields(view.show(request.object)),
+      old: withoutManagedFields(view.show(request.old)),
+    });
+    for (const warning of answer.warnings ?? []) request.warn(warning);
+    return answer;
+  } catch (error) {
+    return applyFailurePolicy(plugin, request, errorMessage(error));
+  } finally {
+    request.notes?.waited(performance.now() - started);
+  }
+}
+
+/** The admission hooks of `--plugin-dir`. */
+export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugins): AdmissionPlugin {
+  /** Returns the version in which the plug-in wants to see the request, if it does. */
+  const match = (plugin: PluginHooks, hook: AdmissionHookName, request: AdmissionRequest): ResourceRow | undefined => {
+    const { admission, identity } = plugin;
+    if (admission?.[hook] !== true || identity.name === request.identity.name) return undefined;
+    const shown = matchRequest(registry(), admission, request);
+    return shown === undefined || isExempt(request) ? undefined : shown;
+  };
+
+  /** One after the other. Returns whether one has changed the object. */
+  async function mutate(request: AdmissionRequest): Promise<boolean> {
+    let isChanged = false;
+    for (const plugin of loaded.plugins) {
+      const shown = match(plugin, 'mutate', request);
+      if (shown === undefined) continue;
+      const view = viewOf(request, shown);
+      const changed = (await ask(plugin, 'mutate', request, view))?.object;
+      if (changed === undefined) continue;
+      const managedFields = request.object!.metadata?.managedFields;
+      try {
+        view.take(changed);
+        isChanged = true;
+      } catch (error) {
+        const cause = `mutate made an invalid object: ${errorMessage(error)}`;
+        plugin.reportBadAnswer('mutate', cause);
+        applyFailurePolicy(plugin, request, cause);
+      }
+      if (managedFields !== undefined) request.object!.metadata!.managedFields = managedFields;
+    }
+    return isChanged;
+  }
+
+  async function validateBy(plugin: PluginHooks, request: AdmissionRequest, shown: ResourceRow): Promise<void> {
+    const reason = (await ask(plugin, 'validate', request, viewOf(request, shown)))?.refusal;
+    if (reason !== undefined)
+      throw refusal(request, `plug-in ${JSON.stringify(plugin.name)} denied the request: ${reason}`);
+  }
+
+  return {
+    name: 'TypeScriptPlugins',
+    operations: ['CREATE', 'UPDATE', 'DELETE'],
+    admit(request, again) {
+      if (again || request.object === undefined) return undefined;
+      return loaded.plugins.some((plugin) => match(plugin, 'mutate', request)) ? mutate(request) : undefined;
+    },
+    // All are asked at once; the first in order that refuses is heard.
+    validate(request) {
+      const answers = loaded.plugins.flatMap((plugin) => {
+        const shown = match(plugin, 'validate', request);
+        return shown === undefined ? [] : validateBy(plugin, request, shown);
+      });
+      if (answers.length <= 1) return answers[0];
+      return Promise.allSettled(answers).then((results) => {
+        for (const result of results) if (result.status === 'rejected') throw result.reason;
+      });
+    },
+  };
+}

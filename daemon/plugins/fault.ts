@@ -1,0 +1,35 @@
+import { relative } from 'node:path';
+
+/** What went wrong in a plug-in, and where. */
+export interface Fault {
+  readonly message: string;
+  /** `file:line`, relative to the plug-in directory; empty if unknown. */
+  readonly location: string;
+  /** Only a change to the files can mend it. */
+  readonly isPermanent?: boolean | undefined;
+}
+
+export const describeFault = ({ message, location }: Fault): string =>
+  location === '' ? message : `${location}: ${message}`;
+
+export class PluginError extends Error {
+  override readonly name = 'PluginError';
+  readonly fault: Fault;
+
+  constructor(fault: Fault) {
+    super(describeFault(fault));
+    this.fault = fault;
+  }
+}
+
+/** Returns the first `file:line` of a stack trace that is in one of `paths`; empty if there is none. */
+export function locate(stack: string, paths: Iterable<string>, directory: string): string {
+  const known = [...paths];
+  for (const text of stack.split('\n'))
+    for (const path of known) {
+      const at = text.indexOf(`${path}:`);
+      const line = at < 0 ? undefined : /^\d+/.exec(text.slice(at + path.length + 1))?.[0];
+      if (line !== undefined) return `${relative(directory, path)}:${line}`;
+    }
+  return '';
+}

@@ -1,0 +1,351 @@
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { apiError, isApiError } from '../apimachinery/api-error.ts';
+import type { Identity } from '../apimachinery/identity.ts';
+import type {
+  AdmissionAnswer,
+  AdmissionHookName,
+  AdmissionQuestion,
+  PluginHooks,
+  SchedulingAnswer,
+} from '../apimachinery/plugin-hooks.ts';
+import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { backoffMs } from '../lib/backoff.ts';
+import { errorMessage } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+import { checkCrd, ForeignCrdError, grantPermissions, identityOf, installCrd } from './cluster-objects.ts';
+import { describeFault, type Fault, PluginError } from './fault.ts';
+import { PluginProcess } from './plugin-process.ts';
+import { defaultMemoryLimitMiB, type Manifest, stampOf } from './protocol.ts';
+import type { SavedVersions, Version } from './saved-versions.ts';
+import type { PluginStatus } from './status.ts';
+
+export interface PluginOptions {
+  readonly directory: string;
+  readonly checksOwners: boolean;
+  readonly loadTimeoutMs: number;
+  readonly access: ClusterAccess;
+  readonly saved: SavedVersions | undefined;
+  /** Throws if another plug-in has the same CRD. */
+  readonly requireUnique: (name: string, manifest: Manifest) => void;
+  readonly onChange: () => void;
+  readonly logger: Logger;
+}
+
+const restartBackoff = { initialMs: 100, maxMs: 10_000 };
+const loadBackoff = { initialMs: 5000, maxMs: 300_000 };
+const installBackoff = { initialMs: 200, maxMs: 30_000 };
+/** A process that has run this long is restarted without delay. */
+const stableMs = 60_000;
+
+const faultOf = (error: unknown, location: string): Fault =>
+  error instanceof PluginError ? error.fault : { message: errorMessage(error), location };
+
+/** One file of the plug-in directory: loads its versions, and keeps the last good one running. */
+export class Plugin implements PluginHooks {
+  readonly name: string;
+  readonly identity: Identity;
+  readonly path: string;
+  readonly #options: PluginOptions;
+  readonly #logger: Logger;
+  /** Also those that are loading or finishing their calls. */
+  readonly #processes = new Set<PluginProcess>();
+  readonly #timers: Partial<Record<'load' | 'restart' | 'install', NodeJS.Timeout>> = {};
+  readonly #failures = { load: 0, restart: 0, install: 0 };
+  #version: Version | undefined;
+  /** Runs `#version`; undefined while it restarts. */
+  #process: PluginProcess | undefined;
+  /** Of the files that the last load looked at. */
+  #stamps: ReadonlyMap<string, string> = new Map();
+  #mustLoad = true;
+  #loading: Promise<void> = Promise.resolve();
+  #installing: Promise<void> = Promise.resolve();
+  #granted: Promise<unknown> = Promise.resolve();
+  #loadFault: Fault | undefined;
+  #installFault: Fault | undefined;
+  #lastFault: (Fault & { readonly time: number }) | undefined;
+  #restarts = 0;
+  #isStopped = false;
+
+  /** `saved`: the version that ran before balsad restarted. Its failure policy holds from now on. */
+  constructor(name: string, saved: Version | undefined, options: PluginOptions) {
+    this.name = name;
+    this.identity = identityOf(name);
+    this.path = join(options.directory, `${name}.ts`);
+    this.#options = options;
+    this.#logger = options.logger.child({ plugin: name });
+    this.#version = saved;
+  }
+
+  get manifest(): Manifest | undefined {
+    return this.#version?.manifest;
+  }
+
+  get failsOpen(): boolean {
+    return this.manifest?.failurePolicy === 'Ignore';
+  }
+
+  get admission(): PluginHooks['admission'] {
+    return this.manifest?.admission;
+  }
+
+  get schedules(): boolean {
+    return (this.manifest?.hooks.filter ?? this.manifest?.hooks.score) !== undefined;
+  }
+
+  imports(path: string): boolean {
+    return path !== this.path && (this.#stamps.has(path) || this.#version?.program.files[path] !== undefined);
+  }
+
+  admit(hook: AdmissionHookName, question: AdmissionQuestion): Promise<AdmissionAnswer> {
+    return this.#process?.admit(hook, question) ?? this.#rejectAsDown();
+  }
+
+  schedule(pod: Pod, nodes: readonly Node[]): Promise<SchedulingAnswer> {
+    return this.#process?.schedule(pod, nodes) ?? this.#rejectAsDown();
+  }
+
+  reportBadAnswer(hook: AdmissionHookName, message: string): void {
+    this.#record({ message, location: this.manifest?.hooks[hook] ?? '' }, 'a hook of the plug-in failed');
+  }
+
+  status(): PluginStatus {
+    const problem = this.#loadFault ?? this.#installFault;
+    const fault =
+      this.#process === undefined && this.#version !== undefined ? this.#lastFault : (problem ?? this.#lastFault);
+    return {
+      name: this.name,
+      state: this.#state(),
+      hooks: Object.keys(this.manifest?.hooks ?? {}),
+      failurePolicy: this.manifest?.failurePolicy ?? '',
+      digest: this.#version?.program.digest ?? '',
+      restarts: this.#restarts,
+      memoryMib: this.#process?.memoryMiB ?? 0,
+      error: fault?.message ?? '',
+      errorLocation: fault?.location ?? '',
+      errorUnixSeconds: BigInt(Math.floor((this.#lastFault?.time ?? 0) / 1000)),
+    };
+  }
+
+  /** Loads the file if it or one that it imports has changed. Never rejects. */
+  refresh(): Promise<void> {
+    this.#loading = this.#loading.then(async () => {
+      if (this.#mustLoad || (await this.#hasChanged())) await this.#load();
+    });
+    return this.#loading;
+  }
+
+  /** Loads the file again if it failed to for a reason outside it. */
+  retryLoad(): void {
+    if (this.#loadFault === undefined || this.#loadFault.isPermanent === true) return;
+    this.#mustLoad = true;
+    void this.refresh();
+  }
+
+  stopController(): void {
+    this.#process?.lead(undefined);
+  }
+
+  /** Brings the role and the CRD up to date, and on the leader starts the controller. Resolves after the first attempt. */
+  install(): Promise<void> {
+    clearTimeout(this.#timers.install);
+    this.#installing = this.#installing.then(() => this.#install());
+    return this.#installing;
+  }
+
+  /** With `finishCalls`, the calls in flight are answered first. */
+  async stop(finishCalls = false): Promise<void> {
+    this.#isStopped = true;
+    for (const timer of Object.values(this.#timers)) clearTimeout(timer);
+    const current = this.#process;
+    this.#process = undefined;
+    if (finishCalls) current?.retire();
+    await Promise.all([...this.#processes].map((each) => (finishCalls && each === current ? each.ended : each.stop())));
+  }
+
+  #state(): PluginStatus['state'] {
+    if (this.#version === undefined) return this.#loadFault === undefined ? 'loading' : 'failed';
+    if (this.#process === undefined) return 'restarting';
+    if (this.#loadFault !== undefined) return 'outdated';
+    return this.#installFault === undefined ? 'running' : 'degraded';
+  }
+
+  #rejectAsDown(): Promise<never> {
+    const cause = this.#lastFault === undefined ? '' : ` after ${describeFault(this.#lastFault)}`;
+    return Promise.reject(new Error(`it is restarting${cause}`));
+  }
+
+  #record(fault: Fault, what: string): void {
+    if (this.#isStopped) return;
+    const message = String(fault.message).slice(0, 2000);
+    this.#lastFault = { message, location: String(fault.location), time: Date.now() };
+    this.#logger.warn({ location: fault.location, err: message }, what);
+  }
+
+  #retry(what: 'load' | 'restart' | 'install', limits: typeof loadBackoff, action: () => unknown): void {
+    clearTimeout(this.#timers[what]);
+    if (!this.#isStopped) this.#timers[what] = setTimeout(action, backoffMs(this.#failures[what]++, limits));
+  }
+
+  async #hasChanged(): Promise<boolean> {
+    for (const [path, stamp] of this.#stamps)
+      if (stampOf(await stat(path).catch(() => undefined)) !== stamp) return true;
+    return false;
+  }
+
+  #spawn(memoryLimitMiB: number): PluginProcess {
+    if (this.#isStopped) throw new Error('it was stopped');
+    const { directory, checksOwners, loadTimeoutMs } = this.#options;
+    const started: PluginProcess = new PluginProcess({
+      settings: { name: this.name, directory, identity: this.identity, checksOwners },
+      memoryLimitMiB,
+      loadTimeoutMs,
+      clientFor: (term) => this.#clientFor(started, term),
+      onFault: (fault) => {
+        if (this.#process === started) this.#record(fault, 'a hook of the plug-in failed');
+      },
+      logger: this.#logger,
+    });
+    const since = performance.now();
+    this.#processes.add(started);
+    void started.ended.then((fault) => {
+      this.#processes.delete(started);
+      if (this.#process !== started) return;
+      this.#process = undefined;
+      if (performance.now() - since > stableMs) this.#failures.restart = 0;
+      this.#record(fault, 'the plug-in has failed and will be restarted');
+      this.#retry('restart', restartBackoff, () => this.#restart(1));
+    });
+    return started;
+  }
+
+  async #clientFor(caller: PluginProcess, term: number | undefined): Promise<ApiClient> {
+    const { access } = this.#options;
+    await access.connected();
+    await this.#granted;
+    // Two versions of a controller must not write at the same time.
+    if (term !== undefined && caller !== this.#process)
+      throw apiError('ServiceUnavailable', 'the plug-in was replaced');
+    return access.clientFor(this.identity, term);
+  }
+
+  async #load(): Promise<void> {
+    clearTimeout(this.#timers.load);
+    this.#mustLoad = false;
+    let candidate: PluginProcess | undefined;
+    try {
+      candidate = this.#spawn(this.manifest?.memoryLimitMiB ?? defaultMemoryLimitMiB);
+      this.#stamps = candidate.stamps;
+      const program = await candidate.compile(this.path);
+      if (program.digest !== this.#version?.program.digest || this.#process === undefined) {
+        let manifest = await candidate.run(program);
+        if (manifest.memoryLimitMiB !== candidate.memoryLimitMiB) {
+          void candidate.stop();
+          candidate = this.#spawn(manifest.memoryLimitMiB);
+          manifest = await candidate.run(program);
+        }
+        await this.#prepareCluster(manifest);
+        this.#options.requireUnique(this.name, manifest);
+        await this.#activate(candidate, { program, manifest });
+        this.#logger.info({ digest: program.digest, hooks: Object.keys(manifest.hooks) }, 'the plug-in is loaded');
+      }
+      this.#loadFault = undefined;
+      this.#failures.load = 0;
+    } catch (error) {
+      await this.#loadFailed(faultOf(error, `${this.name}.ts`));
+    } finally {
+      if (candidate !== this.#process) await candidate?.stop();
+    }
+  }
+
+  async #loadFailed(fault: Fault): Promise<void> {
+    this.#loadFault = fault;
+    this.#record(
+      fault,
+      `the plug-in does not load${this.#version === undefined ? '' : '; its last good version stays'}`,
+    );
+    if (fault.isPermanent !== true) this.#retry('load', loadBackoff, () => this.retryLoad());
+    // balsad has just started: the saved version has no process yet.
+    if (this.#process === undefined && this.#timers.restart === undefined) await this.#restart(0);
+  }
+
+  /** A version whose CRD or permissions the API refuses has not loaded. Other errors are left to `install`, which tries again. */
+  async #prepareCluster({ crd, permissions }: Manifest): Promise<void> {
+    const { admin } = this.#options.access;
+    if (admin === undefined) return;
+    try {
+      if (crd !== undefined) await checkCrd(admin, this.name, crd);
+      await grantPermissions(admin, this.name, permissions);
+    } catch (error) {
+      if (error instanceof ForeignCrdError || isApiError(error, 'Invalid') || isApiError(error, 'BadRequest'))
+        throw error;
+      this.#logger.debug({ err: error }, 'cannot check the CRD and the role of the plug-in');
+    }
+  }
+
+  async #restart(count: number): Promise<void> {
+    const version = this.#version;
+    if (version === undefined) return;
+    const isNeeded = (): boolean => this.#version === version && this.#process === undefined;
+    let candidate: PluginProcess | undefined;
+    try {
+      this.#restarts += count;
+      candidate = this.#spawn(version.manifest.memoryLimitMiB);
+      const manifest = await candidate.run(version.program);
+      if (isNeeded()) await this.#activate(candidate, { program: version.program, manifest });
+    } catch (error) {
+      if (!isNeeded()) return;
+      this.#record(faultOf(error, `${this.name}.ts`), 'the plug-in does not start again');
+      this.#retry('restart', restartBackoff, () => this.#restart(1));
+    } finally {
+      if (candidate !== this.#process) await candidate?.stop();
+    }
+  }
+
+  async #activate(started: PluginProcess, version: Version): Promise<void> {
+    if (this.#isStopped) return;
+    if (!this.#processes.has(started)) throw new PluginError(await started.ended);
+    clearTimeout(this.#timers.restart);
+    if (version.program.digest !== this.#version?.program.digest) {
+      this.#failures.restart = 0;
+      this.#lastFault = undefined;
+    }
+    this.#process?.retire();
+    this.#process = started;
+    this.#version = version;
+    this.#options.onChange();
+    void this.install();
+  }
+
+  async #install(): Promise<void> {
+    const { access, saved } = this.#options;
+    const [version, current, { admin, term }] = [this.#version, this.#process, access];
+    if (version === undefined || this.#isStopped) return;
+    const { permissions, crd, hooks } = version.manifest;
+    const steps = [(async () => saved?.write(this.name, version))()];
+    if (admin !== undefined) {
+      const granted = grantPermissions(admin, this.name, permissions);
+      // A hook's requests wait for the first rights only: a later attempt may take long, as without a quorum.
+      if (this.#failures.install === 0) this.#granted = Promise.allSettled([granted]);
+      steps.push(
+        granted.then(async () => {
+          if (term === undefined || hooks.reconcile === undefined) return;
+          if (crd !== undefined) {
+            await checkCrd(admin, this.name, crd);
+            await installCrd(admin, this.name, crd);
+          }
+          if (current === this.#process && term === access.term) current?.lead(term);
+        }),
+      );
+    }
+    const failed = (await Promise.allSettled(steps)).find((result) => result.status === 'rejected');
+    this.#installFault = failed && faultOf(failed.reason, `${this.name}.ts`);
+    if (this.#installFault === undefined) this.#failures.install = 0;
+    else {
+      this.#record(this.#installFault, 'cannot install the plug-in; will retry');
+      this.#retry('install', installBackoff, () => this.install());
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import { createHash } from 'node:crypto';
+import { readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import vm from 'node:vm';
+import { transform } from 'sucrase';
+import { decodeText } from '../../daemon/apimachinery/text-file.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { PluginError } from '../../daemon/plugins/fault.ts';
+import { type ProcessSettings, type Program, stampOf } from '../../daemon/plugins/protocol.ts';
+import { requireTrustedOwners } from './file-owners.ts';
+
+export interface CompileOptions extends Pick<ProcessSettings, 'directory' | 'checksOwners'> {
+  readonly onReading: (path: string, stamp: string) => void;
+}
+
+const maxSourceBytes = 8 << 20;
+/** Sucrase would drop a namespace with all its code. */
+const namespaceDeclaration = /^[ \t]*(?:export[ \t]+)?(?:namespace|module)[ \t]+[\w$.]+\s*\{/gm;
+
+export const isRelative = (specifier: string): boolean => /^\.{0,2}\/|^\.{1,2}$/.test(specifier);
+
+export const lineAt = (text: string, index: number): number => text.slice(0, Math.max(index, 0)).split('\n').length;
+
+/** Returns the line on which `code` names a module. */
+export const lineOfImport = (code: string, specifier: string): number =>
+  lineAt(code, Math.max(code.indexOf(`'${specifier}'`), code.indexOf(`"${specifier}"`)));
+
+/** The files that a relative specifier may mean, as for TypeScript's compiler. */
+const candidatesOf = (path: string): string[] => [
+  path,
+  ...(/\.m?js$/.test(path) ? [path.replace(/js$/, 'ts')] : []),
+  `${path}.ts`,
+  join(path, 'index.ts'),
+];
+
+/** Returns JavaScript with the same lines. Throws an error that has the `line`. */
+function stripTypes(source: string, path: string): string {
+  if (path.endsWith('.json'))
+    return `export default JSON.parse(${JSON.stringify(JSON.stringify(JSON.parse(source)))});`;
+  if (/\.m?js$/.test(path)) return source;
+  if (!/\.m?ts$/.test(path)) throw new Error('only .ts, .js and .json files can be imported');
+  const { code } = transform(source, { transforms: ['typescript'], disableESTransforms: true });
+  // One within a comment or a string is still there.
+  const dropped = [...source.matchAll(namespaceDeclaration)].find(([text]) => !code.includes(text));
+  if (dropped === undefined) return code;
+  const loc = { line: lineAt(source, dropped.index) };
+  throw Object.assign(new Error('namespaces are not supported: use a file of its own, or an object'), { loc });
+}
+
+/** Reads a plug-in and the files that it imports by relative paths. Runs none of its code. */
+export function compile(entry: string, { directory, checksOwners, onReading }: CompileOptions): Program {
+  const files: Record<string, Program['files'][string]> = {};
+  const hash = createHash('sha256');
+  let bytes = 0;
+
+  const fault = (path: string, line: number | undefined, message: string, isPermanent = true): PluginError =>
+    new PluginError({ message, location: relative(directory, path) + (line ? `:${line}` : ''), isPermanent });
+
+  const look = (path: string): Stats | undefined => {
+    let status: Stats | undefined;
+    try {
+      status = statSync(path);
+    } catch (error) {
+      if (!['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    }
+    onReading(path, stampOf(status));
+    return status;
+  };
+
+  const read = (path: string): string => {
+    let content: Buffer;
+    try {
+      if (checksOwners) requireTrustedOwners(path);
+      bytes += statSync(path).size;
+      if (bytes > maxSourceBytes) throw new Error(`a plug-in and its files may have ${maxSourceBytes >> 20} MiB`);
+      content = readFileSync(path);
+    } catch (error) {
+      throw fault(path, undefined, errorMessage(error), false);
+    }
+    try {
+      return decodeText(content, '');
+    } catch (error) {
+      const [, line, message = ''] = /^:(\d+): (.*)/.exec(errorMessage(error)) ?? [];
+      throw fault(path, Number(line), message);
+    }
+  };
+
+  const add = (path: string): void => {
+    if (Object.hasOwn(files, path)) return;
+    const source = read(path);
+    hash.update(source).update('\0');
+    let code: string;
+    try {
+      code = stripTypes(source, path);
+    } catch (error) {
+      const message = errorMessage(error).replace(/ \(\d+:\d+\)$/, '');
+      throw fault(path, (error as { loc?: { line: number } }).loc?.line, message);
+    }
+    const imports: Record<string, string> = {};
+    files[path] = { code, imports };
+    for (const specifier of new vm.SourceTextModule(code, { identifier: path }).dependencySpecifiers) {
+      if (!isRelative(specifier)) continue;
+      // Beside a link first: in a ConfigMap's directory every file is one, and the targets move with each update.
+      const bases = new Set([dirname(path), dirname(realpathSync(path))]);
+      const found = [...bases]
+        .flatMap((base) => candidatesOf(resolve(base, specifier)))
+        .find((each) => look(each)?.isFile());
+      if (found === undefined) throw fault(path, lineOfImport(code, specifier), `cannot find ${specifier}`);
+      imports[specifier] = found;
+      add(found);
+    }
+  };
+
+  if (look(entry)?.isFile() !== true) throw fault(entry, undefined, 'the file is missing', false);
+  add(entry);
+  return { entry, files, digest: hash.digest('hex').slice(0, 12) };
+}

@@ -1,0 +1,158 @@
+// The process in which one plug-in runs. balsad starts it (daemon/plugins/spawn.ts) and calls it over descriptor 3.
+import { Socket } from 'node:net';
+import { relative } from 'node:path';
+import { inspect } from 'node:util';
+import type { AdmissionHookName, AdmissionQuestion } from '../../daemon/apimachinery/plugin-hooks.ts';
+import { Channel } from '../../daemon/plugins/channel.ts';
+import { type Fault, locate, PluginError } from '../../daemon/plugins/fault.ts';
+import {
+  type HostMethods,
+  heartbeatMs,
+  type Manifest,
+  type ProcessMethods,
+  type ProcessSettings,
+  type Program,
+} from '../../daemon/plugins/protocol.ts';
+import { createInformers } from '../client.ts';
+import type { Plugin, PluginContext } from '../plugin.ts';
+import { largestAllocator } from './allocations.ts';
+import { compile, lineAt } from './compile.ts';
+import { startController } from './controller.ts';
+import { evaluate } from './evaluate.ts';
+import { admit, resolveNodes, schedule } from './hooks.ts';
+import { DefinitionError, manifestOf, pluginOf } from './manifest.ts';
+import { RemoteClients } from './remote-client.ts';
+
+const settings: ProcessSettings = JSON.parse(process.argv[2]!);
+const { directory } = settings;
+const clients = new RemoteClients(() => channel, settings.identity);
+const client = clients.client();
+const context: PluginContext = { client, informers: createInformers(client) };
+let files: Program['files'] = {};
+let plugin: Plugin = {};
+let manifest: Manifest | undefined;
+let controller: { readonly term: number; readonly stop: () => void } | undefined;
+let hasEnded = false;
+
+function faultOf(error: unknown, fallback = ''): Fault {
+  if (error instanceof PluginError) return error.fault;
+  if (!(error instanceof Error)) return { message: `threw ${inspect(error)}`, location: fallback };
+  const message = ['Error', 'ApiError'].includes(error.name) ? error.message : `${error.name}: ${error.message}`;
+  return { message, location: locate(String(error.stack), Object.keys(files), directory) || fallback };
+}
+
+/** Returns `file:line` of the first place in the plug-in's files at which `indexIn` finds something. */
+function find(indexIn: (code: string) => number): string {
+  const found = Object.entries(files).find(([, { code }]) => indexIn(code) >= 0);
+  return found === undefined ? '' : `${relative(directory, found[0])}:${lineAt(found[1].code, indexIn(found[1].code))}`;
+}
+
+function reportEnd(fault: Fault): void {
+  if (!hasEnded) channel.notify('fatal', fault);
+  hasEnded = true;
+}
+
+function exitWith(fault: Fault): never {
+  reportEnd(fault);
+  process.exit(1);
+}
+
+/** A process that fails to load ends, and balsad learns the cause with its end. */
+function failLoad(error: unknown): Promise<never> {
+  if (error instanceof DefinitionError) {
+    const field = new RegExp(error.field === '' ? 'export\\s+default' : `\\b${error.field}\\s*[:(,]`);
+    exitWith({ message: error.message, location: find((code) => code.search(field)), isPermanent: true });
+  }
+  const fault = faultOf(error);
+  if (fault.location !== '' || !(error instanceof SyntaxError)) exitWith(fault);
+  // V8's own syntax errors have no stack in the file. Node prints their line only if they are uncaught.
+  reportEnd({ ...fault, isPermanent: true });
+  return new Promise(() => {
+    setImmediate(() => {
+      throw error;
+    });
+  });
+}
+
+const failsIn =
+  (location: string | undefined) =>
+  (error: unknown): never => {
+    throw new PluginError(faultOf(error, location));
+  };
+
+const admissionMethod = (hook: AdmissionHookName) => (question: AdmissionQuestion) => {
+  try {
+    const answer = admit(plugin.admission!, hook, question, context);
+    return answer instanceof Promise ? answer.catch(failsIn(manifest?.hooks[hook])) : answer;
+  } catch (error) {
+    return failsIn(manifest?.hooks[hook])(error);
+  }
+};
+
+const methods: ProcessMethods = {
+  ...clients.handlers,
+  ping: () => undefined,
+  async compile(path) {
+    try {
+      return compile(path, { ...settings, onReading: (path, stamp) => channel.notify('reading', { path, stamp }) });
+    } catch (error) {
+      return failLoad(error);
+    }
+  },
+  async run(program) {
+    files = program.files;
+    try {
+      plugin = pluginOf(await evaluate(program, settings));
+      manifest = manifestOf(plugin, (hook) => find((code) => code.indexOf(String(hook))) || `${settings.name}.ts`);
+      return manifest;
+    } catch (error) {
+      return failLoad(error);
+    }
+  },
+  mutate: admissionMethod('mutate'),
+  validate: admissionMethod('validate'),
+  schedule: ({ pod, nodes }) =>
+    schedule(plugin.scheduler!, pod, resolveNodes(nodes), context).catch(
+      failsIn(manifest?.hooks.filter ?? manifest?.hooks.score),
+    ),
+  lead(term) {
+    if (controller?.term === term) return;
+    controller?.stop();
+    controller = undefined;
+    if (term === null || plugin.controller === undefined) return;
+    const location = manifest?.hooks.reconcile ?? '';
+    const stop = startController(plugin.controller, {
+      name: settings.name,
+      client: clients.client(term),
+      onError(key, error) {
+        const fault = faultOf(error, location);
+        channel.notify('failed', { ...fault, message: `reconcile of ${key}: ${fault.message}` });
+      },
+      onTimeout: (message) => exitWith({ message, location }),
+    });
+    controller = { term, stop };
+  },
+};
+
+const socket = new Socket({ fd: 3 }).on('close', () => process.exit(0));
+const channel: Channel<HostMethods, ProcessMethods> = new Channel(socket, methods, {
+  maxLength: 1 << 28,
+  onError: (error) => exitWith(faultOf(error)),
+});
+
+Error.stackTraceLimit = 50;
+process.title = `balsa-plugin ${settings.name}`;
+process.on('uncaughtExceptionMonitor', (error, origin) => {
+  const { message, location } = faultOf(error);
+  reportEnd({
+    message: `${origin === 'unhandledRejection' ? 'unhandled rejection' : 'uncaught exception'}: ${message}`,
+    location,
+  });
+});
+process.on('exit', (code) => reportEnd(faultOf(new Error(`called process.exit(${code})`))));
+
+setInterval(() => {
+  const isLarge = manifest !== undefined && process.memoryUsage.rss() > (manifest.memoryLimitMiB / 2) * 2 ** 20;
+  const allocator = isLarge ? locate(largestAllocator(Object.keys(files)), Object.keys(files), directory) : '';
+  channel.notify('alive', { allocator });
+}, heartbeatMs);
