@@ -148,7 +148,8 @@ class GarbageCollector {
       return;
     }
     if (node.virtual) {
-      // It exists: the feed of its resource will show it.
+      // It exists: the feed of its resource will show it. That of a new CRD need not wait for the resync.
+      if (!this.#feeds.has(`${node.resource!.group}/${node.resource!.resource}`)) this.#followResources();
       return;
     }
     if (node.deletingDependents) return this.#finishForeground(node);
