@@ -1,13 +1,14 @@
-import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { PluginDirectory, validator } from '../../daemon/plugins/testing/plugin-directory.ts';
-import { configmaps, deployments, leases, nodes, pods } from '../../dist/sdk.js';
+import { configmaps, deployments, leases, nodes, pods, services } from '../../dist/sdk.js';
 import { startCluster } from '../../dist/testing.js';
-import { root } from '../docs/pages.ts';
+import { pages, root } from '../docs/pages.ts';
 import { builtPrograms, kubectls } from './cluster/test-node.ts';
 
 /** The examples, and what plug-ins do to requests, pods and objects, on a test cluster. */
@@ -15,9 +16,14 @@ t.setTimeout(600_000);
 
 const example = (name: string) => [name, readFileSync(join(root, 'examples/plugins', name), 'utf8')];
 const examples = Object.fromEntries(readdirSync(join(root, 'examples/plugins')).map(example));
+const guide = pages
+  .find(({ path }) => path === 'docs/guide/plugins.md')!
+  .blocks.filter(({ language }) => language === 'ts');
+const [policy, battery, controller, permissions, test, program] = guide.map(({ text }) => `${text}\n`) as string[];
 const patient = 'timeoutSeconds: 30,';
 const directory = new PluginDirectory(t, {
   ...examples,
+  'public.ts': permissions!,
   'strict.ts': validator(
     `const { name } = map.metadata; if (name === 'throw') throw new Error('oops'); if (name === 'false') return false;` +
       `if (name === 'read') return (await context.client.get(namespaces, { name: 'default' })).metadata.name + ' ' + context.user.name;` +
@@ -69,6 +75,42 @@ const website = (name: string, spec: object) => ({
   kind: 'Website',
   metadata: { name },
   spec,
+});
+
+await t.test('the guide shows the examples, each under 40 lines', async (t) => {
+  t.equal(guide.length, 6);
+  t.strictSame(examples, { 'pod-policy.ts': policy, 'battery.ts': battery, 'website.ts': controller });
+  for (const text of Object.values<string>(examples)) t.ok(text.split('\n').length < 40);
+});
+
+await t.test("the guide's programs run against the package", async (t) => {
+  const project = new PluginDirectory(t, { 'pod-policy.ts': policy!, 'website.ts': controller! }).root;
+  mkdirSync(join(project, 'node_modules'));
+  symlinkSync(root, join(project, 'node_modules/balsa'));
+  const start = (name: string, source: string) => {
+    writeFileSync(join(project, name), source);
+    const env = { PATH: process.env['PATH'], KUBECONFIG: cluster.kubeconfigPath };
+    const child = spawn(process.execPath, [name], { cwd: project, env, stdio: ['ignore', 'pipe', 'inherit'] });
+    t.teardown(() => void child.kill());
+    return { child, exited: once(child, 'exit') };
+  };
+  t.strictSame(await start('test.mjs', test!).exited, [0, null]);
+  const { child, exited } = start('program.mjs', program!);
+  let output = '';
+  child.stdout.on('data', (text) => (output += text));
+  await cluster.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'early' } });
+  await eventually('the first list', () => output.includes('early Active'));
+  await cluster.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'late', labels: { public: 'true' } } });
+  await eventually('the watch', () => output.includes('late Active'));
+  child.kill('SIGINT');
+  t.strictSame(await exited, [0, null]);
+  const balancer = (namespace: string) =>
+    client.create(services, {
+      metadata: { name: 'lb', namespace },
+      spec: { type: 'LoadBalancer', ports: [{ port: 80 }] },
+    });
+  await t.rejects(balancer('early'), { message: /this namespace is not public/ });
+  await t.resolves(balancer('late'));
 });
 
 await t.test('the admission example mutates, refuses and warns', async (t) => {
@@ -172,9 +214,8 @@ await t.test('the controller example owns its objects and reports their status',
   await merge(deployments, 'd', { metadata: { labels: null } }).catch(() => undefined);
   await client.delete(deployments, metadataOf('d'));
   await cluster.waitFor('website/d', ({ status }) => status?.ready === 1);
-  t.match((await cluster.get('service/d')).metadata.ownerReferences, [
-    { kind: 'Website', name: 'd', controller: true },
-  ]);
+  await client.delete({ group: 'example.com', version: 'v1', resource: 'websites', namespaced: true }, metadataOf('d'));
+  await cluster.waitFor('deployment/d', 'deleted');
 });
 
 await t.test(
@@ -220,5 +261,5 @@ export default { admission: { resources: [leases, nodes], subresources: ['status
 
 await t.test('a test cluster does not start with a plug-in that does not load', async (t) => {
   const broken = new PluginDirectory(t, { 'bad.ts': '\nconst = 1;' });
-  await t.rejects(startCluster({ pluginDir: broken.path }), { message: /plug-in bad: failed: bad.ts:2: / });
+  await t.rejects(startCluster({ nodes: 0, pluginDir: broken.path }), { message: /plug-in bad: failed: bad.ts:2: / });
 });
