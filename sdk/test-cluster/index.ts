@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { type Cluster, connectCluster } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import { launchCluster } from './launch.ts';
 import { type ClusterOptions, checkOptions } from './options.ts';
 
@@ -20,5 +20,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const checked = checkOptions(options);
   const directory = resolve(tmpdir(), `balsa-cluster-${randomBytes(8).toString('hex')}`);
   const running = launchCluster({ ...checked, name: 'balsa-test', directory, isDetached: false }, 'inherit');
-  return connectCluster(running, await running.ready);
+  // The client loads while the cluster starts.
+  const [{ connectCluster }, access] = await Promise.all([import('./cluster.ts'), running.ready]);
+  return connectCluster(running, access);
 }

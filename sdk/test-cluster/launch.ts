@@ -12,15 +12,21 @@ export interface ClusterProcess {
 
 /** Fewer collections during the start, and no compiled function is dropped before the code cache is written. */
 const v8Options = ['--min-semi-space-size=32', '--initial-old-space-size=128', '--no-flush-bytecode'];
-/** The system's CAs, as kube-apiserver trusts them. Node would parse all of its own at the first listener. */
-const caOption = '--use-openssl-ca';
+
+/** OpenSSL looks the system's CAs up when it needs one. Parsing a bundle of them would take a tenth of the start. */
+const lazyCas = {
+  NODE_OPTIONS: '--use-openssl-ca',
+  NODE_EXTRA_CA_CERTS: undefined,
+  SSL_CERT_FILE: '/dev/null',
+  SSL_CERT_DIR: process.env['SSL_CERT_DIR'] ?? '/etc/ssl/certs',
+};
 
 /** The last argument of a cluster's process. It only tells the process from others. */
 export const processArgument = (directory: string): string => `balsa-test-cluster=${directory}`;
 
 function programArguments(): string[] {
   const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
-  if (!import.meta.url.endsWith('.ts')) return [...v8Options, caOption, path('./test-cluster.js')];
+  if (!import.meta.url.endsWith('.ts')) return [...v8Options, path('./test-cluster.js')];
   return [`--import=${import.meta.resolve('tsx')}`, path('./process/main.ts')];
 }
 
@@ -28,9 +34,9 @@ function programArguments(): string[] {
  * Starts a cluster in a process of its own. There it shares no metrics, timers or error handlers with a test or another cluster,
  * answers while the test blocks, and can clean up after a test that was killed.
  */
-export function launchCluster(request: StartRequest, stderr: 'inherit' | 'ignore' | number): ClusterProcess {
-  // The loaders, debuggers and coverage of a test runner are not meant for the cluster, and extra CAs slow its start.
-  const env = { ...process.env, NODE_OPTIONS: '', NODE_V8_COVERAGE: '', NODE_EXTRA_CA_CERTS: undefined };
+export function launchCluster(request: StartRequest, stderr: 'inherit' | number): ClusterProcess {
+  // The loaders, debuggers and coverage of a test runner are not meant for the cluster.
+  const env = { ...process.env, ...lazyCas, NODE_V8_COVERAGE: '' };
   // In a process group of its own, so that it survives a kill of the test's group.
   const child = spawn(process.execPath, [...programArguments(), processArgument(request.directory)], {
     env,

@@ -10,7 +10,7 @@ import { apiUrl, ControlPlane, kubernetesVersions, nodeAddress, prepareApiserver
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
 import { sized } from './common/size.ts';
 
-const rounds = sized(7, 1);
+const rounds = sized(5, 1);
 // Downloads come first: the private network has no way out.
 const peer = kubernetesVersions();
 enterPrivateNetwork(import.meta.url);

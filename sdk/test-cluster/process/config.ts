@@ -15,7 +15,7 @@ const supported: ReadonlySet<string> = new Set([
 ]);
 
 /** The configuration of a server that runs no pods itself. The environment has no say in it. */
-export function clusterConfig({ config, directory }: StartRequest): Config {
+export function clusterConfig({ config, directory, nodes }: StartRequest): Config {
   for (const name of Object.keys(config)) {
     if (supported.has(name)) continue;
     const exists = optionRows.some((row) => row.name === name);
@@ -32,7 +32,7 @@ export function clusterConfig({ config, directory }: StartRequest): Config {
       controlPort: 0,
       nodeMonitorPeriod: '1s',
       loadBalancerPool,
-      ...config,
+      ...Object.fromEntries(Object.entries(config).filter(([, value]) => value !== undefined)),
       dataDir: directory,
       runDir: directory,
       podLogsDir: join(directory, 'logs'),
@@ -44,5 +44,7 @@ export function clusterConfig({ config, directory }: StartRequest): Config {
     {},
   );
   if (loaded.podCidr.includes(',')) throw new ConfigError('config: simulated pods have IPv4 addresses only');
+  if (2 ** (loaded.nodeCidrMaskSize - Number(loaded.podCidr.split('/')[1])) < nodes.length)
+    throw new ConfigError(`config: podCidr ${loaded.podCidr} has no /24 for each of ${nodes.length} nodes`);
   return loaded;
 }

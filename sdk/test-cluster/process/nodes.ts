@@ -17,7 +17,7 @@ const readyTimeoutMs = 120_000;
 const takesPods = ({ spec, status }: Node): boolean =>
   findCondition(status?.conditions, 'Ready')?.status === 'True' &&
   spec?.podCIDR !== undefined &&
-  (spec.taints ?? []).length === 0;
+  !spec.taints?.some(({ key }) => key.startsWith('node.kubernetes.io/'));
 
 /** Says what a first pod would have to wait for. */
 async function missing(client: ApiClient, names: readonly string[]): Promise<string | undefined> {
