@@ -30,10 +30,19 @@ function emit(directory) {
     rootDir: root,
     outDir: directory,
   };
-  const files = entryPoints.map((file) => join(root, file));
-  writeFileSync(project, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, include: [], files }));
   const compiler = join(dirname(createRequire(import.meta.url).resolve('typescript/package.json')), 'bin/tsc');
-  execFileSync(process.execPath, [compiler, '--project', project], { stdio: ['ignore', 2, 2] });
+  /** @type {(files: string[], ...flags: string[]) => string} */
+  const compile = (files, ...flags) => {
+    const config = { extends: join(root, 'tsconfig.json'), compilerOptions, include: [], files };
+    writeFileSync(project, JSON.stringify(config));
+    return execFileSync(process.execPath, [compiler, '--project', project, ...flags], { encoding: 'utf8' });
+  };
+  // Below node_modules, where the package is installed, only the files that the project names are emitted.
+  const imported = compile(
+    entryPoints.map((file) => join(root, file)),
+    '--listFilesOnly',
+  ).split('\n');
+  compile(imported.filter((file) => file.startsWith(root) && /(?<!\.d)\.ts$/.test(file)));
 }
 
 /**
