@@ -65,12 +65,13 @@ const hostState = `ip -br address; ip route; iptables-save | grep ^-A || :; grep
 /** Runs the guide's script for `--real`, and more before its last line, on a host network of its own. */
 export async function checkRealCluster(t: Test, project: string, bin: string, demoArchive: string): Promise<void> {
   const lines = examples('sh')[1]!.trim().split('\n');
-  execFileSync('cp', [demoArchive, join(project, 'app.tar')]);
+  const rename = `mkdir app; tar -xf "$0" -C app; sed -i s,balsa.local/demo,example.com/app,g app/index.json; tar -cf app.tar -C app oci-layout index.json blobs`;
+  execFileSync('sh', ['-ec', rename, demoArchive], { cwd: project });
   const script = `ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward; id=none
     state() { ${hostState}; }
     state > before
     trap 'balsactl dev down' EXIT
-    ${lines.slice(0, -1).join('\n').replace('example.com/app:v1', 'balsa.local/demo:v1')}
+    ${lines.slice(0, -1).join('\n')}
     id=$(ip -br link | grep -o '^balsadev[0-9a-f]*')
     other=$(kubectl get nodes -o name | cut -d/ -f2 | grep -v "$(kubectl get pod app -o jsonpath='{.spec.nodeName}')")
     kubectl run client --image balsa.local/demo:v1 --overrides '{"apiVersion": "v1", "spec": {"nodeName": "'$other'"}}'
