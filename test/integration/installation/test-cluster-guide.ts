@@ -58,9 +58,9 @@ export async function checkSimulatedClusters(t: Test, project: string, bin: stri
   t.same(readdirSync(join(project, 'tmp')), []);
 }
 
-/** What of this host a cluster with real nodes must leave as it was. */
+/** What of this host a cluster with real nodes must leave as it was. A zombie, which has no command line, is init's to reap. */
 const hostState = `ip -br address; ip route; iptables-save | grep ^-A || :; grep "$TMPDIR" /proc/self/mountinfo || :; ls -A "$TMPDIR"
-  find /sys/fs/cgroup -maxdepth 2 -name "$id"; grep -ls "$id" /proc/[0-9]*/cgroup || :`;
+  find /sys/fs/cgroup -maxdepth 2 -name "$id"; grep -ls "$id" /proc/[0-9]*/cgroup | sed s/cgroup/cmdline/ | xargs -r grep -ls . || :`;
 
 /** Runs the guide's script for `--real`, and more before its last line, on a host network of its own. */
 export async function checkRealCluster(t: Test, project: string, bin: string, demoArchive: string): Promise<void> {
@@ -93,6 +93,6 @@ export async function checkRealCluster(t: Test, project: string, bin: string, de
   const [before, during, after] = ['before', 'during', 'after'].map((name) =>
     readFileSync(join(project, name), 'utf8'),
   );
-  t.match(during, /MASQUERADE.*\/sys\/fs\/cgroup\S*\/balsadev.*\/proc\/\d+\/cgroup/s);
+  t.match(during, /MASQUERADE.*\/sys\/fs\/cgroup\S*\/balsadev.*\/proc\/\d+\/cmdline/s);
   t.equal(after, before);
 }
