@@ -40,8 +40,8 @@ function merged(causes: readonly Cause[]): Cause[] {
 /** Turns what a walk has found into the answer. `incomplete`: objects that could hold a fault were not readable. */
 export function conclude(found: Omit<Explanation, 'verdict'>, incomplete: boolean): Explanation {
   const has = (wanted: Severity): boolean => found.causes.some(({ severity }) => severity === wanted);
-  const otherwise: Verdict = incomplete ? 'unknown' : 'healthy';
-  const verdict = has('fault') ? 'broken' : has('waiting') ? 'progressing' : otherwise;
+  const otherwise: Verdict = has('waiting') ? 'progressing' : 'healthy';
+  const verdict = has('fault') ? 'broken' : incomplete ? 'unknown' : otherwise;
   // Beside a fault, what waits is most often waiting for it.
   const shown = found.causes.filter(({ severity }) => verdict !== 'broken' || severity !== 'waiting');
   return {

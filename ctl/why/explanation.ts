@@ -6,7 +6,16 @@ export const causeIds = [
   ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate', 'ImagePull', 'RunAsNonRoot'],
   ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
   ...['Unschedulable', 'SchedulingGates', 'NoScheduler', 'Starting'],
-  ...['Quota', 'LimitRange', 'PodSecurity', 'AdmissionDenied', 'WebhookDown', 'MissingServiceAccount', 'CreateFailed'],
+  ...[
+    'Quota',
+    'LimitRange',
+    'PodSecurity',
+    'AdmissionDenied',
+    'WebhookDown',
+    'PluginFailed',
+    'MissingServiceAccount',
+    'CreateFailed',
+  ],
   ...['RolloutPaused', 'RolloutStuck', 'RollingOut', 'ScaledToZero', 'NoEligibleNode', 'JobFailed', 'Suspended'],
   ...['SelectorMatchesNothing', 'TargetPort', 'NoEndpoints', 'LoadBalancerPending', 'NetworkPolicy'],
   ...['MissingService', 'MissingServicePort', 'TLSSecret', 'IngressClass', 'RouteRejected', 'MissingGateway'],
@@ -48,7 +57,7 @@ export interface Cause extends Finding {
   readonly path: readonly ObjectName[];
 }
 
-/** `unknown`: no cause was found, but objects that could hold one were not readable. */
+/** `unknown`: no fault was found, but objects that could hold one were not readable. */
 export type Verdict = 'healthy' | 'progressing' | 'broken' | 'unknown';
 
 export interface NotChecked {

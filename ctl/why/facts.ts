@@ -6,6 +6,8 @@ import type { NotChecked } from './explanation.ts';
 export interface ReadOptions {
   /** It only improves a hint: a failure is not reported. */
   readonly quiet?: boolean;
+  /** It can only lead to a note: a failure is reported, but the object may still be called healthy. */
+  readonly optional?: boolean;
 }
 
 export interface Selection extends ReadOptions {

@@ -26,7 +26,6 @@ interface Question<T> extends ReadOptions {
   readonly key: string;
   /** For the list of what was not checked. */
   readonly what: string;
-  readonly essential: boolean;
   read(): Promise<T>;
 }
 
@@ -89,7 +88,7 @@ export class LiveFacts implements Facts {
     else if (!question.quiet) {
       const forbidden = codeOf(answer.error) === status.PERMISSION_DENIED;
       const details = (answer.error as { details?: string }).details ?? errorMessage(answer.error);
-      this.skip({ what: question.what, reason: forbidden ? 'forbidden' : details, forbidden }, question.essential);
+      this.skip({ what: question.what, reason: forbidden ? 'forbidden' : details, forbidden }, !question.optional);
     }
     return undefined;
   }
@@ -122,13 +121,12 @@ export class LiveFacts implements Facts {
       ...options,
       key,
       what: `${resource.kind.toLowerCase()}/${name}${inNamespace(namespace)}`,
-      essential: true,
       read: () => this.#text(key).then((text) => JSON.parse(text) as T, ifNotFound(null)),
     });
   }
 
   list<T extends KubernetesObject>(resource: Resource<T>, selection: Selection = {}): readonly T[] | undefined {
-    const { namespace, labels, nodeName, quiet } = selection;
+    const { namespace, labels, nodeName, ...options } = selection;
     if (labels?.isNothing) return [];
     const collection = resourcePath(resource, { namespace });
     const whole = this.#answers.get(collection);
@@ -140,8 +138,7 @@ export class LiveFacts implements Facts {
     return this.#ask({
       key,
       what: `${resource.resource}${everywhere ? ' in all namespaces' : inNamespace(namespace)}`,
-      essential: true,
-      quiet,
+      ...options,
       // A resource that is not served has no objects.
       read: () => this.#items<T>(key).catch(ifNotFound([])),
     });
@@ -149,7 +146,7 @@ export class LiveFacts implements Facts {
 
   listByName(resource: string, namespace: string): readonly KubernetesObject[] | undefined {
     const what = `${resource}${inNamespace(namespace)}`;
-    return this.#ask({ key: what, what, essential: true, read: () => list(this.#client, { resource, namespace }) });
+    return this.#ask({ key: what, what, read: () => list(this.#client, { resource, namespace }) });
   }
 
   events({ metadata }: KubernetesObject): readonly Event[] {
@@ -157,7 +154,7 @@ export class LiveFacts implements Facts {
     const fieldSelector = `involvedObject.uid=${metadata?.uid}`;
     const key = resourcePath(events, { namespace }) + queryString({ fieldSelector });
     const read = async (): Promise<readonly Event[]> => inOrder(await this.#items<Event>(key)).toReversed();
-    return this.#ask({ key, what: `events${inNamespace(namespace)}`, essential: true, read }) ?? [];
+    return this.#ask({ key, what: `events${inNamespace(namespace)}`, read }) ?? [];
   }
 
   logTail({ metadata: { namespace, name } }: Pod, container: string, previous: boolean): readonly string[] | undefined {
@@ -165,7 +162,7 @@ export class LiveFacts implements Facts {
     const key = resourcePath(pods, { namespace, name, subresource: 'log' }) + query;
     const read = async (): Promise<string[]> =>
       (await this.#text(key, logTimeoutMs)).split(/\r?\n/).filter((line) => line.trim() !== '');
-    return this.#ask({ key, what: `the log of pod/${name}`, essential: false, read });
+    return this.#ask({ key, what: `the log of pod/${name}`, optional: true, read });
   }
 
   listeningPorts(pod: Pod): readonly ListeningPort[] | undefined {
@@ -173,7 +170,7 @@ export class LiveFacts implements Facts {
     const key = `sockets ${pod.metadata.uid}`;
     const read = (): Promise<ListeningPort[]> => listeningPorts(this.#client, pod);
     // The check falls back to a connection, whose failure is reported.
-    return this.#ask({ key, what: key, essential: false, quiet: true, read });
+    return this.#ask({ key, what: key, optional: true, quiet: true, read });
   }
 
   acceptsConnection(pod: Pod, port: number): boolean | undefined {
@@ -181,7 +178,7 @@ export class LiveFacts implements Facts {
     return this.#ask({
       key: `connect ${pod.metadata.uid} ${port}`,
       what: `whether pod/${pod.metadata.name} listens on port ${port}`,
-      essential: false,
+      optional: true,
       read: () => acceptsConnection(this.#client, pod, port),
     });
   }

@@ -23,9 +23,12 @@ export const since = (time: string | null | undefined, { now }: Facts): number =
 
 export const age = (time: string | null | undefined, facts: Facts): string => humanDuration(since(time, facts));
 
+const usualGroups =
+  /(?<=^\w+)\.(apps|batch|policy|autoscaling|networking\.k8s\.io)\/|(?<=route)\.gateway\.networking\.k8s\.io\//;
+
 /** `deployment/web`, with the API group unless it is one that everybody leaves out. */
 export function shortName(object: KubernetesObject): string {
-  return typedName(object).replace(/^([^./]*)\.(apps|batch|policy|autoscaling|(networking|storage)\.k8s\.io)\//, '$1/');
+  return typedName(object).replace(usualGroups, '/');
 }
 
 const shellWord = (word: string): string =>

@@ -1,12 +1,20 @@
+import { milliOf } from '../../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { ResourceQuota } from '../../../daemon/apimachinery/types/core-v1.ts';
 import {
   limitranges,
   mutatingwebhookconfigurations,
+  namespaces,
+  resourcequotas,
   serviceaccounts,
   services,
+  validatingadmissionpolicies,
+  validatingadmissionpolicybindings,
   validatingwebhookconfigurations,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Finding, isFault } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { type Found, findingsOf, type Walk } from '../walk.ts';
 import { commandFor, shortName, some } from '../words.ts';
@@ -21,11 +29,18 @@ interface Refused {
 
 const fault = (finding: Omit<Finding, 'severity'>): Finding => ({ ...finding, severity: 'fault' });
 
+const quiet = { quiet: true };
+
+/** Null if no configuration has a webhook of this name. */
+function configurationOf(name: string | undefined, facts: Facts) {
+  const validating = facts.list(validatingwebhookconfigurations, quiet);
+  const mutating = facts.list(mutatingwebhookconfigurations, quiet);
+  if (validating === undefined || mutating === undefined) return undefined;
+  return [...validating, ...mutating].find(({ webhooks }) => webhooks?.some((one) => one.name === name)) ?? null;
+}
+
 function webhookDown({ parts: [name = '', error = ''], walk: { facts, follow } }: Refused): Found {
-  const configuration = [
-    ...(facts.list(validatingwebhookconfigurations, { quiet: true }) ?? []),
-    ...(facts.list(mutatingwebhookconfigurations, { quiet: true }) ?? []),
-  ].find(({ webhooks }) => webhooks?.some((webhook) => webhook.name === name));
+  const configuration = configurationOf(name, facts) ?? undefined;
   const target = configuration?.webhooks?.find((webhook) => webhook.name === name)?.clientConfig.service;
   const service = target && facts.get(services, target.namespace, target.name);
   const gone = service === null ? [`its Service ${target?.namespace}/${target?.name} does not exist`] : [];
@@ -95,7 +110,18 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
   ],
   [/failed calling webhook "([^"]+)": (.*)/s, webhookDown],
   [
-    /(admission (?:webhook|plug-?in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
+    /plug-in "([^"]+)" failed: (.*)/s,
+    ({ parts: [name, error = ''] }) =>
+      fault({
+        id: 'PluginFailed',
+        summary: `the admission plug-in ${name} fails, which blocks new pods`,
+        evidence: [error],
+        next: 'see where it fails',
+        command: 'balsactl plugin list',
+      }),
+  ],
+  [
+    /((?:admission webhook|plug-in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
     ({ owner, parts: [who = '', message = ''], walk }) =>
       fault({
         id: 'AdmissionDenied',
@@ -109,8 +135,6 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
     /serviceaccount "([^"]+)" not found/,
     ({ owner, parts: [name = ''], walk: { facts } }) => {
       const namespace = owner.metadata?.namespace;
-      if (name === 'default' || facts.get(serviceaccounts, namespace, name, { quiet: true }))
-        return { id: 'RollingOut', severity: 'waiting', summary: `it will try again with ServiceAccount ${name}` };
       return fault({
         id: 'MissingServiceAccount',
         summary: `ServiceAccount ${name} does not exist${didYouMean(name, namesOf(facts, serviceaccounts, namespace))}`,
@@ -132,8 +156,52 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
   ],
 ];
 
+function hasRoom({ status }: ResourceQuota, requested: string): boolean {
+  return requested.split(',').every((entry) => {
+    const [name = '', amount = ''] = entry.split('=');
+    const hard = own(status?.hard, name);
+    return hard === undefined || milliOf(own(status?.used, name)) + milliOf(amount) <= milliOf(hard);
+  });
+}
+
+/** A controller backs off for minutes, so its last error can outlive the obstacle. Each row tells whether that is gone. */
+const lifted: readonly (readonly [RegExp, (parts: readonly string[], namespace: string, facts: Facts) => unknown])[] = [
+  [
+    /(?:exceeded|failed) quota: ([^,:]+)(?:, requested: (\S+),)?/,
+    ([name = '', requested], namespace, facts) => {
+      const quota = facts.get(resourcequotas, namespace, name, quiet);
+      return quota === null || (quota && requested && hasRoom(quota, requested));
+    },
+  ],
+  [/ (?:usage|ratio) per /, (_, namespace, facts) => facts.list(limitranges, { namespace, ...quiet })?.length === 0],
+  [
+    /violates PodSecurity "(\w+)/,
+    ([level], namespace, facts) => {
+      const labels = facts.get(namespaces, undefined, namespace, quiet)?.metadata.labels;
+      return (labels?.['pod-security.kubernetes.io/enforce'] ?? level) !== level;
+    },
+  ],
+  [/webhook "([^"]+)"/, ([name], _, facts) => configurationOf(name, facts) === null],
+  [
+    /ValidatingAdmissionPolicy '([^']+)' with binding '([^']+)'/,
+    ([policy = '', binding = ''], _, facts) =>
+      facts.get(validatingadmissionpolicies, undefined, policy, quiet) === null ||
+      facts.get(validatingadmissionpolicybindings, undefined, binding, quiet) === null,
+  ],
+  [
+    /serviceaccount "([^"]+)" not found/,
+    // A new namespace gets its default ServiceAccount in a moment.
+    ([name = ''], namespace, facts) => name === 'default' || facts.get(serviceaccounts, namespace, name, quiet),
+  ],
+];
+
 /** Explains the message with which the API refused a controller. */
 export function explainRefusal(owner: KubernetesObject, message: string, walk: Walk): readonly Finding[] {
+  const [obstacle, isGone] = lifted.find(([row]) => row.test(message)) ?? [];
+  if (isGone?.(obstacle!.exec(message)!.slice(1), owner.metadata?.namespace ?? '', walk.facts)) {
+    const summary = 'what refused its pods is gone, and its controller will try again';
+    return [{ id: 'CreateFailed', severity: 'waiting', summary, evidence: [`the last attempt: ${message}`] }];
+  }
   const [pattern, explain] = refusals.find(([row]) => row.test(message))!;
   return findingsOf(explain({ owner, parts: pattern.exec(message)!.slice(1), walk }));
 }

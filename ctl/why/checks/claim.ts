@@ -47,8 +47,7 @@ const missingClass: Check<Claim> = ({ spec: { storageClassName: name, volumeName
     severity: 'fault',
     summary: `StorageClass ${name} does not exist${didYouMean(name, classes)}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
-    next: "create that class, or create the claim again with another: a claim's class cannot be changed",
-    command: 'balsactl get storageclasses',
+    next: "create that class, or create the claim again with another; a claim's class cannot be changed",
   };
 };
 
@@ -93,7 +92,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
       severity: waited < bindingMs ? 'waiting' : 'fault',
       summary: `no PersistentVolume matches it, and ${storageClass ? `StorageClass ${storageClassName} provisions none` : 'it has no StorageClass'}`,
       evidence: [`it wants ${resources?.requests?.['storage']}, ${accessModes.join(' and ')}`],
-      next: 'create such a volume, or create the claim again with a class that provisions',
+      next: 'create such a volume, or create the claim again with a class that provisions; see what there is',
       command: 'balsactl get persistentvolumes,storageclasses',
     };
   return {
@@ -118,7 +117,8 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
   const { namespace } = pod.metadata;
   return podInfoOf(pod).claims.flatMap((name): readonly Finding[] => {
     const claim = facts.get(persistentvolumeclaims, namespace, name);
-    if (claim !== null) return claim ? follow(claim).filter(({ id }) => id !== 'WaitForFirstConsumer') : [];
+    if (claim !== null)
+      return claim ? follow(claim).filter(({ id, path }) => id !== 'WaitForFirstConsumer' && path.length === 1) : [];
     // That of an ephemeral volume is made after the pod.
     if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) return [];
     return [
@@ -126,7 +126,7 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
         id: 'MissingClaim',
         severity: 'fault',
         summary: `PersistentVolumeClaim ${name} does not exist${didYouMean(name, namesOf(facts, persistentvolumeclaims, namespace))}`,
-        next: 'correct claimName, or create the claim',
+        next: 'create the claim, or set claimName to one of those that exist',
         command: commandFor(pod, 'balsactl get pvc'),
       },
     ];

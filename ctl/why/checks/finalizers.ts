@@ -16,7 +16,9 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
   'kubernetes.io/pvc-protection': (claim, { facts }) => {
     const users = facts
       .list(pods, { namespace: claim.metadata?.namespace })
-      ?.filter((pod) => !isPodTerminal(pod) && podInfoOf(pod).claims.includes(claim.metadata?.name ?? ''));
+      ?.filter(
+        (pod) => pod.spec.nodeName && !isPodTerminal(pod) && podInfoOf(pod).claims.includes(claim.metadata?.name ?? ''),
+      );
     const leaving = users?.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
     const names = users?.length ? some(users.map(shortName)) : 'a pod';
     return {

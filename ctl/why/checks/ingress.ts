@@ -6,7 +6,7 @@ import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../event-rows.ts';
 import type { Finding } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
-import { allOf, type Check, type Walk } from '../walk.ts';
+import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
 import { commandFor, editCommand, patchCommand, some } from '../words.ts';
 import { checkBackend } from './service.ts';
 
@@ -104,7 +104,18 @@ const rejected: Check<Ingress> = (ingress, walk) => {
     }));
 };
 
-export const checkIngress = allOf(withoutClass, rejected, certificates, backends);
+/** Some controllers serve without publishing an address. */
+const withoutAddress: Check<Ingress> = (ingress) =>
+  addressesOf(ingress).length === 0
+    ? {
+        id: 'IngressClass',
+        severity: 'note',
+        summary: `the controller of class ${classNameOf(ingress)} has published no address for it`,
+        next: 'if it does not answer, check that this controller runs',
+      }
+    : undefined;
+
+export const checkIngress = firstOf(allOf(withoutClass, rejected, certificates, backends), withoutAddress);
 
 export const ingressState = (ingress: Ingress): string =>
   addressesOf(ingress).length > 0 ? `served at ${some(addressesOf(ingress))}` : 'no address';

@@ -156,8 +156,9 @@ function blocksEverybody(service: Service, to: Destination, facts: Facts): Findi
   const everyPod = facts.list(resources.pods, { quiet: true });
   const resolved = everyPod && isolationOf(to.pod, 'ingress', everyPod, facts);
   const isUnmatched = resolved?.rules.every((rule) => !allowsPort(rule, to) || rule.peers?.ips.length === 0);
-  // The client may be a Job that does not run now.
-  return isUnmatched ? [finding('note', alone, `admits no pod that exists now${portText(to)}`)] : limited;
+  if (!isUnmatched) return limited;
+  const next = 'correct its selectors, unless its clients only run at times';
+  return [{ ...finding('fault', alone, `opens port ${to.port} only to pods that do not exist`), next }];
 }
 
 /** Egress rules of the Service's own namespace, where most of its clients are. */
@@ -198,13 +199,10 @@ export function checkServicePolicies(service: Service, pods: readonly Pod[], { f
 export const checkPodPolicies: Check<Pod> = (pod, { facts, client }) => {
   if (!facts.thorough || !addressOf(pod)) return undefined;
   if (client !== undefined) return blocksClient(client, { pod }, facts);
+  if (!facts.list(resources.networkpolicies, { namespace: pod.metadata.namespace, optional: true })) return undefined;
   return (['ingress', 'egress'] as const).flatMap((direction) => {
     const isolation = isolationOf(pod, direction, [], facts);
     if (isolation === undefined || isolation.rules.some(({ peers, ports }) => !peers && !ports)) return [];
-    return finding(
-      'note',
-      isolation,
-      `${isolation.rules.length === 0 ? 'blocks all' : 'limits'} its ${direction}`.replace('all its', 'all of its'),
-    );
+    return finding('note', isolation, `${isolation.rules.length === 0 ? 'blocks all of' : 'limits'} its ${direction}`);
   });
 };

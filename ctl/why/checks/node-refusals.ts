@@ -86,7 +86,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
         .filter((taint) => untoleratedTaint([taint], pod.pod.spec.tolerations, repellingEffects))
         .filter(({ key }) => key !== 'node.kubernetes.io/unschedulable' || !node.isUnschedulable)
         .map(({ key, value, effect }) => ({
-          text: `the pod does not tolerate the taint ${key}${value ? `=${value}` : ''}:${effect}`,
+          text: `untolerated taint ${key}${value ? `=${value}` : ''}:${effect}`,
           ...(stateTaint.test(key)
             ? { next: 'repair the node', command: `balsactl why node/${node.name}` }
             : { next: 'add a toleration to the pod, or remove the taint' }),
@@ -103,7 +103,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
           next: "correct the pod's node affinity, or label a node",
         };
       return lacking.map(([key, value]) => ({
-        text: `the nodeSelector wants ${key}=${value}, and the node has ${node.label(key) === undefined ? 'no such label' : `${key}=${node.label(key)}`}`,
+        text: `lacks the nodeSelector's label ${key}=${value}${node.label(key) === undefined ? '' : ` (it has ${node.label(key)})`}`,
         next: "correct the pod's nodeSelector, or label a node",
       }));
     },
@@ -122,7 +122,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
         }),
   ],
   [/^Insufficient /, (cycle, node, reason) => shortage(reason.replace('Insufficient ', ''), cycle, node)],
-  [/^Too many pods/, (_, node) => ({ text: `full, with ${node.allowedPods} pods`, next: 'add a node' })],
+  [/^Too many pods/, (_, node) => ({ text: `at its limit of ${node.allowedPods} pods`, next: 'add a node' })],
   [
     /PersistentVolume's node affinity|volume zone/,
     ({ pod, listers }) => {
@@ -155,7 +155,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
       const skews = hard.map(({ maxSkew, topologyKey }) => `maxSkew ${maxSkew} over ${topologyKey}`);
       return {
         text: missing
-          ? `the node lacks the label ${missing.topologyKey} of a topology spread constraint`
+          ? `lacks the label ${missing.topologyKey} of a topology spread constraint`
           : `the pod would break its topology spread (${skews.join(', ')})`,
         next: 'add or label nodes, or set whenUnsatisfiable: ScheduleAnyway',
       };

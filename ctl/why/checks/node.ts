@@ -19,10 +19,9 @@ const notReady: Check<Node> = ({ status }, { facts }) => {
     severity: 'fault',
     summary: isSilent ? 'the node has stopped reporting' : 'the node reports that it is not ready',
     evidence: ready ? [`for ${age(ready.lastTransitionTime, facts)}: ${ready.message ?? ready.reason}`] : [],
-    next: `${isSilent ? 'check that the machine is up, runs balsad and reaches a server. ' : ''}On that node, run`.replace(
-      /^On/,
-      'on',
-    ),
+    next: isSilent
+      ? 'check that the machine is up, runs balsad and reaches a server; on that node, run'
+      : 'on that node, run',
     command: 'balsactl doctor',
   };
 };
@@ -44,7 +43,7 @@ const pressures: Readonly<Record<string, { summary: string; next: string; comman
   },
   NetworkUnavailable: {
     summary: "the node's pod network is not set up (NetworkUnavailable)",
-    next: 'check the CNI plug-in. On that node, run',
+    next: 'check the CNI plug-in; on that node, run',
     command: 'balsactl doctor',
   },
 };
@@ -105,7 +104,7 @@ const blockedDrain: Check<Node> = (node, walk) => {
 export const checkNode = allOf(firstOf(notReady, underPressure), blockedDrain, cordoned);
 
 export const nodeState = ({ status }: Node): string =>
-  isConditionTrue(status?.conditions, 'Ready') ? 'ready' : 'not ready';
+  isConditionTrue(status?.conditions, 'Ready') ? 'Ready' : 'NotReady';
 
 export const checkBudget: Check<PodDisruptionBudget> = (budget, walk) => {
   if (!isExhausted(budget)) return undefined;

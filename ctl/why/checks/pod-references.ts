@@ -5,6 +5,7 @@ import type { Finding } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, editCommand, some } from '../words.ts';
+import { editTemplate } from './pod-owner.ts';
 
 const kinds = {
   ConfigMap: { resource: configmaps, id: 'MissingConfigMap', create: 'kubectl create configmap' },
@@ -49,7 +50,8 @@ function* neededBy(pod: Pod): Generator<Reference> {
 }
 
 /** ConfigMaps, Secrets and keys that a pod needs and that do not exist. */
-export function checkReferences(pod: Pod, { facts }: Walk): Finding[] {
+export function checkReferences(pod: Pod, walk: Walk): Finding[] {
+  const { facts } = walk;
   const { namespace } = pod.metadata;
   return [...neededBy(pod)].flatMap(([kind, source, user]): Finding | Finding[] => {
     if (!source?.name || source.optional) return [];
@@ -67,8 +69,8 @@ export function checkReferences(pod: Pod, { facts }: Walk): Finding[] {
         severity: 'fault',
         summary: `${kind} ${source.name} does not exist${hint}`,
         evidence: [`${user} needs it`],
-        next: 'correct the name, or create it with your values',
-        command: commandFor(pod, create, source.name, ...literals),
+        next: hint ? 'correct the name' : 'create it with your values',
+        command: hint ? editTemplate(pod, walk) : commandFor(pod, create, source.name, ...literals),
       };
     }
     const present = Object.keys({ ...object.data, ...object.binaryData });

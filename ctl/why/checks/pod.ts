@@ -6,8 +6,9 @@ import { own } from '../../../daemon/lib/own-keys.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../event-rows.ts';
 import { type Cause, type CauseId, nameOf } from '../explanation.ts';
-import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
-import { age, commandFor, eventsCommand, shortName, since } from '../words.ts';
+import type { Facts } from '../facts.ts';
+import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
+import { age, commandFor, eventsCommand, since } from '../words.ts';
 import { checkPodClaims } from './claim.ts';
 import { checkContainers } from './container.ts';
 import { checkFinalizers } from './finalizers.ts';
@@ -94,11 +95,11 @@ const setUpFailures: Readonly<Record<string, readonly [CauseId, string]>> = {
   FailedPrepareDynamicResources: ['SandboxFailed', 'its devices cannot be prepared'],
 };
 
+const isBeingSetUp = (pod: Pod): boolean =>
+  statusesOf(pod).every(({ state }) => /^(ContainerCreating|PodInitializing)$/.test(state?.waiting?.reason ?? ''));
+
 const setUpFailed: Check<Pod> = (pod, walk) => {
-  const isBeingSetUp = statusesOf(pod).every(({ state }) =>
-    /^(ContainerCreating|PodInitializing)$/.test(state?.waiting?.reason ?? ''),
-  );
-  if (!isBeingSetUp || isConditionTrue(pod.status?.conditions, 'PodReadyToStartContainers')) return undefined;
+  if (!isBeingSetUp(pod) || isConditionTrue(pod.status?.conditions, 'PodReadyToStartContainers')) return undefined;
   // A later step, such as a pull, shows that the failure is over.
   const event = walk.facts.events(pod).find(({ reason = '' }) => own(setUpFailures, reason) || /^Pull/.test(reason));
   const [id, summary] = own(setUpFailures, event?.reason ?? '') ?? [];
@@ -152,14 +153,12 @@ const starting: Check<Pod> = (pod, { facts }) => {
   };
 };
 
-const checkLivePod = firstOf<Pod>(
-  nodeDown,
-  allOf(checkReferences, checkPodClaims),
-  checkScheduling,
-  setUpFailed,
-  allOf(checkContainers, readinessGates),
-  starting,
-);
+const running: Check<Pod> = (pod, walk) => {
+  const found = findingsOf(allOf(checkContainers, readinessGates)(pod, walk));
+  return found.some(({ severity }) => severity !== 'note') ? found : [...found, ...findingsOf(starting(pod, walk))];
+};
+
+const checkLivePod = firstOf(nodeDown, allOf(checkReferences, checkPodClaims), checkScheduling, setUpFailed, running);
 
 export const checkPod: Check<Pod> = (pod, walk) => {
   const phase = pod.status?.phase;
@@ -178,24 +177,38 @@ export function podState(pod: Pod): string {
 }
 
 /** Equal for pods of one controller that are in the same state, and so have the same causes. */
-function likenessOf(pod: Pod): string {
+function likenessOf(pod: Pod, isNodeUp: (pod: Pod) => boolean, facts: Facts): string {
   const { metadata, spec, status } = pod;
   const containers = statusesOf(pod).map(({ ready, state, lastState }) => {
     const run = state?.terminated ?? lastState?.terminated;
-    return `${ready} ${state?.running !== undefined} ${state?.waiting?.reason} ${run?.reason} ${run?.exitCode}`;
+    const uptime = run && state?.running && Math.floor(Math.log10(since(state.running.startedAt, facts)));
+    return `${ready} ${state?.running !== undefined} ${state?.waiting?.reason} ${run?.reason} ${run?.exitCode} ${uptime}`;
   });
-  const owner = [controllerOf(pod)?.uid ?? shortName(pod), metadata.labels?.['controller-revision-hash']];
-  const place = isPodReady(pod) && !metadata.deletionTimestamp ? [] : [spec.nodeName, ...podInfoOf(pod).claims];
+  const owner = [controllerOf(pod)?.uid ?? metadata.uid, metadata.labels?.['controller-revision-hash']];
+  const isReady = isPodReady(pod);
+  const dependsOnPlace =
+    metadata.deletionTimestamp || status?.reason || (!isReady && (isBeingSetUp(pod) || !isNodeUp(pod)));
+  const place = dependsOnPlace ? [spec.nodeName, ...podInfoOf(pod).claims] : [];
   const target = spec.nodeName ? [] : JSON.stringify([spec.affinity?.nodeAffinity, spec.schedulingGates]);
   const deletion = [metadata.deletionTimestamp !== undefined, metadata.finalizers];
-  return [owner, status?.phase, status?.reason, isPodReady(pod), deletion, place, target, containers].join('|');
+  return [owner, status?.phase, status?.reason, isReady, deletion, place, target, containers].join('|');
 }
 
 /** The causes of many pods. Of those that are alike, only the oldest is checked. */
-export function followPods(pods: readonly Pod[], { follow }: Walk): Cause[] {
+export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause[] {
+  let down: ReadonlySet<string | undefined> | undefined;
+  const isNodeUp = ({ spec }: Pod): boolean => {
+    down ??= new Set(
+      facts
+        .list(nodes, { quiet: true })
+        ?.filter(({ status }) => !isConditionTrue(status?.conditions, 'Ready'))
+        .map(({ metadata }) => metadata.name),
+    );
+    return !down.has(spec.nodeName);
+  };
   const groups = new Map<string, Pod[]>();
   for (const pod of pods) {
-    const key = likenessOf(pod);
+    const key = likenessOf(pod, isNodeUp, facts);
     if (!groups.get(key)?.push(pod)) groups.set(key, [pod]);
   }
   const born = ({ metadata }: Pod): string => `${metadata.creationTimestamp} ${metadata.name}`;

@@ -1,12 +1,13 @@
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { type Check, firstOf } from '../walk.ts';
-import { count, patchCommand, since, some } from '../words.ts';
-import { refusalsOf } from './node-refusals.ts';
+import { patchCommand, since, some } from '../words.ts';
+import { type Refusal, refusalsOf } from './node-refusals.ts';
 import { editTemplate } from './pod-owner.ts';
 
 /** How long a scheduler may take to look at a new pod. */
 const schedulingMs = 30_000;
+const maxRefusalLines = 10;
 
 const gated: Check<Pod> = (pod) => {
   const gates = pod.spec.schedulingGates ?? [];
@@ -25,6 +26,23 @@ const preempting: Check<Pod> = ({ status }) =>
     ? { id: 'Starting', severity: 'waiting', summary: `it waits for room on node ${status.nominatedNodeName}` }
     : undefined;
 
+const textOf = ({ objections }: Refusal): string => objections.map(({ text }) => text).join('; ');
+
+/** A line for the nodes with the same objections. In a large cluster, nodes that differ only in their figures share one. */
+function refusalLines(refusals: readonly Refusal[]): string[] {
+  const isLarge = new Set(refusals.map(textOf)).size > maxRefusalLines;
+  const groups = new Map<string, Refusal[]>();
+  for (const refusal of refusals) {
+    const key = isLarge ? refusal.objections.map(({ next }) => next).join() : textOf(refusal);
+    if (!groups.get(key)?.push(refusal)) groups.set(key, [refusal]);
+  }
+  return [...groups.values()].map((group) => {
+    const names = group.map(({ node }) => node);
+    const who = names.length > 3 ? `${names.length} nodes (${some(names, 2)})` : names.join(', ');
+    return `${who}${new Set(group.map(textOf)).size > 1 ? `, such as ${names[0]}` : ''}: ${textOf(group[0]!)}`;
+  });
+}
+
 const unschedulable: Check<Pod> = (pod, walk) => {
   const condition = findCondition(pod.status?.conditions, 'PodScheduled');
   if (condition?.status !== 'False') return undefined;
@@ -37,18 +55,12 @@ const unschedulable: Check<Pod> = (pod, walk) => {
       next: 'relax what the pod asks for, or add a node that offers it',
       command: editTemplate(pod, walk),
     };
-  const groups = new Map<string, string[]>();
-  for (const { node, objections } of refusals) {
-    const text = objections.map((objection) => objection.text).join('; ');
-    if (!groups.get(text)?.push(node)) groups.set(text, [node]);
-  }
   // The node with the fewest objections is the easiest to win.
-  const [nearest] = refusals.reduce((a, b) => (b.objections.length < a.objections.length ? b : a)).objections;
+  const sorted = refusals.toSorted((a, b) => a.objections.length - b.objections.length);
+  const nearest = sorted[0]?.objections[0];
   return {
     ...found,
-    evidence: [...groups].map(([text, names]) =>
-      names.length > 3 ? `${count(names.length, 'node')} (${some(names, 2)}): ${text}` : `${names.join(', ')}: ${text}`,
-    ),
+    evidence: refusalLines(sorted),
     next: nearest?.next,
     command: nearest?.command ?? editTemplate(pod, walk),
   };

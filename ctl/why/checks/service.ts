@@ -153,12 +153,15 @@ export function checkBackend(route: KubernetesObject, backend: Backend, { facts,
   if (service === null) {
     const summary = `its backend Service ${name} does not exist${didYouMean(name, namesOf(facts, services, namespace))}`;
     const next = 'correct the name, or create the Service';
-    return [{ ...found, id: 'MissingService', summary, evidence: [`it serves ${usedFor}`], next }];
+    return [{ ...found, id: 'MissingService', summary, evidence: [`needed for ${usedFor}`], next }];
   }
   const ports = service.spec.ports ?? [];
   const used = ports.find((each) => (typeof port === 'string' ? each.name : each.port) === port);
   if (used !== undefined)
-    return follow({ ...service, spec: { ...service.spec, type: 'ClusterIP', ports: [used] } } as Service);
+    return follow({
+      ...service,
+      spec: { ...service.spec, type: 'ClusterIP', clusterIP: undefined, ports: [used] },
+    } as Service);
   const offered = some(
     ports.map((each) => (each.name ? `${each.port} (${each.name})` : each.port)),
     8,

@@ -104,7 +104,11 @@ function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): F
   const hasFault = found.some(isFault);
   const oldPodsServe = availableReplicas > 0 && updatedReplicas < replicas;
   if (deployment.spec.paused || !(hasFault ? oldPodsServe : isOverdue)) return [];
-  const canUndo = revisionsOf(deployment, ownedSets(deployment, walk) ?? []).length > 1;
+  const sets = ownedSets(deployment, walk) ?? [];
+  const current = sets.filter((set) => revisionsOf(deployment, [set]).some((one) => isCurrent(deployment, one)));
+  // The rollout may be what replaces the broken pods.
+  if (hasFault && !current.flatMap(walk.follow).some(isFault)) return [];
+  const canUndo = sets.length > 1;
   return [
     {
       id: 'RolloutStuck',

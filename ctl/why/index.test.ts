@@ -1,0 +1,201 @@
+import t from 'tap';
+import { unhealthyObjects } from './index.ts';
+
+const now = Date.parse('2030-01-01T12:00:00Z');
+const ago = (seconds) => new Date(now - seconds * 1000).toISOString();
+const object = (apiVersion, kind, name, rest, metadata = {}) => ({
+  apiVersion,
+  kind,
+  metadata: { name, namespace: 'shop', uid: `${kind}-${name}`, creationTimestamp: ago(86_400), ...metadata },
+  ...rest,
+});
+const ownedBy = (kind, name) => ({ ownerReferences: [{ kind, name, uid: `${kind}-${name}`, controller: true }] });
+
+function pod(name, container = {}, { spec = {}, status = {}, metadata = {} } = {}) {
+  const main = {
+    name: 'main',
+    ready: true,
+    restartCount: 0,
+    state: { running: { startedAt: ago(3600) } },
+    ...container,
+  };
+  return object(
+    'v1',
+    'Pod',
+    name,
+    {
+      spec: { nodeName: 'a', restartPolicy: 'Always', containers: [{ name: 'main', ...spec }] },
+      status: {
+        phase: 'Running',
+        conditions: [{ type: 'Ready', status: main.ready ? 'True' : 'False' }],
+        containerStatuses: [main],
+        ...status,
+      },
+    },
+    metadata,
+  );
+}
+
+const ran = (from, to, exitCode = 1) => ({ terminated: { startedAt: ago(from), finishedAt: ago(to), exitCode } });
+const runningFor = (seconds) => ({ running: { startedAt: ago(seconds) } });
+const crashing = {
+  ready: false,
+  restartCount: 5,
+  state: { waiting: { reason: 'CrashLoopBackOff' } },
+  lastState: ran(31, 30),
+};
+const idsOf = (held) => unhealthyObjects(held, now).flatMap(({ causes }) => causes.map(({ id }) => id));
+const event = (name, reason, message, seconds) =>
+  object('v1', 'Event', reason, {
+    reason,
+    message,
+    lastTimestamp: ago(seconds),
+    involvedObject: { uid: `Pod-${name}`, fieldPath: 'spec.containers{main}' },
+  });
+
+t.test('a running container is in a crash loop until it has outlived its last run', async (t) => {
+  const idsAfter = (restartCount, state, lastState) =>
+    idsOf({ pods: [pod('web', { restartCount, state, lastState })] });
+  t.strictSame(idsAfter(5, runningFor(20), ran(100, 40)), ['CrashLoop']);
+  t.strictSame(idsAfter(5, runningFor(100), ran(180, 120)), []);
+  t.strictSame(idsAfter(50, runningFor(80_000), ran(80_020, 80_019)), [], 'restarts long ago');
+  t.strictSame(idsAfter(5, runningFor(2), ran(80_000, 30, 255)), [], 'a reboot of the node');
+  t.strictSame(idsAfter(1, runningFor(2), ran(4, 3)), [], 'one crash');
+});
+
+t.test('a probe is blamed only for the run that it has ended', async (t) => {
+  const pods = [pod('web', crashing, { spec: { livenessProbe: { tcpSocket: { port: 80 } } } })];
+  const killing = (seconds) => [event('web', 'Killing', 'Container main failed liveness probe', seconds)];
+  t.strictSame(idsOf({ pods, events: killing(30) }), ['LivenessProbe']);
+  t.strictSame(idsOf({ pods, events: killing(200) }), ['CrashLoop']);
+});
+
+t.test('a readiness probe gets the time that it states', async (t) => {
+  const spec = { readinessProbe: { tcpSocket: { port: 80 }, initialDelaySeconds: 60 } };
+  const idsAfter = (seconds) => idsOf({ pods: [pod('web', { ready: false, state: runningFor(seconds) }, { spec })] });
+  t.strictSame([idsAfter(80), idsAfter(100)], [[], ['ReadinessProbe']]);
+});
+
+t.test('a pod that is stuck in its deletion is blamed on its node, if that is down', async (t) => {
+  const pods = (seconds) => [pod('web', {}, { metadata: { deletionTimestamp: ago(seconds) } })];
+  const node = object(
+    'v1',
+    'Node',
+    'a',
+    { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } },
+    { namespace: undefined },
+  );
+  t.strictSame(idsOf({ pods: pods(-20) }), []);
+  t.strictSame(idsOf({ pods: pods(60) }), ['Terminating']);
+  t.strictSame(idsOf({ pods: pods(60), nodes: [node] }), ['NodeNotReady', 'NodeNotReady']);
+});
+
+t.test("of a CronJob's Jobs, the last one counts", async (t) => {
+  const cronjobs = [object('batch/v1', 'CronJob', 'report', { spec: {} })];
+  const job = (type, seconds) =>
+    object(
+      'batch/v1',
+      'Job',
+      type,
+      { spec: {}, status: { conditions: [{ type, status: 'True' }] } },
+      { ...ownedBy('CronJob', 'report'), creationTimestamp: ago(seconds) },
+    );
+  t.strictSame(idsOf({ cronjobs, jobs: [job('Failed', 120), job('Complete', 60)] }), []);
+  t.strictSame(idsOf({ cronjobs, jobs: [job('Failed', 60), job('Complete', 120)] }), ['JobFailed']);
+});
+
+t.test("a controller's last error counts only while the obstacle is there", async (t) => {
+  const idsWith = (message, held) => {
+    const status = { replicas: 0, conditions: [{ type: 'ReplicaFailure', status: 'True', message }] };
+    return idsOf({ ...held, replicasets: [object('apps/v1', 'ReplicaSet', 'web', { spec: { replicas: 1 }, status })] });
+  };
+  const exceeded = 'exceeded quota: team, requested: cpu=1,pods=1, used: cpu=1500m,pods=1, limited: cpu=2,pods=1';
+  const quota = (hard) => ({
+    resourcequotas: [object('v1', 'ResourceQuota', 'team', { status: { hard, used: { cpu: '1500m', pods: '1' } } })],
+  });
+  t.strictSame(idsWith(exceeded, quota({ cpu: '2', pods: '5' })), ['Quota']);
+  t.strictSame(idsWith(exceeded, quota({ cpu: '2500m', pods: '5' })), []);
+  const level = { namespace: undefined, labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
+  const noWebhooks = { validatingwebhookconfigurations: [], mutatingwebhookconfigurations: [] };
+  for (const [id, message, held] of [
+    ['Quota', exceeded, { resourcequotas: [] }],
+    ['LimitRange', 'maximum cpu usage per Container is 1, but limit is 2', { limitranges: [] }],
+    [
+      'PodSecurity',
+      'violates PodSecurity "baseline:latest": x',
+      { namespaces: [object('v1', 'Namespace', 'shop', {}, level)] },
+    ],
+    ['WebhookDown', 'failed calling webhook "a.example": timeout', noWebhooks],
+    ['AdmissionDenied', 'admission webhook "a.example" denied the request: no', noWebhooks],
+    [
+      'AdmissionDenied',
+      "ValidatingAdmissionPolicy 'a' with binding 'b' denied request: no",
+      { validatingadmissionpolicybindings: [] },
+    ],
+    [
+      'MissingServiceAccount',
+      'serviceaccount "robot" not found',
+      { serviceaccounts: [object('v1', 'ServiceAccount', 'robot')] },
+    ],
+  ])
+    t.strictSame([idsWith(message, {}), idsWith(message, held)], [[id], []], message);
+});
+
+t.test('states that the cluster cleans up too soon for a set-up', async (t) => {
+  const rejected = pod('web', {}, { status: { phase: 'Failed', reason: 'OutOfcpu' } });
+  const lost = object('v1', 'PersistentVolumeClaim', 'data', {
+    spec: { volumeName: 'disk' },
+    status: { phase: 'Lost' },
+  });
+  t.strictSame(idsOf({ pods: [rejected] }), ['PodFailed']);
+  t.strictSame(idsOf({ pods: [pod('web', { ready: false })], nodes: [] }), ['MissingNode']);
+  t.strictSame(idsOf({ persistentvolumeclaims: [lost] }), ['ClaimLost']);
+});
+
+t.test('a resource that is not held is not taken for empty', async (t) => {
+  const services = [object('v1', 'Service', 'web', { spec: { selector: { app: 'web' } } })];
+  t.strictSame([idsOf({ services }), idsOf({ services, pods: [] })], [[], ['SelectorMatchesNothing']]);
+});
+
+t.test('a malformed object harms only itself', async (t) => {
+  t.strictSame(idsOf({ pods: [object('v1', 'Pod', 'odd', {}), pod('web', crashing)] }), ['CrashLoop']);
+});
+
+t.test('5,000 pods: a cause is said once, evicted leftovers do not count, and the work is linear', async (t) => {
+  const held = { pods: [], replicasets: [], services: [] };
+  let reads = 0;
+  for (let app = 0; app < 500; app++) {
+    const name = `app-${app}`;
+    const status = { replicas: 10, readyReplicas: app === 7 ? 0 : 10 };
+    held.replicasets.push(
+      object('apps/v1', 'ReplicaSet', name, {
+        spec: { replicas: 10, selector: { matchLabels: { app: name } } },
+        status,
+      }),
+    );
+    held.services.push(object('v1', 'Service', name, { spec: { selector: { app: name }, ports: [{ port: 80 }] } }));
+    const metadata = { ...ownedBy('ReplicaSet', name), labels: { app: name } };
+    for (let index = 0; index < 10; index++)
+      held.pods.push(pod(`${name}-${index}`, app === 7 ? crashing : {}, { metadata }));
+    if (app === 8) held.pods.push(pod('evicted', {}, { metadata, status: { phase: 'Failed', reason: 'Evicted' } }));
+  }
+  const counting = {
+    get(target, key) {
+      reads++;
+      return target[key];
+    },
+  };
+  const found = unhealthyObjects({ ...held, pods: held.pods.map((one) => new Proxy(one, counting)) }, now);
+  t.strictSame(
+    found.map(({ object, causes }) => [
+      object.kind,
+      object.name,
+      ...causes.map(({ id, objects }) => `${objects.length} ${id}`),
+    ]),
+    [
+      ['ReplicaSet', 'app-7', '10 CrashLoop'],
+      ['Service', 'app-7', '10 CrashLoop'],
+    ],
+  );
+  t.ok(reads < 100 * held.pods.length, `${reads} reads`);
+});
