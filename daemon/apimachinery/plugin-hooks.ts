@@ -26,8 +26,8 @@ export interface AdmissionQuestion {
 export interface AdmissionAnswer {
   readonly refusal?: string | undefined;
   readonly warnings?: readonly string[] | undefined;
-  /** Present if `mutate` has changed it. */
-  readonly object?: KubernetesObject | undefined;
+  /** The top-level fields that `mutate` has changed, if any; null for one that it has removed. */
+  readonly changes?: Readonly<Record<string, unknown>> | undefined;
 }
 
 export interface SchedulingAnswer {

@@ -1,3 +1,4 @@
+import { writeSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../apimachinery/api-error.ts';
 import { parseExact, stringifyExact } from '../apimachinery/exact-json.ts';
@@ -26,13 +27,15 @@ interface Pending {
 export class CallTimeoutError extends Error {}
 
 export interface ChannelOptions {
+  /** The socket's descriptor, which must not block. Writing to it takes less time than the stream does. */
+  readonly fd: number | undefined;
   /** The length of the longest message that is read. */
   readonly maxLength: number;
   /** The other side has sent nonsense. */
   readonly onError: (error: unknown) => void;
 }
 
-/** Calls in both directions over one socket, as lines of JSON. */
+/** Calls in both directions over one socket, as lines of JSON. Its owner passes what it reads to `receive`. */
 export class Channel<Remote extends Methods, Local extends Methods> {
   readonly #socket: Duplex;
   readonly #local: Local;
@@ -47,19 +50,20 @@ export class Channel<Remote extends Methods, Local extends Methods> {
     this.#socket = socket;
     this.#local = local;
     this.#options = options;
-    socket.setEncoding('utf8').on('data', (text: string) => {
-      try {
-        if (this.#closedBy === undefined) this.#read(text);
-      } catch (error) {
-        options.onError(error);
-      }
-    });
     // The other process has ended, which the owner of the channel learns with its cause.
     socket.on('error', () => undefined);
   }
 
   get isIdle(): boolean {
     return this.#pending.size === 0;
+  }
+
+  receive(text: string): void {
+    try {
+      if (this.#closedBy === undefined) this.#read(text);
+    } catch (error) {
+      this.#options.onError(error);
+    }
   }
 
   /** The timeout runs by `advance`, so that a call costs no timer. */
@@ -103,7 +107,23 @@ export class Channel<Remote extends Methods, Local extends Methods> {
   }
 
   #send(message: Message): void {
-    if (this.#closedBy === undefined) this.#socket.write(`${stringifyExact(message)}\n`);
+    if (this.#socket.destroyed) return;
+    const line = `${stringifyExact(message)}\n`;
+    const written = this.#writeDirectly(line);
+    if (written === 0) this.#socket.write(line);
+    else if (written < Buffer.byteLength(line)) this.#socket.write(Buffer.from(line).subarray(written));
+  }
+
+  /** Returns the number of bytes that the kernel has taken. */
+  #writeDirectly(line: string): number {
+    const { fd } = this.#options;
+    if (fd === undefined || !this.#socket.writable || this.#socket.writableLength > 0) return 0;
+    try {
+      return writeSync(fd, line);
+    } catch {
+      // The socket is full or broken. The stream handles both.
+      return 0;
+    }
   }
 
   #read(text: string): void {

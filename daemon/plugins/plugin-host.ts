@@ -42,6 +42,8 @@ export class PluginHost implements LoadedPlugins {
   readonly #removed = new Set<Plugin>();
   readonly #stopping = new AbortController();
   #watched: WatchedDirectory | undefined;
+  /** Their files were not found in the last scan. */
+  #absent: readonly Plugin[] = [];
   #loads: Promise<unknown> = Promise.resolve();
 
   constructor(options: PluginHostOptions) {
@@ -154,6 +156,7 @@ export class PluginHost implements LoadedPlugins {
     for (const name of found) if (!this.plugins.some((plugin) => plugin.name === name)) this.#add(name);
     const loads = this.plugins.filter(({ name }) => found.has(name)).map((plugin) => plugin.refresh());
     const absent = this.plugins.filter(({ name }) => !found.has(name));
+    this.#absent = absent;
     this.#loads = Promise.all([this.#loads, ...loads]).then(() => undefined);
     // A renamed plug-in is loaded under its new name before the old one goes.
     if (absent.length > 0)
@@ -190,7 +193,9 @@ export class PluginHost implements LoadedPlugins {
 
   #requireUnique(name: string, { crd }: Manifest): void {
     const crdName = crd?.metadata?.name;
-    const other = this.plugins.find((each) => each.name !== name && each.manifest?.crd?.metadata?.name === crdName);
+    const other = this.plugins.find(
+      (each) => each.name !== name && !this.#absent.includes(each) && each.manifest?.crd?.metadata?.name === crdName,
+    );
     if (crdName !== undefined && other !== undefined)
       throw new Error(`the plug-in ${other.name} already has the CRD ${crdName}`);
   }

@@ -87,12 +87,14 @@ export class PluginProcess {
       fatal: (fault) => this.#end(fault),
     };
     this.#channel = new Channel(this.#socket, methods, {
+      fd: (this.#socket as { _handle?: { fd?: number } })._handle?.fd,
       maxLength: maxMessageLength,
       onError: (error) => {
         this.#socket?.destroy();
         this.#end({ message: `sent what balsad cannot read: ${errorMessage(error)}`, location: '' }, 'SIGKILL');
       },
     });
+    this.#socket.setEncoding('utf8').on('data', (text: string) => this.#channel.receive(text));
     this.#followOutput();
     const timer = setInterval(() => this.#tick(), tickMs);
     child.once('spawn', () => {

@@ -1,7 +1,7 @@
 // Calls a plug-in's admission and scheduler hooks, and checks what they return.
 import { inspect } from 'node:util';
 import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
-import { isObject } from '../../daemon/apimachinery/json-value.ts';
+import { isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import type {
   AdmissionAnswer,
   AdmissionHookName,
@@ -23,6 +23,22 @@ function reasonOf(hook: string, result: unknown): string | undefined {
   throw new Error(`${hook} must return the reason to refuse, or nothing; it returned ${inspect(result, { depth: 0 })}`);
 }
 
+function textsOf(object: object): Map<string, string> {
+  const texts = new Map<string, string>();
+  for (const [name, value] of Object.entries(object)) texts.set(name, stringifyExact(value));
+  return texts;
+}
+
+function changesOf(object: JsonObject, before: ReadonlyMap<string, string>): JsonObject | undefined {
+  const after = textsOf(object);
+  const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
+    (name) => after.get(name) !== before.get(name),
+  );
+  if (changed.includes('kind') || changed.includes('apiVersion'))
+    throw new Error('mutate must not change kind or apiVersion');
+  return changed.length === 0 ? undefined : Object.fromEntries(changed.map((name) => [name, object[name] ?? null]));
+}
+
 /** Makes no promise for a hook that makes none: this is on the path of every write that the plug-in matches. */
 export function admit(
   admission: Admission,
@@ -35,12 +51,12 @@ export function admit(
     warnings ??= [];
     warnings.push(oneLine(String(text)));
   };
-  const before = hook === 'mutate' ? stringifyExact(object) : '';
+  const before = hook === 'mutate' ? textsOf(object!) : undefined;
   const finish = (result: unknown): AdmissionAnswer => {
-    if (hook === 'validate') return { refusal: reasonOf(hook, result), warnings };
+    if (before === undefined) return { refusal: reasonOf(hook, result), warnings };
     if (result !== object && isObject(result) && result['kind'] === object!.kind)
       throw new Error('mutate must change the object in place, not return a copy');
-    return { object: stringifyExact(object) === before ? undefined : object, warnings };
+    return { changes: changesOf(object as JsonObject, before), warnings };
   };
   const context = { operation, namespace, subresource, user, dryRun, old, warn, client, informers };
   const result = admission[hook]!((object ?? old)!, context);

@@ -171,6 +171,39 @@ await t.test('a plug-in has only the rights that it declares, and does not see i
   await t.resolves(cluster.get('configmap/own'));
 });
 
+await t.test('what mutate adds or removes is decoded and defaulted, at any size', async (t) => {
+  directory.write(
+    'edit.ts',
+    `import { configmaps, customResource, pods } from 'balsa/sdk';
+const websites = customResource({ group: 'example.com', kind: 'Website', plural: 'websites', spec: {} });
+export default { ${patient} admission: { resources: [configmaps, pods, websites], objectSelector: { matchLabels: { edit: 'yes' } },
+  mutate(object) {
+    delete object.metadata.annotations;
+    if (object.kind === 'Pod') object.spec.containers.push({ name: 'side', image: 'side:1' });
+    else if (object.kind === 'Website') object.spec = { image: 'web:3', unknown: 1 };
+    else if (object.data.large) object.data.large += '!';
+    else delete object.data;
+  } } };`,
+  );
+  const metadata = { generateName: 'e', namespace: 'default', labels: { edit: 'yes' }, annotations: { a: 'b' } };
+  const edited = (data: object) => client.create(configmaps, { metadata, data });
+  await eventually('the plug-in', async () => (await edited({ a: 'b' })).data === undefined);
+  const large = 'é€'.repeat(150_000);
+  t.ok((await Promise.all([1, 2, 3].map(() => edited({ large })))).every(({ data }) => data.large === `${large}!`));
+  const pod = await client.create(
+    pods,
+    { metadata, spec: { containers: [{ name: 'main', image: 'web:1' }] } },
+    { dryRun: true },
+  );
+  t.equal(pod.metadata.annotations, undefined);
+  t.match(pod.spec.containers[1], { imagePullPolicy: 'IfNotPresent', volumeMounts: [{ name: /^kube-api-access/ }] });
+  const [site] = await cluster.apply({
+    ...website('e', { image: 'web:1' }),
+    metadata: { name: 'e', labels: metadata.labels },
+  });
+  t.strictSame(site.spec, { image: 'web:3', replicas: 1 });
+});
+
 await t.test('the scheduler example scores and filters', async (t) => {
   await Promise.all([charge('node-1', '5'), charge('node-2', '10')]);
   // The scheduler hears of nodes and of pods in no fixed order.

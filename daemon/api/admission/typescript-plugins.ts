@@ -1,3 +1,6 @@
+import { customDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
+import type { JsonObject } from '../../apimachinery/json-value.ts';
 import type {
   AdmissionAnswer,
   AdmissionHookName,
@@ -34,6 +37,34 @@ function withoutManagedFields(object: KubernetesObject | undefined): KubernetesO
 /** A write through `scale` is shown as the whole object, which is what the hook's type says. */
 const viewOf = (request: AdmissionRequest, shown: ResourceRow): ObjectView =>
   objectView(request.subresource === 'scale' ? { ...request, subresource: '' } : request, shown);
+
+/** Decodes only the changed fields if it can. Throws, and changes nothing, if one has a wrong type. */
+function applyChanges(request: AdmissionRequest, shown: ResourceRow, view: ObjectView, changes: JsonObject): void {
+  const { row } = request;
+  const { definition } = row.handle;
+  const object = request.object as JsonObject & KubernetesObject;
+  const managedFields = object.metadata?.managedFields;
+  if (shown !== row || customDefinition(definition) !== undefined || Object.values(changes).includes(null)) {
+    const fields = Object.entries({ ...view.show(object), ...changes });
+    view.take(Object.fromEntries(fields.filter(([, value]) => value !== null)));
+  } else {
+    const decoded = decodeObject<JsonObject>(definition, changes).object;
+    for (const name of Object.keys(changes)) {
+      // The writer holds on to the metadata object.
+      if (name === 'metadata') replaceFields(object.metadata as JsonObject, decoded[name] as JsonObject);
+      else if (Object.hasOwn(decoded, name)) object[name] = decoded[name];
+      else delete object[name];
+    }
+    row.defaults?.(object);
+  }
+  if (managedFields !== undefined) object.metadata!.managedFields = managedFields;
+}
+
+function replaceFields(target: JsonObject, source: JsonObject | undefined): void {
+  for (const name of Object.keys(target))
+    if (source?.[name] === undefined && name !== 'managedFields') delete target[name];
+  Object.assign(target, source);
+}
 
 function applyFailurePolicy({ name, failsOpen }: PluginHooks, request: AdmissionRequest, cause: string): undefined {
   if (!failsOpen) throw internalError(`plug-in ${JSON.stringify(name)} failed: ${cause}`);
@@ -86,18 +117,16 @@ export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugin
       const shown = match(plugin, 'mutate', request);
       if (shown === undefined) continue;
       const view = viewOf(request, shown);
-      const changed = (await ask(plugin, 'mutate', request, view))?.object;
-      if (changed === undefined) continue;
-      const managedFields = request.object!.metadata?.managedFields;
+      const changes = (await ask(plugin, 'mutate', request, view))?.changes;
+      if (changes === undefined) continue;
       try {
-        view.take(changed);
+        applyChanges(request, shown, view, changes);
         isChanged = true;
       } catch (error) {
         const cause = `mutate made an invalid object: ${errorMessage(error)}`;
         plugin.reportBadAnswer('mutate', cause);
         applyFailurePolicy(plugin, request, cause);
       }
-      if (managedFields !== undefined) request.object!.metadata!.managedFields = managedFields;
     }
     return isChanged;
   }

@@ -8,6 +8,7 @@ import (
 	"log"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -17,14 +18,19 @@ type container struct {
 	Resources struct{ Limits map[string]string }
 }
 
+type pod struct {
+	Metadata struct{ Labels map[string]string }
+	Spec     struct{ InitContainers, Containers []container }
+}
+
+func (p pod) containers() []container { return slices.Concat(p.Spec.InitContainers, p.Spec.Containers) }
+
 type request struct {
 	UID       string
 	Operation string
 	UserInfo  struct{ Groups []string }
-	Object    struct {
-		Metadata struct{ Labels map[string]string }
-		Spec     struct{ InitContainers, Containers []container }
-	}
+	Object    pod
+	OldObject pod
 }
 
 type object = map[string]any
@@ -52,7 +58,10 @@ var tagged = regexp.MustCompile(`:[^/]+$`)
 
 func validate(r *request, response object) {
 	var warnings []string
-	for _, c := range append(r.Object.Spec.InitContainers, r.Object.Spec.Containers...) {
+	for _, c := range r.Object.containers() {
+		if slices.ContainsFunc(r.OldObject.containers(), func(old container) bool { return old.Image == c.Image }) {
+			continue
+		}
 		if strings.HasSuffix(c.Image, ":latest") || !tagged.MatchString(c.Image) {
 			response["allowed"] = false
 			response["status"] = object{"code": 403, "message": c.Image + " needs a fixed tag"}
