@@ -88,7 +88,7 @@ export function compile(entry: string, { directory, checksOwners, onReading }: C
   const add = (path: string): void => {
     if (Object.hasOwn(files, path)) return;
     const source = read(path);
-    hash.update(source).update('\0');
+    hash.update(source.trimEnd()).update('\0');
     let code: string;
     try {
       code = stripTypes(source, path);
