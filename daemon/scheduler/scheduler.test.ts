@@ -1,5 +1,6 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
+import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
 import type { Event, Node, Pod } from '../apimachinery/types/core-v1.ts';
 import {
   csidrivers,
@@ -17,6 +18,7 @@ import {
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
+import { until } from '../lib/testing/eventually.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { startScheduler } from './scheduler.ts';
 
@@ -42,7 +44,10 @@ function pod(
   };
 }
 
-async function setUp(objects: { nodes?: Node[]; pods?: Pod[] } = {}, prepare?: (client: FakeClient) => void) {
+async function setUp(
+  objects: { nodes?: Node[]; pods?: Pod[]; loadedPlugins?: LoadedPlugins } = {},
+  prepare?: (client: FakeClient) => void,
+) {
   const clock = new ManualClock();
   const client = new FakeClient({ clock });
   client.seed(namespaces, { metadata: { name: 'x', labels: { team: 'a' } }, spec: {} });
@@ -50,7 +55,14 @@ async function setUp(objects: { nodes?: Node[]; pods?: Pod[] } = {}, prepare?: (
   client.seed(pods, ...(objects.pods ?? []));
   prepare?.(client);
   const informers = createSharedInformers(client, logger, { clock });
-  const scheduler = await startScheduler({ client, informers, logger, clock, random: () => 0.5 });
+  const scheduler = await startScheduler({
+    client,
+    informers,
+    loadedPlugins: objects.loadedPlugins,
+    logger,
+    clock,
+    random: () => 0.5,
+  });
   const settle = () => client.settle();
   await settle();
   return {
@@ -675,4 +687,33 @@ t.test('volumes of storage drivers: as many as a node takes, where there is room
   // Whoever still waits for a volume waits no more.
   for (const name of ['fits', 'more']) await client.delete(persistentvolumeclaims, { namespace: 'x', name });
   await cluster.stop();
+});
+
+t.test('what happens while TypeScript plug-ins are asked is not missed', async (t) => {
+  const questions: { pod: string; answer: () => void }[] = [];
+  const schedule = (asked: Pod, all: Node[]) =>
+    new Promise((resolve) => {
+      const verdicts = all.map(({ metadata }) => (metadata.name === 'late' ? 0 : 'refused'));
+      questions.push({ pod: asked.metadata.name!, answer: () => resolve({ verdicts }) });
+    });
+  const loadedPlugins = { plugins: [{ name: 'p', schedules: true, schedule }], onChange: () => () => {} };
+  const world = await setUp({ nodes: [node('early')], pods: [pod('gone')], loadedPlugins });
+  t.teardown(world.stop);
+  const next = () => until(() => questions.shift());
+
+  const first = await next();
+  await world.client.delete(pods, { namespace: 'x', name: 'gone' }, { gracePeriodSeconds: 0 });
+  await world.client.create(pods, pod('a'));
+  await world.settle();
+  t.equal(questions.length, 0, 'one pod at a time');
+  first.answer();
+
+  const second = await next();
+  await world.client.create(nodes, node('late'));
+  await world.settle();
+  second.answer();
+  const third = await next();
+  t.strictSame([second.pod, third.pod, await world.nodeOf('a')], ['a', 'a', undefined]);
+  third.answer();
+  t.equal(await until(() => world.nodeOf('a')), 'late');
 });

@@ -23,6 +23,13 @@ const [one, two] = [first, second].map((node) => {
   return directory;
 }) as [PluginDirectory, PluginDirectory];
 const create = async (node: TestNode, name: string) => (await node.tryKubectl(['create', 'configmap', name])).stderr;
+/** A server that is slow to answer is left out of the output, so this asks until the output is complete. */
+const exitCodeWith = (wanted: RegExp, ...command: string[]) =>
+  eventually(String(wanted), async () => {
+    const { code, stdout } = await first.balsactl(...command);
+    if (!wanted.test(stdout)) throw new Error(stdout);
+    return code;
+  });
 const markedBy = (directory: PluginDirectory) =>
   eventually(
     'the mark',
@@ -37,23 +44,14 @@ await t.test('every server admits, and the leader reconciles', async (t) => {
   const input = '{"apiVersion": "example.com/v1", "kind": "Mark", "metadata": {"name": "m"}, "spec": {}}';
   await eventually('the CRD', () => second.kubectl(['create', '-f', '-'], { input }));
   await markedBy(one);
-  const { code, stdout } = await first.balsactl('plugin', 'list');
-  t.strictSame([code, stdout.match(/ running /g)?.length], [0, 4], stdout);
+  t.equal(await exitCodeWith(/( running .*\n.*){4}/, 'plugin', 'list'), 0);
 });
 
 await t.test('servers that differ are reported', async (t) => {
   two.write('guard.ts', guard.replace("'no'", "'never'"));
   await eventually('the reload', async () => /never/.test(await create(second, 'bad')));
-  for (const command of [['plugin', 'list'], ['status']]) {
-    const { code, stdout } = await first.balsactl(...command);
-    t.equal(code, 1);
-    t.match(
-      stdout,
-      new RegExp(
-        `Plug-ins differ between the servers:\n  guard: ${first.name} runs \\w{12}, ${second.name} runs \\w{12}\n`,
-      ),
-    );
-  }
+  const differ = /Plug-ins differ between the servers:\n {2}guard: .* runs \w{12}, .* runs \w{12}\n/;
+  for (const command of [['plugin', 'list'], ['status']]) t.equal(await exitCodeWith(differ, ...command), 1);
 });
 
 await t.test('a killed balsad leaves no plug-in behind, and starts with the last good version', async (t) => {
@@ -75,9 +73,11 @@ await t.test('a killed balsad leaves no plug-in behind, and starts with the last
 });
 
 await t.test('the controller moves with the lead', async (t) => {
-  await first.balsactl('leader', 'transfer', second.name);
-  t.equal((await first.balsactl('leader', 'transfer', first.name)).code, 0);
-  await markedBy(one);
-  t.equal((await first.balsactl('leader', 'transfer', second.name)).code, 0);
-  await markedBy(two);
+  for (const [node, directory] of [
+    [first, one],
+    [second, two],
+  ] as const) {
+    await eventually('the transfer', async () => (await first.balsactl('leader', 'transfer', node.name)).code === 0);
+    t.ok(await markedBy(directory));
+  }
 });

@@ -244,7 +244,7 @@ await t.test('the controller example owns its objects and reports their status',
     (await balsactl('plugin', 'list')).stdout,
     /website +running .* website.ts:23: reconcile of default\/d: the Deployment d exists/,
   );
-  await merge(deployments, 'd', { metadata: { labels: null } }).catch(() => undefined);
+  await merge(deployments, 'd', { metadata: { labels: null } });
   await client.delete(deployments, metadataOf('d'));
   await cluster.waitFor('website/d', ({ status }) => status?.ready === 1);
   await client.delete({ group: 'example.com', version: 'v1', resource: 'websites', namespaced: true }, metadataOf('d'));
@@ -272,6 +272,25 @@ await t.test(
     await t.resolves(cluster.get('deployment/shop'));
   },
 );
+
+await t.test('a reconcile that never ends restarts its plug-in', async (t) => {
+  directory.write(
+    'stuck.ts',
+    `import { nodes } from 'balsa/sdk';
+export default { ${patient} controller: { resource: nodes, timeoutSeconds: 1, reconcile: () => new Promise(() => {}) } };`,
+  );
+  const stuck = await eventually(
+    'the restart',
+    async () => {
+      const { plugins } = JSON.parse((await balsactl('plugin', 'list', '-ojson')).stdout);
+      return plugins.find(({ name, restarts }) => name === 'stuck' && restarts > 0);
+    },
+    120_000,
+    1000,
+  );
+  t.match(stuck, { errorLocation: 'stuck.ts:2', error: /^reconcile of node-\d took more than 1 s$/ });
+  directory.remove('stuck.ts');
+});
 
 await t.test('a broken plug-in does not stop heartbeats', async (t) => {
   directory.write(
