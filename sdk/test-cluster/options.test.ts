@@ -4,7 +4,7 @@ import { checkNodeSimulation, checkPodSimulation } from './simulations.ts';
 
 t.test('wrong options are named', async (t) => {
   for (const [options, message] of [
-    [3, /options must be an object with some of nodes, config, not 3/],
+    [3, /options must be an object with some of nodes, config.*, not 3/],
     [{ node: 3 }, /unknown field "node"; there are nodes, config/],
     [{ constructor: 1 }, /unknown field "constructor"/],
     ...['3', -1, 1.5, 251, null].map((nodes) => [{ nodes }, /nodes must be a number from 0 to 250/]),
