@@ -3,6 +3,9 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { connect } from '../../ctl/connection.ts';
+import { rawText } from '../../ctl/raw.ts';
+import { traceObject } from '../../ctl/trace/trace.ts';
 import { until } from '../../daemon/lib/testing/eventually.ts';
 import { startCluster } from '../../sdk/test-cluster/index.ts';
 import { pages, root } from '../docs/pages.ts';
@@ -125,6 +128,26 @@ t.test('trace follows the last scaling, to a pod that it created', async (t) => 
     /^create schedule/,
     'that request did not create it',
   );
+});
+
+t.test('trace of a deleted pod, and for a user who may read only pods', async (t) => {
+  const client = connect({ kubeconfig: cluster.kubeconfigPath });
+  t.teardown(() => client.close());
+  const [{ metadata }] = await cluster.get('pods');
+  const reference = { resource: 'pod', name: metadata.name, namespace: '' };
+  const onlyPods = (path: string) =>
+    /\/namespaces\/default\/(?!pods)/.test(path) ? Promise.reject({ code: 7 }) : rawText(client, path);
+  const restricted = await traceObject(onlyPods, reference);
+  t.equal(names(restricted), 'create schedule admit sandbox start ready');
+  t.match(restricted.notes.join(), 'you may not read events');
+
+  await sh(`balsactl delete pod/${metadata.name}`);
+  await cluster.waitFor(`pod/${metadata.name}`, 'deleted');
+  const deleted = await traceObject((path) => rawText(client, path), reference);
+  t.match(names(deleted), /create schedule admit sandbox pull start ready endpoint$/);
+  t.match([deleted.isFinished, deleted.notes], [true, ['the pod is deleted']]);
+  await hasEndpoints(3);
+  await cluster.waitFor('deployment/web', ({ status }) => status.availableReplicas === 3);
 });
 
 t.test('an unfinished way says where it stands', async (t) => {

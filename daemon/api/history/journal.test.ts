@@ -18,6 +18,13 @@ const entry = (key: string, revision: number, bytes = 10) => ({
 const change = (journal: Journal, key: string, revision: number, at = start.at, bytes = 10) =>
   journal.append([{ entry: entry(key, revision, bytes), previous: entry(key, revision - 1) }], { revision, at });
 
+/** Closed when the test ends. */
+async function open(t, ...args: Parameters<typeof Journal.open>) {
+  const journal = await Journal.open(...args);
+  t.teardown(() => journal.close());
+  return journal;
+}
+
 async function revisions(journal: Journal, key: string, before = Infinity) {
   const found: (number | 'damaged')[] = [];
   for await (const entries of journal.read(key, before))
@@ -28,7 +35,7 @@ const files = (root: string) => readdirSync(join(root, 'v1-1')).map((name) => jo
 
 t.test('the size is bounded, and the oldest change kept has the state before it', async (t) => {
   const root = t.testdir();
-  const journal = await Journal.open(root, 1n, start, limits);
+  const journal = await open(t, root, 1n, start, limits);
   for (let revision = 2; revision < 100; revision++) {
     await change(journal, 'a', revision, start.at, 30_000);
     t.ok(files(root).reduce((sum, file) => sum + statSync(file).size, 0) <= limits.maxBytes);
@@ -40,7 +47,7 @@ t.test('the size is bounded, and the oldest change kept has the state before it'
 });
 
 t.test('the age is bounded, also while nothing changes', async (t) => {
-  const journal = await Journal.open(t.testdir(), 1n, start, limits);
+  const journal = await open(t, t.testdir(), 1n, start, limits);
   await change(journal, 'a', 2);
   await journal.append([], { revision: 3, at: start.at + 23 * hour });
   t.same(await revisions(journal, 'a'), [1, 2]);
@@ -50,12 +57,12 @@ t.test('the age is bounded, also while nothing changes', async (t) => {
 
 t.test('a torn or damaged write loses only itself', async (t) => {
   const root = t.testdir();
-  const journal = await Journal.open(root, 1n, start, limits);
+  const journal = await open(t, root, 1n, start, limits);
   for (const revision of [2, 3, 4]) await change(journal, 'a', revision);
   const [blocks, index] = files(root).sort();
   appendFileSync(index, Buffer.alloc(37));
   writeFileSync(blocks, readFileSync(blocks).subarray(0, -1));
-  const again = await Journal.open(root, 1n, { revision: 9, at: start.at }, limits);
+  const again = await open(t, root, 1n, { revision: 9, at: start.at }, limits);
   t.same(again.end, { revision: 4, at: start.at });
   await change(again, 'a', 5);
   t.same(await revisions(again, 'a'), [1, 2, 3, 'damaged', 4, 5]);
@@ -67,8 +74,8 @@ t.test('the history of another store, or of revisions that this one has lost, is
     [2n, 9],
     [1n, 4],
   ] as const) {
-    await change(await Journal.open(root, 1n, start, limits), 'a', 5);
-    t.same(await revisions(await Journal.open(root, clusterId, { ...start, revision }, limits), 'a'), []);
+    await change(await open(t, root, 1n, start, limits), 'a', 5);
+    t.same(await revisions(await open(t, root, clusterId, { ...start, revision }, limits), 'a'), []);
     t.same(readdirSync(root), [`v1-${clusterId}`]);
   }
 });

@@ -21,6 +21,7 @@ const maxSegmentBytes = 64 * 2 ** 20;
 const maxSegmentRevisions = 2 ** 31;
 /** The journal leaves the rest of the disk's free space to the store and to pods. */
 const freeSpaceShare = 0.1;
+const spaceCheckMs = 1000;
 
 /** The store's recent changes on this server's disk, within limits of age and size. Calls that write must not overlap. */
 export class Journal {
@@ -30,6 +31,7 @@ export class Journal {
   #open: { readonly segment: Segment; readonly at: number } | undefined;
   #end: Position;
   #maxBytes: number;
+  #spaceCheckedAt = 0;
 
   private constructor(directory: string, limits: JournalLimits, segments: Segment[], end: Position) {
     this.#directory = directory;
@@ -81,7 +83,7 @@ export class Journal {
       await segment.append(entries, to);
       this.#end = to;
     } catch (error) {
-      this.skipTo(to);
+      await this.skipTo(to);
       throw error;
     } finally {
       await this.#expire(to.at);
@@ -89,15 +91,15 @@ export class Journal {
   }
 
   /** Leaves a gap. */
-  skipTo(position: Position): void {
-    this.#close();
+  async skipTo(position: Position): Promise<void> {
     this.#end = position;
+    await this.close();
   }
 
   /** Removes every segment that has a change up to `revision`. */
   async discard(revision: number, now: number): Promise<void> {
     while ((this.#segments[0]?.from.revision ?? revision) < revision) await this.#removeOldest();
-    if (this.#end.revision < revision) this.skipTo({ revision, at: now });
+    if (this.#end.revision < revision) await this.skipTo({ revision, at: now });
   }
 
   /** As `Segment.read`, over all segments. */
@@ -105,9 +107,11 @@ export class Journal {
     for (const segment of [...this.#segments].reverse()) yield* segment.read(key, before);
   }
 
-  #close(): void {
-    this.#open?.segment.close();
+  /** The next append begins a new segment. */
+  async close(): Promise<void> {
+    const segment = this.#open?.segment;
     this.#open = undefined;
+    await segment?.close();
   }
 
   async #segmentFor(to: Position): Promise<Segment> {
@@ -119,7 +123,7 @@ export class Journal {
         to.revision - segment.from.revision < maxSegmentRevisions;
       if (hasRoom) return segment;
     }
-    this.#close();
+    await this.close();
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     const last = this.#segments.at(-1)?.from;
     // Its start names a segment's files.
@@ -132,8 +136,11 @@ export class Journal {
 
   async #expire(now: number): Promise<void> {
     let bytes = this.#segments.reduce((sum, segment) => sum + segment.bytes, 0);
-    const { bavail, bsize } = await statfs(this.#directory);
-    this.#maxBytes = Math.min(this.#limits.maxBytes, Math.floor((bavail * bsize + bytes) * freeSpaceShare));
+    if (Math.abs(now - this.#spaceCheckedAt) >= spaceCheckMs) {
+      this.#spaceCheckedAt = now;
+      const { bavail, bsize } = await statfs(this.#directory);
+      this.#maxBytes = Math.min(this.#limits.maxBytes, Math.floor((bavail * bsize + bytes) * freeSpaceShare));
+    }
     for (let oldest = this.#segments[0]; oldest !== undefined; oldest = this.#segments[0]) {
       if (bytes <= this.#maxBytes && oldest.to.at >= now - this.#limits.retentionMs) return;
       bytes -= oldest.bytes;
@@ -143,7 +150,7 @@ export class Journal {
 
   async #removeOldest(): Promise<void> {
     const [oldest] = this.#segments;
-    if (oldest === this.#open?.segment) this.#close();
+    if (oldest === this.#open?.segment) await this.close();
     await oldest?.remove();
     this.#segments.shift();
   }

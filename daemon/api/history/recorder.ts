@@ -35,7 +35,7 @@ const flushesToWait = 2;
 const positionEveryMs = 60_000;
 const retryMs = 2000;
 const catchUpTimeoutMs = 1000;
-const blockBytes = 256 * 1024;
+const blockBytes = 512 * 1024;
 /** With more waiting for the disk, the watch pauses. */
 const maxPendingBytes = 32 * 2 ** 20;
 const maxUnmatchedWrites = 50_000;
@@ -61,6 +61,7 @@ export class HistoryRecorder implements WriteObserver {
   /** This server's own writes by revision, until they are in the journal. */
   readonly #writes = new Map<number, WriteRecord>();
   #flushes = 0;
+  #isFlushingEarly = false;
   #flushTimer: NodeJS.Timeout | undefined;
   #retryTimer: NodeJS.Timeout | undefined;
   #isStopped = false;
@@ -92,9 +93,10 @@ export class HistoryRecorder implements WriteObserver {
     this.#isStopped = true;
     clearTimeout(this.#flushTimer);
     clearTimeout(this.#retryTimer);
-    await this.#writing.run(() => {
+    await this.#writing.run(async () => {
       this.#pause();
-      return this.#flush(true);
+      await this.#flush(true);
+      await this.#journal?.close();
     });
   }
 
@@ -195,7 +197,7 @@ export class HistoryRecorder implements WriteObserver {
     this.#inBackground(async () => {
       await this.#flush(true);
       this.#seen = compactRevision - 1;
-      this.#journal!.skipTo({ revision: this.#seen, at: Date.now() });
+      await this.#journal!.skipTo({ revision: this.#seen, at: Date.now() });
       this.#resumeLater(0);
     });
   }
@@ -220,12 +222,24 @@ export class HistoryRecorder implements WriteObserver {
     this.#seen = Math.max(this.#seen, seen);
     if (this.#pendingBytes > maxPendingBytes) this.#resumeLater(flushDelayMs * (flushesToWait + 1));
     if (this.#pending.length > 0 || Math.abs(now - this.#journal!.end.at) > positionEveryMs) this.#flushSoon();
+    if (this.#pendingBytes >= blockBytes) this.#flushEarly();
+  }
+
+  /** What waits long enough to reach V8's old heap costs full collections. */
+  #flushEarly(): void {
+    if (this.#isFlushingEarly || !this.#writes.has(this.#pending[0]!.entry.revision)) return;
+    this.#isFlushingEarly = true;
+    this.#inBackground(async () => {
+      if (!this.#isStopped) await this.#flush(false);
+      this.#isFlushingEarly = false;
+    });
   }
 
   #flushSoon(): void {
     if (this.#isStopped) return;
     this.#flushTimer ??= setTimeout(() => {
       this.#inBackground(async () => {
+        this.#flushes++;
         await this.#flush(false);
         this.#flushTimer = undefined;
         if (this.#pending.length > 0) this.#flushSoon();
@@ -247,7 +261,7 @@ export class HistoryRecorder implements WriteObserver {
   async #flush(all: boolean): Promise<void> {
     const journal = this.#journal;
     if (journal === undefined) return;
-    const due = ++this.#flushes - flushesToWait;
+    const due = this.#flushes - flushesToWait;
     const waiting = this.#pending.findIndex(({ entry, flush }) => flush > due && !this.#writes.has(entry.revision));
     let left = all || waiting === -1 ? this.#pending.length : waiting;
     if (left === 0 && this.#pending.length > 0) return;

@@ -1,4 +1,4 @@
-import { appendFile, open, readFile, rm, stat } from 'node:fs/promises';
+import { type FileHandle, open, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeBlock, type Entry, encodeBlock } from './entry.ts';
 
@@ -46,6 +46,8 @@ export class Segment implements Span {
   readonly #index: string;
   readonly #blocks: string;
   #blockBytes = 0;
+  /** The files that are open for writing, by path. */
+  readonly #files = new Map<string, FileHandle>();
   /** Hashes of the keys written by this process. */
   readonly #keys = new Set<number>();
 
@@ -91,8 +93,17 @@ export class Segment implements Span {
   }
 
   /** Frees what only writing needs. */
-  close(): void {
+  async close(): Promise<void> {
+    const files = [...this.#files.values()];
     this.#keys.clear();
+    this.#files.clear();
+    await Promise.all(files.map((file) => file.close()));
+  }
+
+  async #write(path: string, bytes: Uint8Array): Promise<void> {
+    const file = this.#files.get(path) ?? (await open(path, 'a', 0o600));
+    this.#files.set(path, file);
+    await file.appendFile(bytes);
   }
 
   /** `entries` are in the order of each key's revisions. After a failure the segment must not be written again. */
@@ -109,11 +120,11 @@ export class Segment implements Span {
       }
       this.#blockBytes += block.length;
       this.bytes += block.length;
-      await appendFile(this.#blocks, block, { mode: 0o600 });
+      await this.#write(this.#blocks, block);
     }
     rows.push(0, Math.floor(to.at / 1000), 0, relative(to.revision));
     this.bytes += 4 * rows.length;
-    await appendFile(this.#index, new Uint8Array(Uint32Array.from(rows).buffer), { mode: 0o600 });
+    await this.#write(this.#index, new Uint8Array(Uint32Array.from(rows).buffer));
     this.to = to;
   }
 
