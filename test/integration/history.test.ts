@@ -146,8 +146,12 @@ t.test('trace of a deleted pod, and for a user who may read only pods', async (t
   const deleted = await traceObject((path) => rawText(client, path), reference);
   t.match(names(deleted), /create schedule admit sandbox pull start ready endpoint$/);
   t.match([deleted.isFinished, deleted.notes], [true, ['the pod is deleted']]);
-  await hasEndpoints(3);
-  await cluster.waitFor('deployment/web', ({ status }) => status.availableReplicas === 3);
+  const isReady = ({ status }) => status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
+  const pods = await cluster.waitFor('pods', (pods) => pods.filter(isReady).length === 3);
+  await cluster.waitFor('endpointslices', (slices) => {
+    const ready = slices.flatMap(({ endpoints }) => endpoints ?? []).filter(({ conditions }) => conditions.ready);
+    return pods.every(({ metadata }) => ready.some(({ targetRef }) => targetRef?.uid === metadata.uid));
+  });
 });
 
 t.test('an unfinished way says where it stands', async (t) => {
