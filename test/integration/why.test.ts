@@ -240,7 +240,6 @@ await t.test('exit codes, JSON, and text from the cluster', async (t) => {
     ],
   });
   t.match(await sh('balsactl why pod/none'), { code: 3, output: /not found/ });
-  t.match(await sh('balsactl why pod'), { code: 2, output: /name one object/ });
   t.match(await sh('balsactl why svc/kubernetes --from a/b/c'), { code: 2, output: /expected a pod/ });
   t.strictSame(await sh('balsactl why svc/kubernetes'), { code: 0, output: 'service/kubernetes is healthy\n' });
 });

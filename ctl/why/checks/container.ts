@@ -143,11 +143,14 @@ const outOfMemory: Check<Subject> = (subject, walk) => {
   };
 };
 
-function probeText({ httpGet, tcpSocket, grpc, exec }: Probe): string {
+function handlerText({ httpGet, tcpSocket, grpc, exec }: Probe): string {
   if (httpGet) return `GET ${httpGet.path ?? '/'} on port ${httpGet.port}`;
   if (exec) return `exec ${exec.command?.join(' ').replace(/\s+/g, ' ').slice(0, 80)}`;
   return tcpSocket ? `TCP port ${tcpSocket.port}` : `gRPC on port ${grpc?.port}`;
 }
+
+/** A pod of a test cluster can fail a probe that its spec lacks. */
+const probeText = (probe: Probe | undefined): string => (probe ? ` (${handlerText(probe)})` : '');
 
 /** The time from a container's start until a probe that never succeeds has failed often enough. */
 const allowanceMs = ({ initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 }: Probe): number =>
@@ -169,16 +172,15 @@ const killedByProbe: Check<Subject> = (subject, walk) => {
   const run = failedRun(subject, walk);
   if (run === undefined) return undefined;
   for (const { id, kind, field, patience } of killingProbes) {
-    const probe = subject.spec[field];
-    const killing = probe && eventOf(subject, walk, 'Killing', new RegExp(`failed ${kind} probe`));
-    if (probe === undefined || killing === undefined) continue;
+    const killing = eventOf(subject, walk, 'Killing', new RegExp(`failed ${kind} probe`));
+    if (killing === undefined) continue;
     // Repeated events are throttled, so a run that ended as killed ones do may have none of its own.
     const slackMs = [0, 137, 143].includes(run.exitCode) ? stableMs : 0;
     if (lastSeen(killing) < Date.parse(run.startedAt ?? '') - slackMs) continue;
     return {
       id,
       severity: 'fault',
-      summary: `${subject.title} is killed because its ${kind} probe fails (${probeText(probe)})`,
+      summary: `${subject.title} is killed because its ${kind} probe fails${probeText(subject.spec[field])}`,
       evidence: [...probeOutput(subject, walk, kind), ...restarts(subject)],
       next: `correct the probe or the program; if it only starts slowly, ${patience}`,
       command: editTemplate(subject.pod, walk),
@@ -242,20 +244,20 @@ const notReady: Check<Subject> = (subject, walk) => {
     return {
       id: 'StartupProbe',
       severity: 'waiting',
-      summary: `${title} has not passed its startup probe yet (${probeText(spec.startupProbe)})`,
+      summary: `${title} has not passed its startup probe yet${probeText(spec.startupProbe)}`,
       evidence: probeOutput(subject, walk, 'startup'),
     };
-  if (spec.readinessProbe === undefined) return undefined;
   const probe = probeText(spec.readinessProbe);
   const evidence = probeOutput(subject, walk, 'readiness');
-  if (since(running.startedAt, walk.facts) < Math.max(provingMs, allowanceMs(spec.readinessProbe))) {
-    const summary = `${title} has just started and has not passed its readiness probe yet (${probe})`;
+  if (spec.readinessProbe === undefined && evidence.length === 0) return undefined;
+  if (since(running.startedAt, walk.facts) < Math.max(provingMs, allowanceMs(spec.readinessProbe ?? {}))) {
+    const summary = `${title} has just started and has not passed its readiness probe yet${probe}`;
     return { id: 'ReadinessProbe', severity: 'waiting', summary, evidence };
   }
   return {
     id: 'ReadinessProbe',
     severity: 'fault',
-    summary: `${title} fails its readiness probe (${probe}), so it gets no traffic`,
+    summary: `${title} fails its readiness probe${probe}, so it gets no traffic`,
     evidence,
     next: 'check that the probe asks for what the program serves; its log may say why it does not answer',
     command: logsCommand(subject, false),

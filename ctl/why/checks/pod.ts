@@ -179,13 +179,15 @@ export function podState(pod: Pod): string {
 /** Equal for pods of one controller that are in the same state, and so have the same causes. */
 function likenessOf(pod: Pod, isNodeUp: (pod: Pod) => boolean, facts: Facts): string {
   const { metadata, spec, status } = pod;
+  const owner = `${controllerOf(pod)?.uid ?? metadata.uid} ${metadata.labels?.['controller-revision-hash']}`;
+  const isReady = isPodReady(pod);
+  if (isReady && !metadata.deletionTimestamp && statusesOf(pod).every(({ restartCount }) => restartCount === 0))
+    return owner;
   const containers = statusesOf(pod).map(({ ready, state, lastState }) => {
     const run = state?.terminated ?? lastState?.terminated;
     const uptime = run && state?.running && Math.floor(Math.log10(since(state.running.startedAt, facts)));
     return `${ready} ${state?.running !== undefined} ${state?.waiting?.reason} ${run?.reason} ${run?.exitCode} ${uptime}`;
   });
-  const owner = [controllerOf(pod)?.uid ?? metadata.uid, metadata.labels?.['controller-revision-hash']];
-  const isReady = isPodReady(pod);
   const dependsOnPlace =
     metadata.deletionTimestamp || status?.reason || (!isReady && (isBeingSetUp(pod) || !isNodeUp(pod)));
   const place = dependsOnPlace ? [spec.nodeName, ...podInfoOf(pod).claims] : [];

@@ -262,6 +262,12 @@ export const broken: Record<string, Setup> = {
     causes: ['CrashLoop'],
     says: /pod\/web-\S+ and 3 more: container main keeps crashing with exit code 2\n[\s\S]*\| {3}no database\n/,
   },
+  'simulated-probe': {
+    ask: 'service/web',
+    objects: [deployment('web', { simulate: { ready: false, output: 'no database' } }), service('web')],
+    causes: ['ReadinessProbe'],
+    says: /fails its readiness probe, so it gets no traffic\n.*last output.*no database/,
+  },
   'program-that-ends': {
     ask: 'daemonset/agent',
     objects: [daemonSet('agent', { simulate: { exitCode: 0 } })],
