@@ -11,7 +11,12 @@ export interface ClusterProcess {
 }
 
 /** Fewer collections during the start, and no compiled function is dropped before the code cache is written. */
-const v8Options = ['--min-semi-space-size=32', '--initial-old-space-size=128', '--no-flush-bytecode'];
+const v8Options = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  '--initial-old-space-size=128',
+  '--no-flush-bytecode',
+];
 
 /** OpenSSL looks the system's CAs up when it needs one. Parsing a bundle of them would take a tenth of the start. */
 const lazyCas = {
