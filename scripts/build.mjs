@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildDeclarations } from './declarations.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const node = (script, ...args) =>
@@ -70,6 +69,13 @@ async function bundles() {
   spawnSync(process.execPath, ['-e', first], { cwd: root, stdio: 'ignore', timeout: 60_000 });
 }
 
+async function declarations() {
+  const { transform } = await import('esbuild');
+  const { code } = await transform(readFileSync(join(root, 'scripts/declarations.ts'), 'utf8'), { loader: 'ts' });
+  const { buildDeclarations } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
+  buildDeclarations(root);
+}
+
 await step(
   'generated-code',
   [
@@ -100,7 +106,7 @@ await step(
   bundles,
 );
 const declaredSources = filesBelow('dist/types').map((file) => file.replace(/^dist\/types\/(.*)\.d\.ts$/, '$1.ts'));
-await step('declarations', ['sdk', 'scripts/declarations.mjs', ...declaredSources], ['dist/types'], buildDeclarations);
+await step('declarations', ['sdk', 'scripts/declarations.ts', ...declaredSources], ['dist/types'], declarations);
 if (process.argv.includes('--bundles')) process.exit(0);
 node('build-native.mjs');
 mkdirSync(join(root, 'dist/native'), { recursive: true });

@@ -1,23 +1,16 @@
-// @ts-check
-// The types of `balsa/sdk` and `balsa/testing`, in dist/types. JavaScript, because an installed package builds without tsx.
+// The types of `balsa/sdk` and `balsa/testing`, in dist/types. It imports only Node's modules: build.mjs compiles this one file, without tsx.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
 const entryPoints = ['sdk/index.ts', 'sdk/test-cluster/index.ts'];
 
-/** @type {(source: string) => string} */
-const declarationOf = (source) => source.replace(/\.ts$/, '.d.ts');
+const declarationOf = (source: string): string => source.replace(/\.ts$/, '.d.ts');
 
-/**
- * Writes the declarations of the entry points and of all that they import, implementation included.
- * @type {(directory: string) => void}
- */
-function emit(directory) {
+/** Writes the declarations of the entry points and of all that they import, implementation included. */
+function emit(root: string, directory: string): void {
   const project = join(directory, 'tsconfig.json');
   const compilerOptions = {
     noEmit: false,
@@ -30,9 +23,9 @@ function emit(directory) {
     rootDir: root,
     outDir: directory,
   };
-  const compiler = join(dirname(createRequire(import.meta.url).resolve('typescript/package.json')), 'bin/tsc');
-  /** @type {(files: string[], ...flags: string[]) => string} */
-  const compile = (files, ...flags) => {
+  const typescript = createRequire(join(root, 'package.json')).resolve('typescript/package.json');
+  const compiler = join(dirname(typescript), 'bin/tsc');
+  const compile = (files: readonly string[], ...flags: string[]): string => {
     const config = { extends: join(root, 'tsconfig.json'), compilerOptions, include: [], files };
     writeFileSync(project, JSON.stringify(config));
     return execFileSync(process.execPath, [compiler, '--project', project, ...flags], { encoding: 'utf8' });
@@ -45,14 +38,11 @@ function emit(directory) {
   compile(imported.filter((file) => file.startsWith(root) && /(?<!\.d)\.ts$/.test(file)));
 }
 
-/**
- * Keeps only the declarations that the public types refer to.
- * @type {() => void}
- */
-export function buildDeclarations() {
+/** Keeps only the declarations that the public types refer to. */
+export function buildDeclarations(root: string): void {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-types-'));
   try {
-    emit(directory);
+    emit(root, directory);
     rmSync(join(root, 'dist/types'), { recursive: true, force: true });
     const reachable = new Set(entryPoints.map(declarationOf));
     for (const file of reachable) {
