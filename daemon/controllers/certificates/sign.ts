@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import { randomBytes, webcrypto } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
-import type { KeyPair } from '../../transport/tls/certificate.ts';
+import { authorityKeyIdentifier, type KeyPair } from '../../transport/tls/certificate.ts';
 import type { ParsedRequest } from './request.ts';
 
 // Node's WebCrypto is the standard one; its types differ from the DOM's only in name.
@@ -63,7 +63,7 @@ export async function signRequest(
       // An empty one would forbid every use.
       ...(flags === 0 ? [] : [new x509.KeyUsagesExtension(flags, true)]),
       ...(purposes.length === 0 ? [] : [new x509.ExtendedKeyUsageExtension(purposes)]),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer),
+      await authorityKeyIdentifier(issuer),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names as x509.JsonGeneralName[])]),
     ],
   });

@@ -142,6 +142,14 @@ export async function sign(authority: KeyPair, csr: string, request: LeafRequest
   return certify(authority, await parsed.publicKey.export(), request, now);
 }
 
+/** Repeats the CA's own key identifier, which tools derive in different ways: OpenSSL rejects a chain in which the two differ. */
+export function authorityKeyIdentifier(ca: x509.X509Certificate): Promise<x509.AuthorityKeyIdentifierExtension> {
+  const keyId = ca.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  return keyId === undefined
+    ? x509.AuthorityKeyIdentifierExtension.create(ca)
+    : Promise.resolve(new x509.AuthorityKeyIdentifierExtension(keyId));
+}
+
 async function certify(
   authority: KeyPair,
   publicKey: webcrypto.CryptoKey,
@@ -168,7 +176,7 @@ async function certify(
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment, true),
       new x509.ExtendedKeyUsageExtension(usages),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer),
+      await authorityKeyIdentifier(issuer),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
     ],
   });
