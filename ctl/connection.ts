@@ -53,5 +53,9 @@ export function connect(flags: ConnectionFlags, client: ClientClass<unknown> = C
   const channel = credentials.createSsl(Buffer.from(context.ca), Buffer.from(context.key), Buffer.from(context.cert));
   const target = flags.server === undefined ? anyOf(context) : at(flags.server);
   // What is checked is that the peer serves this cluster's control API, at whatever address it is reached.
-  return new client(target, channel, { 'grpc.ssl_target_name_override': 'balsa-control' });
+  return new client(target, channel, {
+    'grpc.ssl_target_name_override': 'balsa-control',
+    // The default of two minutes would keep a long-running command away from a server that is back.
+    'grpc.max_reconnect_backoff_ms': 3000,
+  });
 }

@@ -4,7 +4,7 @@ import t from 'tap';
 import { program } from './program.ts';
 
 /** Commands whose output is not theirs: that of a container, or the script that was asked for. */
-const withoutJson = ['exec', 'attach', 'completion'];
+const withoutJson = ['exec', 'attach', 'completion', 'console'];
 
 const leavesOf = (command: Command, words: readonly string[] = []): readonly (readonly [string, Command])[] =>
   command.commands.length === 0

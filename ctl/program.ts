@@ -3,6 +3,7 @@ import { version } from '../daemon/lib/version.ts';
 import { addApply } from './commands/apply.ts';
 import { addCa } from './commands/ca.ts';
 import { addCompletion } from './commands/completion.ts';
+import { addConsole } from './commands/console.ts';
 import { addDelete } from './commands/delete.ts';
 import { addDescribe } from './commands/describe.ts';
 import { addDev } from './commands/dev.ts';
@@ -72,6 +73,7 @@ for (const add of [
   addScale,
   addRollout,
   addTop,
+  addConsole,
   addExplain,
   addEdit,
   addLabel,

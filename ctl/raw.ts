@@ -1,11 +1,27 @@
 import type { ControlClient, RawResponse } from '../proto/generated/balsa/control/v1/control.ts';
 
-/** The answer of the Kubernetes API to a GET of `path`, as text. */
-export async function rawText(client: ControlClient, path: string): Promise<string> {
+/** The answer of the Kubernetes API to a GET of `path`, as it arrives. Leaving the loop or aborting `signal` hangs up. */
+export async function* rawChunks(client: ControlClient, path: string, signal?: AbortSignal): AsyncGenerator<Buffer> {
+  signal?.throwIfAborted();
+  const call = client.raw({ path });
+  const cancel = (): void => call.cancel();
+  // Hanging up is an error of the call, which nobody may wait for any more.
+  call.on('error', () => {});
+  signal?.addEventListener('abort', cancel);
+  try {
+    for await (const { chunk } of call as unknown as AsyncIterable<RawResponse>) yield chunk;
+  } finally {
+    signal?.removeEventListener('abort', cancel);
+    cancel();
+  }
+}
+
+/** The same answer as text. */
+export async function rawText(client: ControlClient, path: string, signal?: AbortSignal): Promise<string> {
   const chunks: Buffer[] = [];
-  for await (const { chunk } of client.raw({ path }) as unknown as AsyncIterable<RawResponse>) chunks.push(chunk);
+  for await (const chunk of rawChunks(client, path, signal)) chunks.push(chunk);
   return Buffer.concat(chunks).toString('utf8');
 }
 
-export const rawJson = async <T>(client: ControlClient, path: string): Promise<T> =>
-  JSON.parse(await rawText(client, path)) as T;
+export const rawJson = async <T>(client: ControlClient, path: string, signal?: AbortSignal): Promise<T> =>
+  JSON.parse(await rawText(client, path, signal)) as T;

@@ -9,7 +9,7 @@ export interface Summary {
   readonly tables: readonly { readonly title: string; readonly text: string }[];
 }
 
-function stateText(state: ContainerState | undefined): string {
+export function stateText(state: ContainerState | undefined): string {
   const { running, terminated, waiting } = state ?? {};
   if (running !== undefined) return 'Running';
   if (terminated !== undefined) return `${terminated.reason ?? 'Terminated'} (exit code ${terminated.exitCode})`;

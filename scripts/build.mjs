@@ -48,7 +48,7 @@ const descriptions = 'descriptions.generated.json';
 
 async function bundles() {
   // esbuild is there once the packages are.
-  const { bundle, bundleAsScript } = await import('./bundle.mjs');
+  const { bundle, bundleAsScript, bundleConsolePage } = await import('./bundle.mjs');
   await bundle(
     {
       balsad: 'daemon/main.ts',
@@ -62,6 +62,7 @@ async function bundles() {
     },
     'dist',
   );
+  await bundleConsolePage('dist');
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
   await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js');
   // The first test cluster writes V8's code cache for the next ones. Should it fail, as without loopback, they start more slowly.

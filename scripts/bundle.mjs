@@ -60,3 +60,20 @@ export async function bundleAsScript(entryPoint, outfile) {
   const [{ path, text }] = outputFiles;
   writeFileSync(path, `${escapeNonAscii(text)}// ${createHash('sha256').update(text).digest('hex')}`);
 }
+
+/** The page of `balsactl console`, as console-page.js and console-page.css. The archive finds its licences through the source map. */
+export async function bundleConsolePage(outdir) {
+  await build({
+    absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
+    entryPoints: { 'console-page': 'console/main.tsx' },
+    outdir,
+    bundle: true,
+    target: 'es2022',
+    format: 'esm',
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
+    minify: true,
+    sourcemap: 'external',
+    logLevel: 'warning',
+  });
+}

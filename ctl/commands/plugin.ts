@@ -4,8 +4,9 @@ import { call, withServer } from '../call.ts';
 import { formatAge, formatColumns } from '../columns.ts';
 import type { ConnectionFlags } from '../connection.ts';
 import { exitCodes } from '../exit-codes.ts';
+import { askMembers, ofEveryServer } from '../member-status.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output.ts';
-import { askMembers, differingPlugins, ofEveryServer, printDifferingPlugins } from './status.ts';
+import { differingPlugins, printDifferingPlugins } from './status.ts';
 
 const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];
 

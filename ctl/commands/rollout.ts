@@ -1,13 +1,14 @@
 import type { Command } from 'commander';
-import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
+import type { DaemonSet, Deployment, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { formatColumns } from '../columns.ts';
 import { type ConnectionFlags, connect } from '../connection.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { get, list, type ObjectReference, parseReference, patch, watch } from '../objects.ts';
+import { get, type ObjectReference, parseReference, patch, watch } from '../objects.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
-import { isCurrent, revisionsOf, rolloutProgress, undoTarget } from '../rollout.ts';
+import { rolloutProgress } from '../rollout.ts';
 import { UsageError } from '../usage-error.ts';
+import { deploymentOf, historyOf, restartWorkload, rollBack } from '../workload-actions.ts';
 
 type Client = ReturnType<typeof connect>;
 
@@ -15,18 +16,6 @@ interface RolloutFlags extends OutputFlags {
   readonly namespace?: string;
   readonly toRevision?: string;
   readonly watch?: boolean;
-}
-
-async function deploymentOf(client: Client, reference: ObjectReference): Promise<Deployment> {
-  const object = await get<Deployment>(client, reference);
-  if (object.kind !== 'Deployment')
-    throw new Error(`balsactl supports rollout history only for Deployments, and this is a ${object.kind}`);
-  return object;
-}
-
-async function historyOf(client: Client, deployment: Deployment): Promise<ReturnType<typeof revisionsOf>> {
-  const namespace = deployment.metadata.namespace ?? '';
-  return revisionsOf(deployment, await list<ReplicaSet>(client, { resource: 'replicasets.apps', namespace }));
 }
 
 async function showStatus(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
@@ -60,32 +49,15 @@ async function showHistory(client: Client, reference: ObjectReference, flags: Ro
 async function undo(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   if (flags.toRevision !== undefined && !/^\d+$/.test(flags.toRevision))
     throw new UsageError(`--to-revision ${flags.toRevision}: expected a whole number`);
-  const deployment = await deploymentOf(client, reference);
-  if (deployment.spec.paused === true)
-    throw new Error('you cannot rollback a paused deployment; resume it first with: balsactl rollout resume');
   const wanted = flags.toRevision === undefined ? undefined : Number(flags.toRevision);
-  const target = undoTarget(reference.name, await historyOf(client, deployment), wanted);
-  if (isCurrent(deployment, target)) {
-    const why = `current template already matches revision ${target.number}`;
-    const object = `deployment.apps/${reference.name}`;
-    tell(flags, `${object} skipped rollback (${why})`, { object, outcome: 'skipped', revision: target.number });
-    return;
-  }
-  const { object } = await patch(client, reference, {
-    type: PatchRequest_Type.JSON,
-    patch: [{ op: 'replace', path: '/spec/template', value: target.template }],
-  });
-  tell(flags, `${object} rolled back`, { object, outcome: 'rolled back', revision: target.number });
+  const result = await rollBack(client, reference, wanted);
+  const { object, outcome, revision } = result;
+  const skipped = `skipped rollback (current template already matches revision ${revision})`;
+  tell(flags, `${object} ${outcome === 'skipped' ? skipped : outcome}`, result);
 }
 
-/** A new annotation on the template makes it another one, so every pod is replaced. */
 async function restart(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
-  const restartedAt = new Date().toISOString().replace(/\.\d+Z$/, 'Z');
-  const annotations = { 'kubectl.kubernetes.io/restartedAt': restartedAt };
-  const { object } = await patch(client, reference, {
-    type: PatchRequest_Type.MERGE,
-    patch: { spec: { template: { metadata: { annotations } } } },
-  });
+  const object = await restartWorkload(client, reference);
   tell(flags, `${object} restarted`, { object, outcome: 'restarted' });
 }
 

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../connection.ts';
-import { parseReference, patch } from '../objects.ts';
+import { parseReference } from '../objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output.ts';
 import { UsageError } from '../usage-error.ts';
+import { scaleWorkload } from '../workload-actions.ts';
 
 interface ScaleFlags extends OutputFlags {
   readonly replicas: string;
@@ -22,11 +22,7 @@ export function addScale(program: Command): void {
       if (!/^\d+$/.test(flags.replicas)) throw new UsageError(`--replicas ${flags.replicas}: expected a whole number`);
       const reference = parseReference(resource, name, flags.namespace);
       const client = connect(program.opts<ConnectionFlags>());
-      const { object } = await patch(client, reference, {
-        type: PatchRequest_Type.MERGE,
-        subresource: 'scale',
-        patch: { spec: { replicas: Number(flags.replicas) } },
-      });
+      const object = await scaleWorkload(client, reference, Number(flags.replicas));
       client.close();
       tell(flags, `${object} scaled`, { object, replicas: Number(flags.replicas) });
     });

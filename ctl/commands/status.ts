@@ -1,4 +1,3 @@
-import { Metadata } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type {
   Component,
@@ -8,53 +7,13 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../call.ts';
 import { formatAge, formatBytes, formatColumns } from '../columns.ts';
-import { atHost, type ConnectionFlags, connect } from '../connection.ts';
+import type { ConnectionFlags } from '../connection.ts';
 import { exitCodes } from '../exit-codes.ts';
+import { askMembers, type OfServer, ofEveryServer } from '../member-status.ts';
 import { jsonOption, toJson } from '../output.ts';
 import { pluginDifferences } from '../plugin-differences.ts';
 import { escapeControls } from '../terminal.ts';
 import { roleOf } from './member.ts';
-
-/** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
-const answerTimeoutMs = 3000;
-
-/** What each member that answers says of itself, by the member's id. */
-export async function askMembers(
-  flags: ConnectionFlags,
-  reply: StatusResponse,
-): Promise<ReadonlyMap<bigint, StatusResponse>> {
-  const answers = await Promise.all(
-    reply.members.map(async (member) => {
-      if (member.id === reply.store?.memberId) return reply;
-      const host = member.clientUrls[0] === undefined ? undefined : new URL(member.clientUrls[0]).hostname;
-      if (host === undefined) return undefined;
-      const client = connect(atHost(flags, host));
-      try {
-        const deadline = Date.now() + answerTimeoutMs;
-        return await call<StatusResponse>((done) => client.status({}, new Metadata(), { deadline }, done));
-      } catch {
-        return undefined; // Shown as a member that does not answer.
-      } finally {
-        client.close();
-      }
-    }),
-  );
-  return new Map(answers.flatMap((each) => (each?.store === undefined ? [] : [[each.store.memberId, each]])));
-}
-
-type OfServer<T> = T & { readonly server: string };
-
-/** What `pick` finds in the answer of each server, with that server's name. */
-export function ofEveryServer<T>(
-  reply: StatusResponse,
-  answers: ReadonlyMap<bigint, StatusResponse>,
-  pick: (answer: StatusResponse) => readonly T[],
-): OfServer<T>[] {
-  return [...new Set([reply, ...answers.values()])].flatMap((answer) => {
-    const server = reply.members.find(({ id }) => id === answer.store?.memberId)?.name || '-';
-    return pick(answer).map((item) => ({ server, ...item }));
-  });
-}
 
 /** Compares the servers that answer. One of a release without plug-ins runs none. */
 export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): string[] =>

@@ -7,40 +7,12 @@ import { formatColumns } from '../columns.ts';
 import { list } from '../objects.ts';
 import { jsonOption, toJson } from '../output.ts';
 import { rawJson } from '../raw.ts';
-
-interface Usage {
-  readonly cpu: string;
-  readonly memory: string;
-}
-
-/** Of the resource metrics API, which the cluster serves itself or a metrics server that was installed. */
-const metricsApi = '/apis/metrics.k8s.io/v1beta1';
-
-interface NodeMetrics {
-  readonly metadata: { readonly name: string };
-  readonly usage: Usage;
-}
-interface PodMetrics {
-  readonly metadata: { readonly namespace: string; readonly name: string };
-  readonly containers: readonly { readonly usage: Usage }[];
-}
-
-interface Row {
-  /** Thousandths of a core. */
-  readonly cpu: number;
-  /** Bytes. */
-  readonly memory: number;
-}
-
-const rowOf = (usages: readonly Usage[]): Row => ({
-  cpu: usages.reduce((sum, { cpu }) => sum + milliOf(cpu), 0),
-  memory: usages.reduce((sum, { memory }) => sum + unitsOf(memory), 0),
-});
+import { type Consumption, consumptionOf, metricsApi, type NodeMetrics, type PodMetrics } from '../resource-metrics.ts';
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 1024 ** 2)}Mi`;
 const percent = (part: number, whole: number): string =>
   whole > 0 ? `${Math.round((part / whole) * 100)}%` : '<unknown>';
-const byCpu = (a: Row, b: Row): number => b.cpu - a.cpu || b.memory - a.memory;
+const byCpu = (a: Consumption, b: Consumption): number => b.cpu - a.cpu || b.memory - a.memory;
 
 /** `balsactl top nodes | pods`. */
 export function addTop(program: Command): void {
@@ -60,7 +32,7 @@ export function addTop(program: Command): void {
         const rows = measured.items
           .map(({ metadata: { name }, usage }) => ({
             name,
-            ...rowOf([usage]),
+            ...consumptionOf([usage]),
             cpuAllocatable: milliOf(allocatable.get(name)?.['cpu']),
             memoryAllocatable: unitsOf(allocatable.get(name)?.['memory']),
           }))
@@ -95,7 +67,7 @@ export function addTop(program: Command): void {
           .map(({ metadata: { namespace, name }, containers }) => ({
             namespace,
             name,
-            ...rowOf(containers.map(({ usage }) => usage)),
+            ...consumptionOf(containers.map(({ usage }) => usage)),
           }))
           .sort(byCpu);
         if (flags.output === 'json') return void process.stdout.write(toJson(rows));

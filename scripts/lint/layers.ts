@@ -81,7 +81,8 @@ const configuration = {
   options: {
     // TypeScript 7 has no API for other tools.
     parser: 'swc',
-    doNotFollow: { path: `node_modules|^scripts/|${testCode}` },
+    // With that parser it cannot read JSX, so the console's .tsx files are left out.
+    doNotFollow: { path: `node_modules|\\.tsx$|^scripts/|${testCode}` },
     exclude: { path: 'node_modules|proto/generated/|apimachinery/types/' },
     skipAnalysisNotInRules: true,
   },
@@ -115,6 +116,9 @@ export function layerProblems(root: string, files: readonly string[]): string[] 
   );
   return [
     ...unknown.map((folder) => `${folder} is in no layer: add it to scripts/lint/layers.ts`),
-    ...cruise(root, product).map(({ from, to, rule }) => `${from} imports ${to}: ${rule.name}`),
+    ...cruise(
+      root,
+      product.filter((file) => !file.endsWith('.tsx')),
+    ).map(({ from, to, rule }) => `${from} imports ${to}: ${rule.name}`),
   ];
 }

@@ -233,8 +233,8 @@ export async function startControlServer(
     };
 
   const handlers: ControlServer = {
-    status: unary((caller) =>
-      clusterStatus(caller, store, version, options.components, () => ({
+    status: unary((caller, request) =>
+      clusterStatus(caller, request, store, version, options.components, () => ({
         directory: options.config.pluginDir,
         items: options.plugins?.() ?? [],
       })),

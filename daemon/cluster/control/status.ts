@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type {
   Node as NodeReply,
   Plugins,
+  StatusRequest,
   StatusResponse,
   UnhealthyPod,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
@@ -66,9 +67,15 @@ function trouble(pod: Pod, now: number): UnhealthyPod | undefined {
   };
 }
 
-async function list<T extends KubernetesObject>(caller: RestCaller, path: string): Promise<readonly T[]> {
-  const { value } = await caller.json<ObjectList<T>>({ method: 'GET', path });
-  return value.items;
+async function list<T extends KubernetesObject>(
+  caller: RestCaller,
+  path: string,
+  { withoutWorkloads }: StatusRequest,
+): Promise<readonly T[]> {
+  // Without workloads, a list of one still decides whether the caller may see the status.
+  const query = { limit: withoutWorkloads ? '1' : undefined };
+  const { value } = await caller.json<ObjectList<T>>({ method: 'GET', path, query });
+  return withoutWorkloads ? [] : value.items;
 }
 
 /** What the store says of itself, or why it does not answer within 2 s: a status must come even without a quorum. */
@@ -117,9 +124,15 @@ async function storeStatus(running: ClusterStore): Promise<Pick<StatusResponse, 
 }
 
 /** Nodes and pods, or why the API does not list them. */
-async function workloads(caller: RestCaller): Promise<{ nodes: readonly Node[]; pods: readonly Pod[] } | ApiError> {
+async function workloads(
+  caller: RestCaller,
+  request: StatusRequest,
+): Promise<{ nodes: readonly Node[]; pods: readonly Pod[] } | ApiError> {
   try {
-    const [nodes, pods] = await Promise.all([list<Node>(caller, '/api/v1/nodes'), list<Pod>(caller, '/api/v1/pods')]);
+    const [nodes, pods] = await Promise.all([
+      list<Node>(caller, '/api/v1/nodes', request),
+      list<Pod>(caller, '/api/v1/pods', request),
+    ]);
     return { nodes, pods };
   } catch (error) {
     if (isApiError(error) && error.code !== 401 && error.code !== 403) return error;
@@ -133,6 +146,7 @@ async function workloads(caller: RestCaller): Promise<{ nodes: readonly Node[]; 
  */
 export async function clusterStatus(
   caller: RestCaller,
+  request: StatusRequest,
   store: ClusterStore,
   version: string,
   components: () => readonly ComponentStatus[],
@@ -143,7 +157,7 @@ export async function clusterStatus(
   const why = isExternal(store) ? 'etcd does not answer' : 'the store has no leader';
   const [listed, checks] = await Promise.all([
     // A list would only time out.
-    isDown ? apiError('ServiceUnavailable', why) : workloads(caller),
+    isDown ? apiError('ServiceUnavailable', why) : workloads(caller, request),
     failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
   ]);
   const isAdministrator = caller.identity.groups.includes('system:masters');

@@ -1,0 +1,92 @@
+import type { ComponentChildren, JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { type Health, targetOf } from '../ctl/console/protocol.ts';
+import { objectLink } from './route.ts';
+
+/** Each state has a shape of its own, so that colour is never the only sign. */
+const marks: Readonly<Record<Health, string>> = {
+  healthy: 'M5 8.2l2 2 4-4.4',
+  progressing: 'M8 4.8V8l2.2 1.4',
+  failing: 'M5.7 5.7l4.6 4.6m0-4.6l-4.6 4.6',
+  idle: 'M5.2 8h5.6',
+};
+
+export const Mark = ({ health }: { health: Health }): JSX.Element => (
+  <svg class={`mark ${health}`} viewBox="0 0 16 16" role="img" aria-label={health}>
+    <circle cx="8" cy="8" r="7.25" />
+    <path d={marks[health]} />
+  </svg>
+);
+
+export const Badge = ({ health, children }: { health: Health; children: ComponentChildren }): JSX.Element => (
+  <span class={`badge ${health}`}>
+    <Mark health={health} />
+    {children}
+  </span>
+);
+
+export function ObjectLink({ id, short = false }: { id: string; short?: boolean }): JSX.Element {
+  const target = targetOf(id);
+  return (
+    <a class="object-link" href={objectLink(target)}>
+      {!short && <span class="kind">{target.kind} </span>}
+      {target.name}
+    </a>
+  );
+}
+
+export function Panel(props: { title: string; aside?: ComponentChildren; children: ComponentChildren }): JSX.Element {
+  return (
+    <section class="panel" aria-label={props.title}>
+      <header>
+        <h2>{props.title}</h2>
+        {props.aside}
+      </header>
+      {props.children}
+    </section>
+  );
+}
+
+export const Empty = ({ children }: { children: ComponentChildren }): JSX.Element => <p class="empty">{children}</p>;
+
+export const Failure = ({ text }: { text: string | undefined }): JSX.Element | null =>
+  text === undefined ? null : (
+    <p class="failure" role="alert">
+      <Mark health="failing" />
+      {text}
+    </p>
+  );
+
+export function Check(props: { label: string; checked: boolean; onChange(checked: boolean): void }): JSX.Element {
+  return (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={props.checked}
+        onChange={(event) => props.onChange(event.currentTarget.checked)}
+      />
+      {props.label}
+    </label>
+  );
+}
+
+/** One page of a list, and the buttons that turn it. */
+export function usePages<T>(all: readonly T[], size: number): { shown: readonly T[]; pager: JSX.Element | null } {
+  const [wanted, setPage] = useState(0);
+  const last = Math.max(0, Math.ceil(all.length / size) - 1);
+  const page = Math.min(wanted, last);
+  const shown = all.slice(page * size, (page + 1) * size);
+  const button = (label: string, to: number): JSX.Element => (
+    <button type="button" aria-disabled={to === page} onClick={() => setPage(to)}>
+      {label}
+    </button>
+  );
+  const pager = (
+    <span class="pager">
+      {page * size + 1}–{page * size + shown.length} of {all.length}
+      {button('Previous', Math.max(0, page - 1))}
+      {button('Next', Math.min(last, page + 1))}
+    </span>
+  );
+  return { shown, pager: last === 0 ? null : pager };
+}

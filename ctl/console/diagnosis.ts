@@ -1,0 +1,93 @@
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import {
+  type Explanation,
+  type HeldObjects,
+  type ObjectName,
+  type Severity,
+  unhealthyObjects,
+  why,
+} from '../why/index.ts';
+import { failureText } from './failure.ts';
+import { referenceTo } from './kinds.ts';
+import type { Mirror } from './mirror.ts';
+import { type Diagnosis, type Health, idOf, type Problems, type Target } from './protocol.ts';
+
+/** Watched only because the checks read them. */
+export const diagnosedKinds = ['Namespace', 'IngressClass', 'StorageClass', 'Event'];
+
+const maxProblems = 50;
+const maxAffected = 6;
+
+const healthOf: Readonly<Record<Severity, Health>> = { fault: 'failing', waiting: 'progressing', note: 'idle' };
+
+const idOfName = ({ kind, namespace = '', name }: ObjectName): string => idOf({ kind, namespace, name });
+
+const diagnosisOf = ({ object, state, causes, notChecked }: Explanation): Diagnosis => ({
+  id: idOfName(object),
+  state,
+  causes: causes.map(({ severity, objects, summary, evidence, next, command }) => ({
+    health: healthOf[severity],
+    culprit: idOfName(objects[0] ?? object),
+    count: objects.length,
+    summary,
+    evidence,
+    next,
+    command,
+  })),
+  notChecked: notChecked.map(({ what, reason }) => `${what}: ${reason}`),
+});
+
+/** Passive, because merely opening a page must run nothing in a pod. */
+export const diagnose = async (client: ControlClient, target: Target): Promise<Diagnosis> =>
+  diagnosisOf(await why(client, referenceTo(target), { passive: true }));
+
+/** The checks take a missing object for a fault, so they get only resources that are complete where the pods are. */
+function heldIn(mirrors: readonly Mirror[]): HeldObjects {
+  const scope = mirrors.find(({ resource }) => resource.kind === 'Pod')?.namespace;
+  const complete = mirrors.filter(({ state, namespace }) => state === 'live' && [undefined, scope].includes(namespace));
+  return Object.fromEntries(
+    complete.map(({ resource, objects }) => {
+      const all = [...objects.values()];
+      const isNarrowed = scope !== undefined && resource.namespaced;
+      return [resource.resource, isNarrowed ? all.filter(({ metadata }) => metadata?.namespace === scope) : all];
+    }),
+  );
+}
+
+const trafficKinds = ['Service', 'Ingress', 'HTTPRoute', 'GRPCRoute'];
+
+/** Nodes come first, since they explain much else, and workloads before what leads to them. */
+const orderOf = ({ object: { namespace = '', kind, name } }: Explanation): string =>
+  `${namespace} ${trafficKinds.indexOf(kind) + 1} ${kind} ${name}`;
+
+/** Objects with the very same causes are one problem. */
+function grouped(broken: readonly Explanation[]): Problems['shown'] {
+  const groups = new Map<string, Diagnosis & { affects: string[] }>();
+  for (const diagnosis of broken.map(diagnosisOf)) {
+    const faults = diagnosis.causes.filter(({ health }) => health === 'failing');
+    const key = JSON.stringify(faults.map(({ culprit, summary }) => [culprit, summary]));
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, { ...diagnosis, affects: [] });
+    else if (group.affects.length < maxAffected) group.affects.push(diagnosis.id);
+  }
+  return [...groups.values()];
+}
+
+/** What is broken among the watched objects. `unhealthy` has the id of every object that has a fault or suffers from one. */
+export function findProblems(mirrors: readonly Mirror[]): { problems: Problems; unhealthy: ReadonlySet<string> } {
+  try {
+    const broken = unhealthyObjects(heldIn(mirrors)).sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
+    const all = grouped(broken);
+    const faults = broken.flatMap(({ causes }) => causes.filter(({ severity }) => severity === 'fault'));
+    const names = [...broken.map(({ object }) => object), ...faults.flatMap(({ objects }) => objects)];
+    return {
+      problems: { shown: all.slice(0, maxProblems), total: all.length },
+      unhealthy: new Set(names.map(idOfName)),
+    };
+  } catch (error) {
+    return {
+      problems: { shown: [], total: 0, error: `The checks failed: ${failureText(error)}` },
+      unhealthy: new Set(),
+    };
+  }
+}

@@ -1,0 +1,16 @@
+import { status } from '@grpc/grpc-js';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { plainly } from '../exit-codes.ts';
+
+const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
+
+export const isForbidden = (error: unknown): boolean => codeOf(error) === status.PERMISSION_DENIED;
+export const isNotFound = (error: unknown): boolean => codeOf(error) === status.NOT_FOUND;
+
+/** What the page says about an error. */
+export function failureText(error: unknown): string {
+  if (codeOf(error) === status.DEADLINE_EXCEEDED) return 'the server does not answer in time';
+  const details = (error as { details?: unknown } | undefined)?.details;
+  const text = typeof details === 'string' ? plainly(details) : errorMessage(error);
+  return isForbidden(error) ? `You are not allowed to do this: ${text}` : text;
+}

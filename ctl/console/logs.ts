@@ -1,0 +1,73 @@
+import { StringDecoder } from 'node:string_decoder';
+import { stripVTControlCharacters } from 'node:util';
+import type { ControlClient, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { escapeControls } from '../terminal.ts';
+import type { StreamHandler } from './http-server.ts';
+import { targetIn } from './kinds.ts';
+import { type LogUpdate, maxLogLines } from './protocol.ts';
+import { repeat } from './timing.ts';
+
+export const maxLineLength = 4000;
+const batchMs = 200;
+
+function shown(line: string): string {
+  const text = stripVTControlCharacters(line.slice(0, maxLineLength).replace(/\r$/, ''));
+  return escapeControls(text) + (line.length > maxLineLength ? ' […]' : '');
+}
+
+/** Holds the newest lines of a log until they are taken, in bounded memory whatever the container writes. */
+export class LogTail {
+  readonly #decoder = new StringDecoder('utf8');
+  #unfinished = '';
+  #lines: string[] = [];
+  #skipped = 0;
+
+  add(chunk: Buffer): void {
+    const lines = (this.#unfinished + this.#decoder.write(chunk)).split('\n');
+    this.#unfinished = lines.pop()!.slice(0, maxLineLength + 1);
+    const all = this.#lines.concat(lines);
+    this.#lines = all.slice(-maxLogLines);
+    this.#skipped += all.length - this.#lines.length;
+  }
+
+  end(): void {
+    if (this.#unfinished !== '') this.add(Buffer.from('\n'));
+  }
+
+  take(): LogUpdate {
+    const update = { lines: this.#lines.map(shown), skipped: this.#skipped };
+    this.#lines = [];
+    this.#skipped = 0;
+    return update;
+  }
+}
+
+/** Follows a container's log from its last lines on, or sends the end of its previous instance's log. */
+export const streamLogs =
+  (client: ControlClient): StreamHandler =>
+  async (socket, parameters, closed) => {
+    const { namespace, name: pod } = targetIn(parameters);
+    const previous = parameters['previous'] === 'true';
+    const call = client.logs({
+      namespace,
+      pod,
+      container: String(parameters['container'] ?? ''),
+      follow: !previous,
+      previous,
+      timestamps: parameters['timestamps'] === 'true',
+      tailLines: BigInt(maxLogLines),
+    });
+    closed.addEventListener('abort', () => call.cancel());
+    const tail = new LogTail();
+    const flush = async (): Promise<void> => {
+      const update = tail.take();
+      if (update.lines.length > 0) await new Promise((done) => socket.send(JSON.stringify(update), done));
+    };
+    void repeat(batchMs, closed, flush);
+    try {
+      for await (const { chunk } of call as AsyncIterable<LogsResponse>) tail.add(chunk);
+    } finally {
+      tail.end();
+      await flush();
+    }
+  };

@@ -1,0 +1,143 @@
+import {
+  apiVersionOf,
+  type KubernetesObject,
+  type ObjectList,
+  type Resource,
+} from '../../daemon/apimachinery/resource.ts';
+import type { Status } from '../../daemon/apimachinery/types/meta-v1.ts';
+import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
+import { backoffMs } from '../../daemon/lib/backoff.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { WatchEvent } from '../objects.ts';
+import { linesOf } from '../pod-logs.ts';
+import { rawChunks, rawJson } from '../raw.ts';
+import { failureText, isForbidden, isNotFound } from './failure.ts';
+import { pause } from './timing.ts';
+
+export interface MirrorOptions {
+  /** Tried in order until one is not forbidden; undefined stands for all namespaces. */
+  readonly namespaces: readonly (string | undefined)[];
+  readonly fieldSelector?: string;
+  readonly signal: AbortSignal;
+}
+
+/** `absent`: the cluster does not serve the resource. `stale`: the objects are those from before an error. */
+export type MirrorState = 'loading' | 'live' | 'stale' | 'forbidden' | 'absent';
+
+const pageSize = 1000;
+/** How soon a new CRD or a new right is noticed. */
+const recheckMs = 15_000;
+
+const keyOf = ({ metadata }: KubernetesObject): string => `${metadata?.namespace ?? ''}/${metadata?.name}`;
+
+/** The objects of one resource, kept current by a list and a watch through the control API. */
+export class Mirror<T extends KubernetesObject = KubernetesObject> {
+  readonly resource: Resource<T>;
+  /** By `<namespace>/<name>`. */
+  objects = new Map<string, T>();
+  state: MirrorState = 'loading';
+  error: string | undefined;
+  /** The namespace that the objects are limited to. */
+  namespace: string | undefined;
+  /** Grows with every change of the above. */
+  version = 0;
+  readonly #client: ControlClient;
+  readonly #options: MirrorOptions;
+
+  constructor(client: ControlClient, resource: Resource<T>, options: MirrorOptions) {
+    this.resource = resource;
+    this.#client = client;
+    this.#options = options;
+    void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#options;
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        let resourceVersion: string | undefined = await this.#listFirstAllowed();
+        while (resourceVersion !== undefined && !signal.aborted) {
+          resourceVersion = await this.#watch(resourceVersion);
+          failures = 0;
+          await pause(200, signal);
+        }
+      } catch (error) {
+        const state = isForbidden(error) ? 'forbidden' : isNotFound(error) ? 'absent' : 'stale';
+        if (state !== 'stale') this.objects = new Map();
+        this.#become(state, failureText(error));
+        await pause(state === 'stale' ? backoffMs(failures++, { initialMs: 250, maxMs: 4000 }) : recheckMs, signal);
+      }
+    }
+  }
+
+  #become(state: MirrorState, error?: string): void {
+    this.state = state;
+    this.error = error;
+    this.version++;
+  }
+
+  #path(namespace: string | undefined, query: Record<string, string | number | boolean | undefined>): string {
+    const { fieldSelector } = this.#options;
+    return resourcePath(this.resource, { namespace }) + queryString({ fieldSelector, ...query });
+  }
+
+  #slim(object: T): T {
+    delete object.metadata?.managedFields;
+    return { ...object, apiVersion: apiVersionOf(this.resource), kind: this.resource.kind };
+  }
+
+  async #listFirstAllowed(): Promise<string> {
+    const { namespaces } = this.#options;
+    for (const namespace of namespaces.slice(0, -1)) {
+      try {
+        return await this.#list(namespace);
+      } catch (error) {
+        if (!isForbidden(error)) throw error;
+      }
+    }
+    return this.#list(namespaces.at(-1));
+  }
+
+  /** Returns the resource version to watch from. */
+  async #list(namespace: string | undefined): Promise<string> {
+    const objects = new Map<string, T>();
+    let page: ObjectList<T> | undefined;
+    do {
+      const path = this.#path(namespace, { limit: pageSize, continue: page?.metadata.continue });
+      page = await rawJson<ObjectList<T>>(this.#client, path, this.#options.signal);
+      for (const item of page.items) objects.set(keyOf(item), this.#slim(item));
+    } while (page.metadata.continue);
+    this.objects = objects;
+    this.namespace = namespace;
+    this.#become('live');
+    return page.metadata.resourceVersion ?? '';
+  }
+
+  /** Applies changes until the server ends the watch. Returns where to go on, or undefined if that takes a new list. */
+  async #watch(from: string): Promise<string | undefined> {
+    let resourceVersion = from;
+    const { signal } = this.#options;
+    const path = this.#path(this.namespace, { watch: true, resourceVersion, allowWatchBookmarks: true });
+    try {
+      for await (const line of linesOf(rawChunks(this.#client, path, signal))) {
+        const { type, object } = JSON.parse(line) as WatchEvent<T>;
+        if (type === 'ERROR') {
+          const { code, message } = object as Status;
+          if (code === 410) return undefined;
+          throw new Error(message);
+        }
+        resourceVersion = object.metadata?.resourceVersion ?? resourceVersion;
+        if (type === 'BOOKMARK') continue;
+        if (type === 'DELETED') this.objects.delete(keyOf(object));
+        else this.objects.set(keyOf(object), this.#slim(object));
+        this.version++;
+      }
+      return resourceVersion;
+    } catch (error) {
+      if (!isForbidden(error)) throw error;
+      // A user who may list but not watch gets a list every few seconds.
+      await pause(5000, signal);
+      return undefined;
+    }
+  }
+}

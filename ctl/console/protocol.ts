@@ -1,0 +1,210 @@
+/** What the console's server and its page say to each other. The page imports this file, so it imports nothing. */
+
+export interface Target {
+  readonly kind: string;
+  /** Empty for an object without one. */
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export const idOf = ({ kind, namespace, name }: Target): string => `${kind}/${namespace}/${name}`;
+
+export function targetOf(id: string): Target {
+  const [kind = '', namespace = '', ...name] = id.split('/');
+  return { kind, namespace, name: name.join('/') };
+}
+
+export type Health = 'failing' | 'progressing' | 'healthy' | 'idle';
+
+/** Thousandths of a core, and bytes. */
+export interface Amount {
+  readonly cpu: number;
+  readonly memory: number;
+}
+
+/** All that lists and the graph show of one object. */
+export interface Row {
+  readonly id: string;
+  readonly health: Health;
+  readonly status: string;
+  readonly detail: string;
+  /** Where its traffic goes: from a route to Services, from a Service to workloads and pods without one. */
+  readonly targets?: readonly string[];
+  /** Of a pod: its workload. */
+  readonly owner?: string;
+  /** Of a pod. */
+  readonly node?: string;
+  /** Of a node. */
+  readonly allocatable?: Amount;
+}
+
+export interface Connection {
+  readonly user: string;
+  /** The API server's address. */
+  readonly server: string;
+  /** Every first list has ended, in one way or another. */
+  readonly loaded: boolean;
+  /** Why the page may show old data. */
+  readonly stale?: string;
+  /** What the user may not see, in sentences. */
+  readonly limits: readonly string[];
+}
+
+export interface Servers {
+  readonly version?: string;
+  readonly store?: string;
+  readonly members: readonly {
+    readonly name: string;
+    readonly role: string;
+    readonly health: Health;
+    readonly detail: string;
+  }[];
+  /** Errors of the store, failing checks and components. */
+  readonly faults: readonly string[];
+  /** Why there are no members to show. */
+  readonly unavailable?: string;
+}
+
+/** One answer to "why". */
+export interface Cause {
+  readonly health: Health;
+  /** The first object that has it, and how many do. */
+  readonly culprit: string;
+  readonly count: number;
+  readonly summary: string;
+  readonly evidence: readonly string[];
+  readonly next?: string;
+  readonly command?: string;
+}
+
+export interface Diagnosis {
+  readonly id: string;
+  readonly state: string;
+  readonly causes: readonly Cause[];
+  /** What could not be read, so that a cause may be missing. */
+  readonly notChecked: readonly string[];
+}
+
+export interface Problems {
+  /** `affects`: some other objects that have the same causes, such as the Service before a broken workload. */
+  readonly shown: readonly (Diagnosis & { readonly affects: readonly string[] })[];
+  readonly total: number;
+  readonly error?: string;
+}
+
+export interface Sample {
+  /** Seconds since 1970. */
+  readonly time: number;
+  readonly nodes: readonly (readonly [name: string, cpu: number, memory: number])[];
+}
+
+/** How far back the plots go. */
+export const plotSeconds = 600;
+
+/** The stream `cluster`. The first message has everything; each later one has what changed. */
+export interface ClusterUpdate {
+  readonly rows?: readonly Row[];
+  readonly removed?: readonly string[];
+  readonly connection?: Connection;
+  readonly servers?: Servers;
+  readonly problems?: Problems;
+  readonly samples?: readonly Sample[];
+  readonly metrics?: { readonly unavailable?: string };
+}
+
+export interface ContainerView {
+  readonly name: string;
+  readonly image: string;
+  readonly init: boolean;
+  readonly state: string;
+  readonly health: Health;
+  /** Changes each time the container starts. */
+  readonly instance: string;
+  readonly restarts: number;
+}
+
+export type Pairs = readonly (readonly [string, string])[];
+
+export interface ObjectView {
+  readonly yaml: string;
+  readonly created: string;
+  readonly facts: Pairs;
+  readonly labels: Pairs;
+  readonly annotations: Pairs;
+  /** Its owners, and the objects that it uses. */
+  readonly related: readonly string[];
+  readonly containers: readonly ContainerView[];
+  readonly replicas?: number;
+}
+
+export interface EventView {
+  readonly key: string;
+  /** Milliseconds since 1970. */
+  readonly time: number;
+  readonly warning: boolean;
+  readonly reason: string;
+  readonly message: string;
+  readonly count: number;
+}
+
+export interface Change {
+  readonly revision: number;
+  readonly time?: string;
+  readonly action: string;
+  readonly manager: string;
+  /** Each line begins with `+`, `-` or a space. */
+  readonly diff: readonly string[];
+}
+
+/** The most log lines that the page holds. */
+export const maxLogLines = 2000;
+
+export interface LogUpdate {
+  readonly lines: readonly string[];
+  /** Lines before these that were dropped, because they came faster than they could be shown. */
+  readonly skipped: number;
+}
+
+/** The last message of a stream that has ended by itself. */
+export interface StreamEnd {
+  readonly end: true;
+  readonly error?: string;
+}
+
+export type TerminalInput =
+  | { readonly input: string }
+  | { readonly columns: number; readonly rows: number }
+  /** Bytes of output that the terminal has drawn. */
+  | { readonly drawn: number };
+
+/** Each stream is a WebSocket at `/streams/<name>?<query>`. Its messages are JSON, but for the terminal's output. */
+export interface Streams {
+  cluster: { query: object; message: ClusterUpdate };
+  object: { query: Target & { reveal?: boolean }; message: { object?: ObjectView; error?: string } };
+  events: { query: Target; message: { events: readonly EventView[]; error?: string } };
+  logs: { query: Target & { container: string; previous: boolean; timestamps: boolean }; message: LogUpdate };
+  terminal: { query: Target & { container: string; columns: number; rows: number }; message: ArrayBuffer };
+}
+
+export interface RevisionView {
+  readonly number: number;
+  readonly images: string;
+  readonly cause: string;
+  readonly current: boolean;
+}
+
+/** Each call is a POST of JSON to `/calls/<name>`. */
+export interface Calls {
+  why: { request: Target; reply: Diagnosis };
+  history: {
+    request: Target & { reveal: boolean; withStatus: boolean };
+    reply: { changes: readonly Change[]; note: string };
+  };
+  revisions: { request: Target; reply: { revisions: readonly RevisionView[] } };
+  scale: { request: Target & { replicas: number }; reply: { done: string } };
+  restart: { request: Target; reply: { done: string } };
+  rollback: { request: Target & { revision: number }; reply: { done: string } };
+}
+
+/** A browser cannot set a WebSocket's headers, so the session is offered as a second subprotocol beside this one. */
+export const subprotocol = 'balsa-console';

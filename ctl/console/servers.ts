@@ -1,0 +1,65 @@
+import { Metadata } from '@grpc/grpc-js';
+import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../call.ts';
+import { formatBytes } from '../columns.ts';
+import { roleOf } from '../commands/member.ts';
+import type { ConnectionFlags } from '../connection.ts';
+import { askMembers, ofEveryServer } from '../member-status.ts';
+import { failureText, isForbidden } from './failure.ts';
+import type { Servers } from './protocol.ts';
+
+const statusTimeoutMs = 8000;
+
+function serversOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): Servers {
+  const { store, version } = reply;
+  const members = reply.members
+    .toSorted((a, b) => a.name.localeCompare(b.name))
+    .map((member) => {
+      const isUp = answers.has(member.id);
+      return {
+        name: member.name || member.id.toString(16),
+        role: store?.isExternal && !member.isLeader ? 'standby' : roleOf(member),
+        health: isUp ? ('healthy' as const) : ('failing' as const),
+        detail: isUp ? (member.clientUrls[0] ?? '').replace(/^\w+:\/\//, '') : 'does not answer',
+      };
+    });
+  const components = ofEveryServer(reply, answers, (answer) => answer.components).filter(
+    ({ state }) => state === 'failed' || state === 'unhealthy',
+  );
+  const checks = ofEveryServer(reply, answers, (answer) => answer.failingChecks);
+  const size = store?.diskSize ? ` · ${formatBytes(Number(store.diskSize))} on disk` : '';
+  return {
+    version,
+    store:
+      store && `${store.isExternal ? 'External etcd' : `Term ${store.raftTerm}`} · revision ${store.revision}${size}`,
+    members,
+    faults: [
+      ...members.filter(({ health }) => health === 'failing').map(({ name }) => `${name} does not answer`),
+      ...(store?.errors ?? []).map((error) => `Store: ${error}`),
+      ...checks.map(({ server, name, reason }) => `${server}: the API's check ${name} fails: ${reason}`),
+      ...components.map(({ server, name, state, message }) => `${server}: ${name} is ${state}: ${message}`),
+    ],
+  };
+}
+
+/**
+ * Asks for the members and their health. `stale` says why the API cannot be trusted to be current: a watch stays silent when its
+ * server freezes or loses the quorum, and this call does not.
+ */
+export async function readServers(
+  client: ControlClient,
+  flags: ConnectionFlags,
+): Promise<{ servers: Servers; stale?: string }> {
+  try {
+    const deadline = Date.now() + statusTimeoutMs;
+    const reply = await call<StatusResponse>((done) =>
+      client.status({ withoutWorkloads: true }, new Metadata(), { deadline }, done),
+    );
+    return { servers: serversOf(reply, await askMembers(flags, reply)), stale: reply.apiError || undefined };
+  } catch (error) {
+    const none = { members: [], faults: [] };
+    if (!isForbidden(error))
+      return { servers: { ...none, unavailable: failureText(error) }, stale: failureText(error) };
+    return { servers: { ...none, unavailable: 'Seeing the servers takes the right to list all nodes and pods.' } };
+  }
+}

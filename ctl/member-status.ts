@@ -1,0 +1,47 @@
+import { Metadata } from '@grpc/grpc-js';
+import type { StatusResponse } from '../proto/generated/balsa/control/v1/control.ts';
+import { call } from './call.ts';
+import { atHost, type ConnectionFlags, connect } from './connection.ts';
+
+/** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
+const answerTimeoutMs = 3000;
+
+/** What each member that answers says of itself, by the member's id. */
+export async function askMembers(
+  flags: ConnectionFlags,
+  reply: StatusResponse,
+): Promise<ReadonlyMap<bigint, StatusResponse>> {
+  const answers = await Promise.all(
+    reply.members.map(async (member) => {
+      if (member.id === reply.store?.memberId) return reply;
+      const host = member.clientUrls[0] === undefined ? undefined : new URL(member.clientUrls[0]).hostname;
+      if (host === undefined) return undefined;
+      const client = connect(atHost(flags, host));
+      try {
+        const deadline = Date.now() + answerTimeoutMs;
+        return await call<StatusResponse>((done) =>
+          client.status({ withoutWorkloads: true }, new Metadata(), { deadline }, done),
+        );
+      } catch {
+        return undefined; // Shown as a member that does not answer.
+      } finally {
+        client.close();
+      }
+    }),
+  );
+  return new Map(answers.flatMap((each) => (each?.store === undefined ? [] : [[each.store.memberId, each]])));
+}
+
+export type OfServer<T> = T & { readonly server: string };
+
+/** What `pick` finds in the answer of each server, with that server's name. */
+export function ofEveryServer<T>(
+  reply: StatusResponse,
+  answers: ReadonlyMap<bigint, StatusResponse>,
+  pick: (answer: StatusResponse) => readonly T[],
+): OfServer<T>[] {
+  return [...new Set([reply, ...answers.values()])].flatMap((answer) => {
+    const server = reply.members.find(({ id }) => id === answer.store?.memberId)?.name || '-';
+    return pick(answer).map((item) => ({ server, ...item }));
+  });
+}

@@ -1,0 +1,30 @@
+import { milliOf, unitsOf } from '../daemon/apimachinery/quantity.ts';
+
+interface Usage {
+  readonly cpu: string;
+  readonly memory: string;
+}
+
+/** Of the resource metrics API, which the cluster serves itself or a metrics server that was installed. */
+export const metricsApi = '/apis/metrics.k8s.io/v1beta1';
+
+export interface NodeMetrics {
+  readonly metadata: { readonly name: string };
+  readonly usage: Usage;
+}
+export interface PodMetrics {
+  readonly metadata: { readonly namespace: string; readonly name: string };
+  readonly containers: readonly { readonly usage: Usage }[];
+}
+
+export interface Consumption {
+  /** Thousandths of a core. */
+  readonly cpu: number;
+  /** Bytes. */
+  readonly memory: number;
+}
+
+export const consumptionOf = (usages: readonly Usage[]): Consumption => ({
+  cpu: usages.reduce((sum, { cpu }) => sum + milliOf(cpu), 0),
+  memory: usages.reduce((sum, { memory }) => sum + unitsOf(memory), 0),
+});

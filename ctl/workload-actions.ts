@@ -1,0 +1,67 @@
+import type { Deployment, ReplicaSet } from '../daemon/apimachinery/types/apps-v1.ts';
+import { type ControlClient, PatchRequest_Type } from '../proto/generated/balsa/control/v1/control.ts';
+import { get, list, type ObjectReference, patch } from './objects.ts';
+import { isCurrent, type Revision, revisionsOf, undoTarget } from './rollout.ts';
+
+export async function deploymentOf(client: ControlClient, reference: ObjectReference): Promise<Deployment> {
+  const object = await get<Deployment>(client, reference);
+  if (object.kind !== 'Deployment')
+    throw new Error(`balsactl supports rollout history only for Deployments, and this is a ${object.kind}`);
+  return object;
+}
+
+export async function historyOf(client: ControlClient, deployment: Deployment): Promise<readonly Revision[]> {
+  const namespace = deployment.metadata.namespace ?? '';
+  return revisionsOf(deployment, await list<ReplicaSet>(client, { resource: 'replicasets.apps', namespace }));
+}
+
+/** Returns the object's name, as in `deployment.apps/web`. */
+export async function scaleWorkload(
+  client: ControlClient,
+  reference: ObjectReference,
+  replicas: number,
+): Promise<string> {
+  const { object } = await patch(client, reference, {
+    type: PatchRequest_Type.MERGE,
+    subresource: 'scale',
+    patch: { spec: { replicas } },
+  });
+  return object;
+}
+
+/** A new annotation on the template makes it another one, so every pod is replaced. Returns the object's name. */
+export async function restartWorkload(client: ControlClient, reference: ObjectReference): Promise<string> {
+  const restartedAt = new Date().toISOString().replace(/\.\d+Z$/, 'Z');
+  const annotations = { 'kubectl.kubernetes.io/restartedAt': restartedAt };
+  const { object } = await patch(client, reference, {
+    type: PatchRequest_Type.MERGE,
+    patch: { spec: { template: { metadata: { annotations } } } },
+  });
+  return object;
+}
+
+export interface Rollback {
+  readonly object: string;
+  /** `skipped`: the Deployment has that revision's template already. */
+  readonly outcome: 'rolled back' | 'skipped';
+  readonly revision: number;
+}
+
+/** Gives a Deployment the template of revision `wanted`, or else of the one before the last. */
+export async function rollBack(
+  client: ControlClient,
+  reference: ObjectReference,
+  wanted: number | undefined,
+): Promise<Rollback> {
+  const deployment = await deploymentOf(client, reference);
+  if (deployment.spec.paused === true)
+    throw new Error('you cannot rollback a paused deployment; resume it first with: balsactl rollout resume');
+  const target = undoTarget(reference.name, await historyOf(client, deployment), wanted);
+  if (isCurrent(deployment, target))
+    return { object: `deployment.apps/${reference.name}`, outcome: 'skipped', revision: target.number };
+  const { object } = await patch(client, reference, {
+    type: PatchRequest_Type.JSON,
+    patch: [{ op: 'replace', path: '/spec/template', value: target.template }],
+  });
+  return { object, outcome: 'rolled back', revision: target.number };
+}

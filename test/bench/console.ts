@@ -1,0 +1,72 @@
+// The console in Chromium at 5,000 pods: how soon the graph is there, and how long frames take while it scrolls during a rollout.
+import { readFileSync } from 'node:fs';
+import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
+import { startCluster } from '../../dist/testing.js';
+import { openPage, startChromium, startConsole } from '../integration/console/harness.ts';
+import { withCleanUp } from './common/clean-up.ts';
+import { figure, printHeader, printRow } from './common/markdown.ts';
+import { sized } from './common/size.ts';
+
+const apps = sized(250, 2);
+const replicas = 20;
+const seconds = sized(10, 1);
+
+function app(index: number, version: number): object[] {
+  const metadata = { name: `app-${index}` };
+  const labels = { app: metadata.name };
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'main', image: `app:${version}` }] } };
+  return [
+    {
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata,
+      spec: { replicas, selector: { matchLabels: labels }, template },
+    },
+    { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: labels, ports: [{ port: 80 }] } },
+  ];
+}
+
+/** Scrolls at every frame, and returns the milliseconds between frames. */
+const scroll = `new Promise((resolve) => {
+  const graph = document.querySelector('.graph');
+  const times = [];
+  requestAnimationFrame(function frame(now) {
+    times.push(now);
+    graph.scrollTop += 16;
+    if (now - times[0] < ${seconds * 1000}) requestAnimationFrame(frame);
+    else resolve(times.slice(1).map((time, index) => time - times[index]));
+  });
+})`;
+
+await withCleanUp(async (scope) => {
+  const cluster = await startCluster({ nodes: Array.from({ length: sized(25, 1) }, () => ({ maxPods: 250 })) });
+  scope.teardown(cluster.stop);
+  await cluster.apply(Array.from({ length: apps }, (_, index) => app(index, 1)).flat());
+  const areReady = (all: Deployment[]): boolean => all.every(({ status }) => status?.readyReplicas === replicas);
+  await cluster.waitFor('deployments', areReady, { timeoutMs: 600_000 });
+  const browser = await startChromium();
+  scope.teardown(() => browser.close());
+
+  const began = performance.now();
+  const running = await startConsole([`--kubeconfig=${cluster.kubeconfigPath}`, 'console']);
+  scope.teardown(async () => void (await running.stop()));
+  const { page } = await openPage(browser, running.link);
+  await page.getByRole('link', { name: 'Workloads' }).click();
+  await page.getByText(`${(apps * replicas).toLocaleString('en')} pods`).waitFor();
+  const startSeconds = (performance.now() - began) / 1000;
+
+  const frames = async (): Promise<string[]> => {
+    const sorted = (await page.evaluate<number[]>(scroll)).sort((a, b) => a - b);
+    return [0.5, 0.99, 1].map((share) => figure(sorted[Math.ceil(share * sorted.length) - 1]!));
+  };
+  printHeader([`ms between frames, ${apps * replicas} pods`, 'median', '99th percentile', 'longest']);
+  printRow(['scrolling', ...(await frames())]);
+  await cluster.apply(Array.from({ length: sized(10, 1) }, (_, index) => app(index, 2)).flat());
+  printRow(['scrolling during rollouts', ...(await frames())]);
+
+  const residentKib = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${running.pid}/status`, 'utf8'))?.[1]);
+  printHeader(['', 'value']);
+  printRow(['seconds from the command to the graph', figure(startSeconds)]);
+  printRow(['elements in the document', String(await page.locator('*').count())]);
+  printRow(['MiB of balsactl', figure(residentKib / 1024)]);
+});
