@@ -25,7 +25,7 @@ import { sized } from './common/size.ts';
 
 const options = new Options(['only', 'creates']);
 const sides = options.choices('only', ['balsa', 'kubernetes']);
-const creates = options.count('creates', sized(1000, 5));
+const creates = options.count('creates', sized(500, 5));
 const warmUp = Math.ceil(creates / 2);
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 
