@@ -111,6 +111,17 @@ await t.test('files load however they were saved, and errors name the true line'
   );
 });
 
+await t.test('a plug-in whose hook throws is restarted, and no other call fails meanwhile', async (t) => {
+  const body = `if (map.metadata.name === 'bad') { state = 'spoiled'; throw new Error('oops'); } return state;`;
+  const { ask, status } = await start(t, new PluginDirectory(t, { 'a.ts': validator(body, "let state = 'fresh';") }));
+  t.equal(await ask('a', 'bad'), 'failed: a.ts:5: oops');
+  const answers = new Set([await ask('a')]);
+  await until(async () => answers.add(await ask('a')).has('fresh'));
+  answers.delete('spoiled');
+  t.strictSame([...answers], ['fresh']);
+  t.match(status('a'), { state: 'running', restarts: 1, errorLocation: 'a.ts:5', error: 'oops' });
+});
+
 await t.test('a plug-in that fails is restarted, and its line is reported', async (t) => {
   const faults: Record<string, [code: string, error: RegExp, fields?: string]> = {
     loop: ['for (;;);', /^loop.ts:[45]: blocked its process for more than 1 s/, 'timeoutSeconds: 1,'],

@@ -29,6 +29,8 @@ export interface PluginProcessOptions {
   readonly clientFor: ClientSource;
   /** Told of errors that the process survives. */
   readonly onFault: (fault: Fault) => void;
+  /** An admission or scheduler hook has thrown. */
+  readonly onHookThrew: () => void;
   readonly logger: Logger;
 }
 
@@ -192,7 +194,10 @@ export class PluginProcess {
           : errorMessage(error);
       const fault = error instanceof PluginError ? error.fault : { message, location };
       // The end of the process is reported once, and not for each call.
-      if (!this.#ending.signal.aborted) this.#options.onFault(fault);
+      if (!this.#ending.signal.aborted) {
+        this.#options.onFault(fault);
+        if (error instanceof PluginError) this.#options.onHookThrew();
+      }
       throw new PluginError(fault);
     });
   }

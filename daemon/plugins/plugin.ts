@@ -35,10 +35,14 @@ export interface PluginOptions {
 }
 
 const restartBackoff = { initialMs: 100, maxMs: 10_000 };
+/** Whoever may create an object can make a faulty hook throw, so these restarts become rare. */
+const replaceBackoff = { initialMs: 100, maxMs: 300_000 };
 const loadBackoff = { initialMs: 5000, maxMs: 300_000 };
 const installBackoff = { initialMs: 200, maxMs: 30_000 };
 /** A process that has run this long is restarted without delay. */
 const stableMs = 60_000;
+
+type Retried = 'load' | 'restart' | 'replace' | 'install';
 
 const faultOf = (error: unknown, location: string): Fault =>
   error instanceof PluginError ? error.fault : { message: errorMessage(error), location };
@@ -52,8 +56,8 @@ export class Plugin implements PluginHooks {
   readonly #logger: Logger;
   /** Also those that are loading or finishing their calls. */
   readonly #processes = new Set<PluginProcess>();
-  readonly #timers: Partial<Record<'load' | 'restart' | 'install', NodeJS.Timeout>> = {};
-  readonly #failures = { load: 0, restart: 0, install: 0 };
+  readonly #timers: Partial<Record<Retried, NodeJS.Timeout>> = {};
+  readonly #failures = { load: 0, restart: 0, replace: 0, install: 0 };
   #version: Version | undefined;
   /** Runs `#version`; undefined while it restarts. */
   #process: PluginProcess | undefined;
@@ -184,7 +188,7 @@ export class Plugin implements PluginHooks {
     this.#logger.warn({ location: fault.location, err: message }, what);
   }
 
-  #retry(what: 'load' | 'restart' | 'install', limits: typeof loadBackoff, action: () => unknown): void {
+  #retry(what: Retried, limits: typeof loadBackoff, action: () => unknown): void {
     clearTimeout(this.#timers[what]);
     if (!this.#isStopped) this.#timers[what] = setTimeout(action, backoffMs(this.#failures[what]++, limits));
   }
@@ -198,6 +202,7 @@ export class Plugin implements PluginHooks {
   #spawn(memoryLimitMiB: number): PluginProcess {
     if (this.#isStopped) throw new Error('it was stopped');
     const { directory, checksOwners, loadTimeoutMs } = this.#options;
+    let isBeingReplaced = false;
     const started: PluginProcess = new PluginProcess({
       settings: { name: this.name, directory, identity: this.identity, checksOwners },
       memoryLimitMiB,
@@ -205,6 +210,12 @@ export class Plugin implements PluginHooks {
       clientFor: (term) => this.#clientFor(started, term),
       onFault: (fault) => {
         if (this.#process === started) this.#record(fault, 'a hook of the plug-in failed');
+      },
+      onHookThrew: () => {
+        if (this.#process !== started || isBeingReplaced) return;
+        isBeingReplaced = true;
+        if (performance.now() - since > replaceBackoff.maxMs) this.#failures.replace = 0;
+        this.#retry('replace', replaceBackoff, () => this.#restart(1, started));
       },
       logger: this.#logger,
     });
@@ -285,10 +296,11 @@ export class Plugin implements PluginHooks {
     }
   }
 
-  async #restart(count: number): Promise<void> {
+  /** `replaced` still runs, and serves until the new process does: one bad object must not fail the requests of others. */
+  async #restart(count: number, replaced?: PluginProcess): Promise<void> {
     const version = this.#version;
-    if (version === undefined) return;
-    const isNeeded = (): boolean => this.#version === version && this.#process === undefined;
+    const isNeeded = (): boolean => this.#version === version && this.#process === replaced;
+    if (version === undefined || !isNeeded()) return;
     let candidate: PluginProcess | undefined;
     try {
       this.#restarts += count;
@@ -298,7 +310,8 @@ export class Plugin implements PluginHooks {
     } catch (error) {
       if (!isNeeded()) return;
       this.#record(faultOf(error, `${this.name}.ts`), 'the plug-in does not start again');
-      this.#retry('restart', restartBackoff, () => this.#restart(1));
+      if (replaced === undefined) this.#retry('restart', restartBackoff, () => this.#restart(1));
+      else this.#retry('replace', replaceBackoff, () => this.#restart(1, replaced));
     } finally {
       if (candidate !== this.#process) await candidate?.stop();
     }
@@ -310,6 +323,7 @@ export class Plugin implements PluginHooks {
     clearTimeout(this.#timers.restart);
     if (version.program.digest !== this.#version?.program.digest) {
       this.#failures.restart = 0;
+      this.#failures.replace = 0;
       this.#lastFault = undefined;
     }
     this.#process?.retire();
