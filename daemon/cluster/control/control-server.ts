@@ -67,6 +67,7 @@ import { exec, portForward } from './pod-streams.ts';
 import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-caller.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
+import { writeReply } from './write-reply.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -208,8 +209,7 @@ export async function startControlServer(
       call.on('cancelled', () => ended.abort());
       try {
         for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal))
-          if (!call.write(reply) && !ended.signal.aborted)
-            await new Promise((resume) => call.once('drain', resume).once('cancelled', resume));
+          await writeReply(call, reply);
         call.end();
       } catch (error) {
         if (!ended.signal.aborted) call.emit('error', toServiceError(error, logger));

@@ -11,6 +11,7 @@ import type {
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { RestCaller } from './rest-caller.ts';
+import { writeReply } from './write-reply.ts';
 
 /** Channels of a WebSocket of `v4.channel.k8s.io`: the first byte of each message. 255 closes another, from v5 on. */
 const channels = { stdin: 0, stdout: 1, stderr: 2, error: 3, resize: 4, close: 255 } as const;
@@ -57,14 +58,6 @@ async function* messagesOf(socket: WebSocket): AsyncGenerator<Buffer> {
     socket.resume();
     await woken;
   }
-}
-
-async function write<Out>(call: ServerDuplexStream<unknown, Out>, reply: Out): Promise<void> {
-  if (call.write(reply) || call.cancelled) return;
-  await new Promise<void>((resolve) => {
-    call.once('drain', resolve);
-    call.once('cancelled', resolve);
-  });
 }
 
 /** The first request, which says what is wanted, and an iterator over the others. */
@@ -120,12 +113,12 @@ export async function exec(caller: RestCaller, call: ServerDuplexStream<ExecRequ
   for await (const message of messagesOf(socket)) {
     const data = message.subarray(1);
     if (message[0] === channels.stdout && data.length > 0)
-      await write(call, { response: { $case: 'stdout', value: data } });
+      await writeReply(call, { response: { $case: 'stdout', value: data } });
     if (message[0] === channels.stderr && data.length > 0)
-      await write(call, { response: { $case: 'stderr', value: data } });
+      await writeReply(call, { response: { $case: 'stderr', value: data } });
     if (message[0] === channels.error && data.length > 0) exit = exitOf(data.toString('utf8'));
   }
-  await write(call, { response: { $case: 'exit', value: exit } });
+  await writeReply(call, { response: { $case: 'exit', value: exit } });
 }
 
 export async function portForward(
@@ -151,7 +144,7 @@ export async function portForward(
     const channel = message[0] ?? 0;
     const data = message.subarray(1);
     if (!begun.has(channel)) begun.add(channel);
-    else if (channel === 0) await write(call, { data });
+    else if (channel === 0) await writeReply(call, { data });
     else if (data.length > 0) throw apiError('ServiceUnavailable', data.toString('utf8').trim());
   }
 }
