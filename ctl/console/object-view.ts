@@ -29,7 +29,7 @@ function containersOf({ spec, status }: Pod): ContainerView[] {
       image,
       init,
       state,
-      instance: own?.containerID ?? '',
+      instance: `${own?.containerID} ${own?.state?.waiting === undefined ? 'started' : 'waiting'}`,
       health: containerHealth(own ?? {}),
       restarts: own?.restartCount ?? 0,
     };

@@ -118,7 +118,7 @@ export interface ContainerView {
   readonly init: boolean;
   readonly state: string;
   readonly health: Health;
-  /** Changes each time the container starts. */
+  /** Changes each time the container starts, or waits to. */
   readonly instance: string;
   readonly restarts: number;
 }

@@ -1,6 +1,9 @@
-// The console in Chromium at 5,000 pods: how soon the graph is there, and how long frames take while it scrolls during a rollout.
+// The console in Chromium at 5,000 pods: how soon the graph is there, and how long frames take while it scrolls and pods change.
 import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { pods } from '../../daemon/apimachinery/types/resources.ts';
 import { startCluster } from '../../dist/testing.js';
 import { openPage, startChromium, startConsole } from '../integration/console/harness.ts';
 import { withCleanUp } from './common/clean-up.ts';
@@ -9,12 +12,17 @@ import { sized } from './common/size.ts';
 
 const apps = sized(250, 2);
 const replicas = 20;
+const changesPerSecond = 50;
 const seconds = sized(10, 1);
 
-function app(index: number, version: number): object[] {
+/** No scheduler takes these pods: 5,000 on simulated nodes take minutes to start, so the benchmark writes their status. */
+function app(index: number): object[] {
   const metadata = { name: `app-${index}` };
   const labels = { app: metadata.name };
-  const template = { metadata: { labels }, spec: { containers: [{ name: 'main', image: `app:${version}` }] } };
+  const template = {
+    metadata: { labels },
+    spec: { schedulerName: 'none', containers: [{ name: 'main', image: 'app:1' }] },
+  };
   return [
     {
       apiVersion: 'apps/v1',
@@ -39,11 +47,30 @@ const scroll = `new Promise((resolve) => {
 })`;
 
 await withCleanUp(async (scope) => {
-  const cluster = await startCluster({ nodes: Array.from({ length: sized(25, 1) }, () => ({ maxPods: 250 })) });
+  const cluster = await startCluster();
   scope.teardown(cluster.stop);
-  await cluster.apply(Array.from({ length: apps }, (_, index) => app(index, 1)).flat());
-  const areReady = (all: Deployment[]): boolean => all.every(({ status }) => status?.readyReplicas === replicas);
-  await cluster.waitFor('deployments', areReady, { timeoutMs: 600_000 });
+  await cluster.apply(Array.from({ length: apps }, (_, index) => app(index)).flat());
+  const allHave = (count: 'replicas' | 'readyReplicas') =>
+    cluster.waitFor<Deployment>('deployments', (all) => all.every(({ status }) => status?.[count] === replicas), {
+      timeoutMs: 600_000,
+    });
+  const setReady = (pod: Pod, ready: boolean) => {
+    const containerStatuses = [
+      { name: 'main', image: 'app:1', imageID: '', restartCount: 0, ready, state: { running: {} } },
+    ];
+    const status = {
+      phase: 'Running',
+      conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }],
+      containerStatuses,
+    };
+    const key = { namespace: 'default', name: pod.metadata.name ?? '' };
+    return cluster.client.patch(pods, key, { status }, { type: 'merge', subresource: 'status' });
+  };
+  await allHave('replicas');
+  const all = await cluster.get<Pod>('pods');
+  for (let from = 0; from < all.length; from += 100)
+    await Promise.all(all.slice(from, from + 100).map((pod) => setReady(pod, true)));
+  await allHave('readyReplicas');
   const browser = await startChromium();
   scope.teardown(() => browser.close());
 
@@ -61,8 +88,12 @@ await withCleanUp(async (scope) => {
   };
   printHeader([`ms between frames, ${apps * replicas} pods`, 'median', '99th percentile', 'longest']);
   printRow(['scrolling', ...(await frames())]);
-  await cluster.apply(Array.from({ length: sized(10, 1) }, (_, index) => app(index, 2)).flat());
-  printRow(['scrolling during rollouts', ...(await frames())]);
+  const changing = all.filter((_, index) => index % 5 === 0).slice(0, seconds * changesPerSecond);
+  const changes = changing.map((pod, index) =>
+    delay((index * 1000) / changesPerSecond).then(() => setReady(pod, false)),
+  );
+  printRow([`scrolling while ${changesPerSecond} pods change each second`, ...(await frames())]);
+  await Promise.all(changes);
 
   const residentKib = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${running.pid}/status`, 'utf8'))?.[1]);
   printHeader(['', 'value']);

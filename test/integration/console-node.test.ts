@@ -28,7 +28,7 @@ const pod = {
   spec: {
     volumes: [{ name: 'shared', emptyDir: {} }],
     containers: [
-      container('main', 'echo "$MARKUP"; touch /shared/log; tail -f /shared/log'),
+      container('main', 'echo "$MARKUP"; touch /shared/log; tail -n +1 -f /shared/log'),
       container(
         'once',
         '[ -e /shared/ran ] || { touch /shared/ran; echo first life; exit 1; }; echo second life; sleep 9999',
