@@ -10,14 +10,6 @@ export interface ClusterProcess {
   readonly ended: Promise<string>;
 }
 
-/** Fewer collections during the start, and no compiled function is dropped before the code cache is written. */
-const v8Options = [
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
-  '--initial-old-space-size=128',
-  '--no-flush-bytecode',
-];
-
 /** OpenSSL looks the system's CAs up when it needs one. Parsing a bundle of them would take a tenth of the start. */
 const lazyCas = {
   NODE_OPTIONS: '--use-openssl-ca',
@@ -31,7 +23,8 @@ export const processArgument = (directory: string): string => `balsa-test-cluste
 
 function programArguments(): string[] {
   const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
-  if (!import.meta.url.endsWith('.ts')) return [...v8Options, path('./test-cluster.js')];
+  // No V8 options: with any, Node cannot use the code cache of its own modules.
+  if (!import.meta.url.endsWith('.ts')) return [path('./test-cluster.js')];
   return [`--import=${import.meta.resolve('tsx')}`, path('./process/main.ts')];
 }
 
