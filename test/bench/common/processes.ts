@@ -67,7 +67,9 @@ export async function startServer(
   closeSync(log);
   await once(child, 'spawn');
   const ended = once(child, 'exit');
-  process.once('exit', () => child.kill('SIGKILL'));
+  const kill = (): boolean => child.kill('SIGKILL');
+  process.once('exit', kill);
+  child.once('exit', () => process.off('exit', kill));
   return {
     pid: child.pid!,
     tail: () => `--- ${name} ---\n${readFileSync(logPath, 'utf8').slice(-1500)}`,
