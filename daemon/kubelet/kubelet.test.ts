@@ -500,6 +500,30 @@ t.test('a resize that the node has no room for waits, and says so', async (t) =>
   );
 });
 
+t.test('a pod that ends while its resize waits keeps the resources it had, and waits no more', async (t) => {
+  const node = new Node();
+  await node.start();
+  t.teardown(() => node.stop());
+  const containers = (cpu: string) => [{ name: 'c', image: 'app:v1', resources: { requests: { cpu } } }];
+  const pending = ({ status }: Pod) => status?.conditions?.find(({ type }) => type === 'PodResizePending');
+  await node.create('p', { restartPolicy: 'Never', containers: containers('10m') }, { finalizers: ['test/keep'] });
+  const running = await node.until('p', ({ status }) => status?.phase === 'Running');
+  await node.client.update(pods, { ...running, spec: { ...running.spec, containers: containers('9000') } });
+  await node.until('p', pending);
+  node.runtime.exit([...node.runtime.containers.keys()][0]!, 0);
+  const ended = await node.until('p', ({ status }) => status?.phase === 'Succeeded');
+  t.equal(pending(ended), undefined);
+  t.same(only(ended)?.allocatedResources, { cpu: '10m' });
+
+  await node.stop();
+  await node.client.delete(pods, { namespace: 'default', name: 'p' });
+  await node.start();
+  while (node.runtime.sandboxes.size > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  const deleted = await node.get('p');
+  t.equal(pending(deleted), undefined);
+  t.same(only(deleted)?.allocatedResources, { cpu: '10m' }, 'also for the next kubelet');
+});
+
 t.test('a resize of a pod as a whole changes its containers without limits of their own', async (t) => {
   const node = new Node();
   await node.start();

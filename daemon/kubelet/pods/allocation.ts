@@ -1,3 +1,4 @@
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod, PodCondition, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
@@ -29,9 +30,10 @@ export function withResourcesOf(pod: Pod, source: Pod): Pod {
   };
 }
 
-/** A pod whose resize was pending when an earlier kubelet ended: with the resources that its containers had then. */
+/** A pod that has ended, or whose resize was pending under an earlier kubelet: with the resources that its containers had then. */
 export function asReported(pod: Pod): Pod {
-  if (!pod.status?.conditions?.some(({ type }) => type === 'PodResizePending')) return pod;
+  const isPending = pod.status?.conditions?.some(({ type }) => type === 'PodResizePending');
+  if (pod.status === undefined || !(isPending || isPodTerminal(pod))) return pod;
   const reported = new Map<string, ResourceRequirements | undefined>(
     [...(pod.status.containerStatuses ?? []), ...(pod.status.initContainerStatuses ?? [])].map((status) => [
       status.name,

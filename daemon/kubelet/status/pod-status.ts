@@ -80,7 +80,8 @@ export function podStatus(given: PodStatusInput): PodStatus {
     old.conditions ?? [],
     now,
   );
-  for (const type of resizeConditions) {
+  // A pod that has ended waits for no resources.
+  for (const type of isFinal(phase) ? [] : resizeConditions) {
     const finding = input.resize?.[type];
     if (finding !== undefined) conditions.push(resizeCondition(type, finding, pod, old.conditions, now));
   }
