@@ -47,8 +47,8 @@ export interface DebianPackages {
   readonly withDependencies?: boolean;
 }
 
-/** Returns the options for an apt with its own sources and lists, which knows of no installed package. */
-function privateApt(suite: string, architecture: string): readonly string[] {
+/** Returns an `apt-get` with its own sources and lists, which knows of no installed package. */
+function privateApt(suite: string, architecture: string): (args: readonly string[], cwd?: string) => void {
   const directory = join(cacheDirectory, `apt-${suite}-${architecture}`);
   mkdirSync(join(directory, 'lists/partial'), { recursive: true });
   writeFileSync(join(directory, 'sources.list'), `deb [signed-by=${keyring}] ${debianMirror()} ${suite} main\n`);
@@ -63,8 +63,11 @@ function privateApt(suite: string, architecture: string): readonly string[] {
     'APT::Sandbox::User': 'root',
     'Acquire::Languages': 'none',
   }).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
-  run('apt-get', [...options, 'update', '-qq']);
-  return options;
+  // Tests run side by side, and apt fails instead of waiting for the lock on its lists.
+  const apt = (args: readonly string[], cwd?: string): void =>
+    run('flock', [directory, 'apt-get', '-qq', ...options, ...args], cwd);
+  apt(['update']);
+  return apt;
 }
 
 /** Returns a cached directory with the files of Debian packages. Nothing is installed; `.debs/` in it has the packages. */
@@ -76,7 +79,7 @@ export function unpackPackages({ suite, architecture, packages, withDependencies
     const debs = join(draft, '.debs');
     mkdirSync(join(debs, 'partial'), { recursive: true });
     const install = ['-o', `Dir::Cache::Archives=${debs}`, 'install', '--download-only', '--no-install-recommends'];
-    run('apt-get', [...apt, '-qq', ...(withDependencies ? install : ['download']), ...packages], debs);
+    apt([...(withDependencies ? install : ['download']), ...packages], debs);
     for (const name of readdirSync(debs)) if (name.endsWith('.deb')) run('dpkg-deb', ['-x', join(debs, name), draft]);
   });
 }

@@ -22,6 +22,16 @@ type Suite = Omit<Run, 'files'> & {
   readonly groups: readonly string[];
 };
 
+/** How the names begin of the integration tests that no other runs beside. */
+const alone = [
+  // These use the host's own cgroups, or watch its disk and memory.
+  ...['kubelet', 'recorded-node'],
+  // These keep both cores busy.
+  ...['chaos', 'replicated-', 'small-heap'],
+  // These expect a timeout to pass, or not to.
+  ...['console', 'data-plane', 'plugins', 'stalled-api'],
+];
+
 const suites: readonly Suite[] = [
   { name: 'api-fuzz', match: /^daemon\/api\/fuzz\./, groups: ['slow'], precompiled: true, background: true },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
@@ -33,7 +43,8 @@ const suites: readonly Suite[] = [
   { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
   // These spend most of their time waiting for elections, leases and certificates to expire.
   { name: 'clusters', match: /^test\/integration\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 2 },
-  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'] },
+  { name: 'alone', match: new RegExp(`^test/integration/(${alone.join('|')})`), groups: ['slow', 'integration'] },
+  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 2 },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
