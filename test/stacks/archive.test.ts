@@ -137,6 +137,49 @@ await t.test("balsactl passes over another cluster's kubeconfig, and sends a use
   t.match(asUser, { code: 1, output: /use sudo/ });
 });
 
+await t.test('a plug-in runs under the service, and why, history and trace answer', { timeout }, async (t) => {
+  copyFileSync(new URL('../../examples/plugins/website.ts', import.meta.url), join(shared, 'website.ts'));
+  const site = { apiVersion: 'example.com/v1', kind: 'Website', metadata: { name: 'site' } };
+  writeFileSync(join(shared, 'site.json'), JSON.stringify({ ...site, spec: { image: 'balsa.local/demo:v1' } }));
+  await one.sh(`install -D -m 644 /mnt/website.ts /etc/balsa/plugins/website.ts
+    ${install} --plugin-dir /etc/balsa/plugins`);
+  await eventually('the CRD', () => one.sh('balsactl apply -f /mnt/site.json'));
+  const ready = () => one.sh("balsactl get website/site -o 'jsonpath={.status.ready}'");
+  await eventually('its pod', async () => (await ready()) === '1', 240_000);
+  t.match(await one.sh('balsactl plugin list'), /^one +website +running /m);
+  // The example's Service has port 80, and the image listens on another.
+  t.match((await one.try('balsactl why service/site')).output, /8080/);
+  t.match(await one.sh('balsactl history deployment/site'), /created by .* as system:plugin:website/);
+  t.match(await one.sh('balsactl trace deployment/site'), /scheduler/);
+  await one.sh('balsactl delete website/site');
+  await eventually('its pod is gone', async () => !(await one.sh('balsactl get pods')).includes('site-'), 240_000);
+});
+
+await t.test('a user starts a simulated cluster and its console', { timeout }, async (t) => {
+  const asUser = 'env HOME=/nonexistent KUBECONFIG=/tmp/dev setpriv --reuid 65534 --regid 65534 --clear-groups';
+  // Pods run as that user too.
+  const processes = () => one.sh("find /proc -maxdepth 1 -name '[0-9]*' -uid 65534");
+  const before = await processes();
+  await one.sh(`${asUser} balsactl dev up --nodes 2 >/tmp/dev`);
+  t.match(await one.sh(`${asUser} balsactl get nodes`), /^node-2 +Ready/m);
+  await one.sh(`systemd-run --quiet --unit console ${asUser} balsactl console --port 8001 --no-open`);
+  t.match(await answer(one, '127.0.0.1:8001/'), /<title>Balsa/);
+  t.match(await answer(one, '127.0.0.1:8001/page.css'), /xterm/);
+  await one.sh(`systemctl stop console; ${asUser} balsactl dev down`);
+  await eventually('its processes have ended', async () => (await processes()) === before);
+});
+
+await t.test('dev up --real runs containers beside the installation', { timeout }, async (t) => {
+  const balsactl = 'env KUBECONFIG=/tmp/real balsactl';
+  await one.sh('balsactl dev up --real >/tmp/real');
+  writeFileSync(join(shared, 'inner.yaml'), manifest('inner', 'node-1', 8083));
+  await one.sh(`${balsactl} apply -f /mnt/inner.yaml`);
+  const address = await one.sh(`${balsactl} get node/node-1 -o 'jsonpath={.status.addresses[0].address}'`);
+  t.match(await answer(one, `${address}:8083`), /^hello from inner-/);
+  await one.sh('balsactl dev down');
+  t.match(await throughService('near'), /^hello from near-/);
+});
+
 await t.test('installed from a URL with --join, a second host joins', { timeout }, async (t) => {
   await one.sh('systemd-run --quiet /mnt/busybox httpd -f -p 8000 -h /mnt');
   await answer(two, `-I ${one.address}:8000/install.sh`);
