@@ -58,6 +58,7 @@ async function bundles() {
       sdk: 'sdk/index.ts',
       'plugin-process': 'sdk/plugin-process/main.ts',
       testing: 'sdk/test-cluster/index.ts',
+      'testing-client': 'sdk/test-cluster/cluster.ts',
       'test-cluster': 'sdk/test-cluster/process/cached-main.ts',
     },
     'dist',

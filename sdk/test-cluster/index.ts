@@ -12,6 +12,10 @@ export type { ClusterOptions, NodeOptions } from './options.ts';
 export type { NodeSimulation, PodSimulation } from './simulations.ts';
 export type { Condition } from './wait.ts';
 
+/** A bundle of its own, so that it and the modules of Node that it needs load while the cluster starts. */
+const loadClient = (): Promise<typeof import('./cluster.ts')> =>
+  import(new URL(import.meta.url.endsWith('.ts') ? './cluster.ts' : './testing-client.js', import.meta.url).href);
+
 /**
  * Starts the API server, the scheduler, the controllers and simulated nodes, on free loopback ports. Resolves when the nodes are
  * Ready and pods can be created.
@@ -20,7 +24,6 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const checked = checkOptions(options);
   const directory = resolve(tmpdir(), `balsa-cluster-${randomBytes(8).toString('hex')}`);
   const running = launchCluster({ ...checked, name: 'balsa-test', directory, isDetached: false }, 'inherit');
-  // The client loads while the cluster starts.
-  const [{ connectCluster }, access] = await Promise.all([import('./cluster.ts'), running.ready]);
+  const [{ connectCluster }, access] = await Promise.all([loadClient(), running.ready]);
   return connectCluster(running, access);
 }
