@@ -114,7 +114,7 @@ echo o > /host/proc/sysrq-trigger; $b sleep 10
 
 const [testFile] = process.argv.slice(2);
 if (testFile === undefined || !existsSync(join(root, testFile))) {
-  console.error('usage: node scripts/test-in-qemu.mjs test/integration/proxy-ipvs.test.ts');
+  console.error('usage: node scripts/test-in-qemu.mjs test/integration/network/proxy-ipvs.test.ts');
   process.exit(2);
 }
 mkdirSync(join(root, '.tap'), { recursive: true });

@@ -15,14 +15,14 @@ t.test('CI runs every test file once, but those of other systems', async (t) => 
 t.test('npm test has the tour and the short simulation, and needs few programs', async (t) => {
   t.strictSame(
     filesOf().filter((file) => /^test\/(?!docs\/|fields\/)/.test(file)),
-    ['test/simulation/short.test.ts', 'test/integration/tour.test.ts'],
+    ['test/simulation/short.test.ts', 'test/integration/installation/tour.test.ts'],
   );
   t.notOk(planRuns([], files).some(needsAllPrograms));
-  t.ok(planRuns(['test/integration/etcdctl.test.ts'], files).some(needsAllPrograms));
+  t.ok(planRuns(['test/integration/store/etcdctl.test.ts'], files).some(needsAllPrograms));
 });
 
 t.test('suites and files can be named together', async (t) => {
-  const [tour, own] = ['test/integration/tour.test.ts', 'scripts/test/suites.test.ts'];
+  const [tour, own] = ['test/integration/installation/tour.test.ts', 'scripts/test/suites.test.ts'];
   t.strictSame(filesOf('tour', tour, own), [tour, own]);
   t.strictSame(
     filesOf('integration').sort(),

@@ -37,14 +37,14 @@ const suites: readonly Suite[] = [
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
   { name: 'docs', match: /^test\/(docs|fields)\//, groups: ['quick'] },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
-  { name: 'tour', match: /^test\/integration\/tour\./, groups: ['quick', 'integration'] },
+  { name: 'tour', match: /^test\/integration\/installation\/tour\./, groups: ['quick', 'integration'] },
   { name: 'lint', match: /^test\/lint\//, groups: ['slow'] },
   { name: 'scenarios', match: /^test\/differential\/scenarios\//, groups: ['slow'] },
   { name: 'long-simulation', match: /^test\/simulation\//, groups: ['slow', 'simulation'], background: true },
   { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
   // These spend most of their time waiting for elections, leases and certificates to expire.
-  { name: 'clusters', match: /^test\/integration\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 2 },
-  { name: 'alone', match: new RegExp(`^test/integration/(${alone.join('|')})`), groups: ['slow', 'integration'] },
+  { name: 'clusters', match: /^test\/integration\/cluster\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 2 },
+  { name: 'alone', match: new RegExp(`^test/integration/[^/]+/(${alone.join('|')})`), groups: ['slow', 'integration'] },
   { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 2 },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Hours in all: `npm run test:stacks` runs them one by one.
@@ -54,7 +54,7 @@ const suites: readonly Suite[] = [
 /** A short run on the Node that the archive ships. */
 export const node24: Run & Pick<Suite, 'groups'> = {
   name: 'node-24',
-  files: ['test/integration/large-writes.test.ts'],
+  files: ['test/integration/api/large-writes.test.ts'],
   groups: ['ci-stacks'],
   path: () => [join(condaEnvironment(['nodejs=24']), 'bin')],
 };

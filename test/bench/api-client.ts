@@ -1,7 +1,7 @@
 // The API as a user's program sees it: client-go with a service account token, against a whole control plane of Balsa and of Kubernetes.
 import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { buildGoClient, type ClientResult } from './api-client/go-client.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
 import {

@@ -1,6 +1,6 @@
 // A whole control plane under simulated kubelets and Deployments: Balsa beside Kubernetes, then Balsa alone at larger sizes.
 import { execFileSync } from 'node:child_process';
-import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { buildLoadProgram, type Load, type Phase, type Run, runLoad } from './cluster/run-load.ts';
 import { kubernetesVersions, nodeAddress } from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { removePodCgroup } from '../../daemon/kubelet/container/cgroups.ts';
 import { hasCgroup2, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
-import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
 import { prepareKubernetesNode } from './common/kubernetes-node.ts';
 import { figure, printComparison, printHeader, printNote, printRow } from './common/markdown.ts';

@@ -15,7 +15,7 @@ import {
   pods,
   validatingwebhookconfigurations,
 } from '../../sdk/index.ts';
-import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { ControlPlane, kubernetesVersions, nodeAddress, startBalsa, startKubernetes } from './common/control-planes.ts';
 import { buildGoProgram, goFlags } from './common/go.ts';

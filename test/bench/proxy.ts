@@ -1,5 +1,5 @@
 // What Services cost: Balsa's agent beside kube-proxy, then Balsa's backends alone.
-import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { prepareKubernetesNode } from './common/kubernetes-node.ts';
 import { printComparison, printNote } from './common/markdown.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { enterPrivateNetwork } from '../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { apiUrl, ControlPlane, kubernetesVersions, nodeAddress, prepareApiserver } from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { Namespace } from '../integration/cluster/namespace.ts';
-import { eventually, type TestNode } from '../integration/cluster/test-node.ts';
+import type { Namespace } from '../harness/namespace.ts';
+import { eventually, type TestNode } from '../harness/test-node.ts';
 import type { Fault } from './faults.ts';
 import type { LoadCommand, LoadTarget, Missing, Traffic } from './load.ts';
 

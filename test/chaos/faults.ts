@@ -1,4 +1,4 @@
-import type { TestNode } from '../integration/cluster/test-node.ts';
+import type { TestNode } from '../harness/test-node.ts';
 
 /** Something bad that happens to one server, and how it ends. */
 export interface Fault {

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { createTestNode, requireRoot } from '../integration/cluster/test-node.ts';
+import { createTestNode, requireRoot } from '../harness/test-node.ts';
 
 const { values } = parseArgs({
   options: { days: { type: 'string', default: '30' }, nodes: { type: 'string', default: '8' } },

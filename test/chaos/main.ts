@@ -4,7 +4,7 @@
  * write was lost or the cluster did not recover.
  */
 import { parseArgs } from 'node:util';
-import { createTestCluster, requireRoot } from '../integration/cluster/test-node.ts';
+import { createTestCluster, requireRoot } from '../harness/test-node.ts';
 import { type FaultReport, runChaos, startServers } from './chaos.ts';
 import { faults } from './faults.ts';
 

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { kubectls } from '../integration/cluster/test-node.ts';
+import { kubectls } from '../harness/test-node.ts';
 import type { Image } from './image.ts';
 import { Machine } from './machine.ts';
 import { progress } from './progress.ts';

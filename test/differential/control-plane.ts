@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { eventually } from '../harness/test-node.ts';
 import { startHollowKubelets } from '../integration/cluster/hollow-cluster.ts';
-import { eventually } from '../integration/cluster/test-node.ts';
 import type { Pair } from './pair.ts';
 import { programPath, startProgram } from './programs.ts';
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { eventually } from '../integration/cluster/test-node.ts';
+import { eventually } from '../harness/test-node.ts';
 import { comparable, differencesOf } from './differences.ts';
 import type { Pair, Request } from './pair.ts';
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestingHttp } from '../../daemon/api/testing/http.ts';
 import type { TestingServer } from '../../daemon/api/testing/server.ts';
-import { freePorts } from '../integration/cluster/debian-etcd.ts';
-import { eventually } from '../integration/cluster/test-node.ts';
+import { freePorts } from '../harness/debian-etcd.ts';
+import { eventually } from '../harness/test-node.ts';
 import { startProgram } from './programs.ts';
 
 /** Features that 1.34 has, but off, and that Balsa serves. */

@@ -4,7 +4,7 @@ import { type Answer, TestingHttp } from '../../daemon/api/testing/http.ts';
 import { startTestingServer, type TestingServer } from '../../daemon/api/testing/server.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { ExternalStore } from '../../daemon/store/external/external.ts';
-import { startDebianEtcd } from '../integration/cluster/debian-etcd.ts';
+import { startDebianEtcd } from '../harness/debian-etcd.ts';
 import { comparable, differencesOf } from './differences.ts';
 import { type Flags, startKubeApiserver } from './kube-apiserver.ts';
 import type { Report } from './report.ts';

@@ -11,7 +11,7 @@ import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import { readDocuments } from '../../daemon/apimachinery/yaml-reader.ts';
 import { parseProviderConfig } from '../../daemon/kubelet/images/credential-provider-config.ts';
 import { until } from '../../daemon/lib/testing/eventually.ts';
-import { gatewayCrds } from '../integration/routes/gateway-crds.ts';
+import { gatewayCrds } from '../integration/ingress/gateway-crds.ts';
 import { pages, projectFiles, root, type Snippet } from './pages.ts';
 
 const examples: Snippet[] = [

@@ -36,7 +36,7 @@ const [stored, unset] = [untested('stored'), untested('unset')];
 const unit = (path: string): string => `daemon/${path}.test.ts`;
 const controller = (path: string): string => unit(`controllers/${path}`);
 const integration = (name: string): string => `test/integration/${name}.test.ts`;
-/** Pods that test/integration/recorded-node.test.ts runs, and what a real kubelet made of them. */
+/** Pods that test/integration/kubelet/recorded-node.test.ts runs, and what a real kubelet made of them. */
 const pods = (name: string): string => `test/differential/node/pods/${name}.yaml`;
 const podStatuses = 'test/differential/recorded/node-containerd-1.6-cgroup1.jsonl';
 
@@ -141,8 +141,8 @@ const podRows: readonly Row[] = [
     PodStatus: 'ephemeralContainerStatuses',
     TCPSocketAction: 'host',
   }),
-  honoured(integration('registry'), { PodSpec: 'imagePullSecrets', LocalObjectReference: 'name' }),
-  honoured(integration('kubelet-features'), {
+  honoured(integration('kubelet/registry'), { PodSpec: 'imagePullSecrets', LocalObjectReference: 'name' }),
+  honoured(integration('kubelet/kubelet-features'), {
     PodSpec: 'hostUsers',
     PodSecurityContext: 'supplementalGroupsPolicy',
     Container: 'volumeDevices',
@@ -213,7 +213,7 @@ const podRows: readonly Row[] = [
 
   refused(
     'before containerd 2: the event `FailedCreatePodSandBox`, if it is `false`',
-    integration('kubelet-features'),
+    integration('kubelet/kubelet-features'),
     {
       PodSpec: 'hostUsers',
     },
@@ -357,7 +357,7 @@ const storageRows: readonly Row[] = [
   }),
   honoured(unit('kubelet/volumes/local-path-reclaim'), { PersistentVolumeStatus: 'message' }),
   honoured(fieldEffects, { StorageClass: 'allowVolumeExpansion' }),
-  honoured(integration('kubelet-features'), {
+  honoured(integration('kubelet/kubelet-features'), {
     PersistentVolumeSpec: 'local mountOptions',
     LocalVolumeSource: 'fsType path',
   }),
@@ -380,7 +380,7 @@ const storageRows: readonly Row[] = [
     TokenRequest: 'audience expirationSeconds',
   }),
   honoured('test/integration/storage/csi-objects.ts', { CSIDriverSpec: 'fsGroupPolicy podInfoOnMount' }),
-  honoured(integration('csi'), { VolumeAttachmentStatus: 'attachmentMetadata' }),
+  honoured(integration('storage/csi'), { VolumeAttachmentStatus: 'attachmentMetadata' }),
   honoured(unit('kubelet/csi/csi-node'), {
     CSINodeSpec: 'drivers',
     CSINodeDriver: 'allocatable name nodeID topologyKeys',
@@ -415,7 +415,7 @@ const storageRows: readonly Row[] = [
   reported('local-path knows only `path`: the event `FieldIgnored`', binder, { StorageClass: 'parameters' }),
   reported(
     '[some](../guide/storage.md#local-disks-and-mount-options) have no effect: the event `UnsupportedMountOption`',
-    integration('kubelet-features'),
+    integration('kubelet/kubelet-features'),
     {
       PersistentVolumeSpec: 'mountOptions',
     },
@@ -479,7 +479,7 @@ const networkRows: readonly Row[] = [
     PortStatus: 'port protocol',
   }),
   stored('for other load balancers to write', { PortStatus: 'error' }),
-  honoured(integration('network-policy'), {
+  honoured(integration('network/network-policy'), {
     NetworkPolicySpec: 'egress ingress podSelector policyTypes',
     NetworkPolicyEgressRule: 'ports to',
     NetworkPolicyIngressRule: 'from ports',
@@ -506,7 +506,7 @@ const networkRows: readonly Row[] = [
     IngressTLS: 'hosts secretName',
     IngressClassSpec: 'controller',
   }),
-  honoured(integration('ingress'), {
+  honoured(integration('ingress/ingress'), {
     IngressStatus: 'loadBalancer',
     IngressLoadBalancerStatus: 'ingress',
     IngressLoadBalancerIngress: 'ip',
@@ -520,17 +520,21 @@ const networkRows: readonly Row[] = [
     LoadBalancerIngress: 'hostname',
     IngressLoadBalancerIngress: 'hostname ports',
   }),
-  reported('the event `UnsupportedParameters`, on each Ingress of the class', integration('ingress-annotations'), {
-    IngressClassSpec: 'parameters',
-  }),
+  reported(
+    'the event `UnsupportedParameters`, on each Ingress of the class',
+    integration('ingress/ingress-annotations'),
+    {
+      IngressClassSpec: 'parameters',
+    },
+  ),
 ];
 
 const options = (test: string, names: string): Row => honoured(test, { options: names });
 
 const optionRows: readonly Row[] = [
-  options('test/integration/cluster/test-node.ts', 'dataDir nodeIp nodeName runDir'),
+  options('test/harness/test-node.ts', 'dataDir nodeIp nodeName runDir'),
   options(
-    integration('options'),
+    integration('daemon/options'),
     `tlsSan apiPort kubeletPort storeClientPort storePeerPort controlPort joinPort apiRelayPort proxyHealthPort ingressMetricsPort
     podCidr serviceCidr nodeIpv6 nodeCidrMaskSize nodePortRange clusterDomain clusterDns cniBinDir maxPods offlineStart podLogsDir
     allowedUnsafeSysctls maxRequestsInflight maxMutatingRequestsInflight shutdownDelayDuration auditPolicyFile auditLogPath
@@ -539,27 +543,30 @@ const optionRows: readonly Row[] = [
     authorizationWebhookConfigFile nodeStartupGracePeriod logLevel encryptionProviderConfig`,
   ),
   options(
-    integration('hardening'),
+    integration('daemon/hardening'),
     `enableAdmissionPlugins disableAdmissionPlugins admissionControlConfigFile authenticationConfig authorizationConfig
     auditLogMaxsize auditLogMaxbackup auditLogMaxage`,
   ),
-  options(integration('cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
-  options(integration('disable'), 'disable externalCniConfDir externalCniBinDir'),
-  options(integration('cluster-servers'), 'certificateLifetime'),
-  options(integration('cluster-host'), 'bindAddress tlsMinVersion'),
-  options(integration('defaults'), 'nodeLabel nodeTaint nodeExternalIp resolvConf manifestsDir imagesDir'),
-  options(integration('chaos'), 'apiAddress'),
-  options(integration('cluster-etcd'), 'storeEndpoints'),
-  options(integration('ingress'), 'ingressHttpPort ingressHttpsPort loadBalancerPool'),
+  options(integration('cluster/cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
+  options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),
+  options(integration('cluster/cluster-servers'), 'certificateLifetime'),
+  options(integration('cluster/cluster-host'), 'bindAddress tlsMinVersion'),
+  options(integration('daemon/defaults'), 'nodeLabel nodeTaint nodeExternalIp resolvConf manifestsDir imagesDir'),
+  options(integration('cluster/chaos'), 'apiAddress'),
+  options(integration('cluster/cluster-etcd'), 'storeEndpoints'),
+  options(integration('ingress/ingress'), 'ingressHttpPort ingressHttpsPort loadBalancerPool'),
   options(
-    integration('ingress'),
+    integration('ingress/ingress'),
     'ingressTrustedProxies ingressProxyProtocol ingressAccessLog ingressNginxClass ingressExclusiveHosts',
   ),
-  options(integration('network-host'), 'proxyMode'),
-  options(integration('host-containerd'), 'containerRuntimeEndpoint'),
-  options(integration('registry'), 'registryAuthFile imageCredentialProviderConfig imageCredentialProviderBinDir'),
+  options(integration('network/network-host'), 'proxyMode'),
+  options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),
   options(
-    integration('kubelet-limits'),
+    integration('kubelet/registry'),
+    'registryAuthFile imageCredentialProviderConfig imageCredentialProviderBinDir',
+  ),
+  options(
+    integration('kubelet/kubelet-limits'),
     `systemReserved kubeReserved podMaxPids evictionHard evictionSoft evictionSoftGracePeriod evictionMaxPodGracePeriod
     evictionPressureTransitionPeriod containerLogMaxSize containerLogMaxFiles`,
   ),
@@ -577,12 +584,12 @@ const optionRows: readonly Row[] = [
     'nodeEvictionRate secondaryNodeEvictionRate unhealthyZoneThreshold largeClusterSizeThreshold terminatedPodGcThreshold',
   ),
   options(
-    integration('snapshot-s3'),
+    integration('store/snapshot-s3'),
     'etcdS3Endpoint etcdS3Bucket etcdS3Folder etcdS3CredentialsFile etcdS3EndpointCa etcdS3Retention',
   ),
   options(unit('cluster/backup/s3/s3'), 'etcdS3Region etcdS3BucketLookupType etcdS3Timeout'),
   options('test/stacks/wireguard.test.ts', 'networkEncryption'),
-  options(integration('cluster-plugins'), 'pluginDir'),
+  options(integration('cluster/cluster-plugins'), 'pluginDir'),
 ];
 
 export const rows: readonly Row[] = [...podRows, ...workloadRows, ...storageRows, ...networkRows, ...optionRows];

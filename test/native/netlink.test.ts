@@ -34,7 +34,7 @@ t.test(
       BALSA_LAB_SLOWNESS: '4',
     };
     for (const name of ['network', 'network-policy']) {
-      const file = join(root, 'test/integration', `${name}.test.ts`);
+      const file = join(root, 'test/integration/network', `${name}.test.ts`);
       const { stdout } = await run(process.execPath, ['--import=tsx', file], { cwd: root, env, maxBuffer: 1 << 26 });
       t.notMatch(stdout, /^not ok/m, name);
     }

@@ -16,8 +16,8 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { installOnHost } from '../../scripts/lib/debian.ts';
-import { Switch } from '../integration/cluster/namespace.ts';
-import { eventually, requireRoot } from '../integration/cluster/test-node.ts';
+import { Switch } from '../harness/namespace.ts';
+import { eventually, requireRoot } from '../harness/test-node.ts';
 import { buildArchive } from './build-archive.ts';
 
 const timeout = 30 * 60_000;

@@ -9,7 +9,7 @@ t.setTimeout(4 * timeout);
 t.jobs = 1;
 
 const env = { ...process.env, BALSA_TEST_STORE: 'etcd' };
-for (const name of [...names, 'offline-start']) {
+for (const name of [...names.map((name) => `cluster/${name}`), 'daemon/offline-start']) {
   const file = join(projectRoot, 'test/integration', `${name}.test.ts`);
   t.spawn(process.execPath, ['--import=tsx', file], { env, timeout }, name);
 }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { createTestNodesOf, requireRoot } from '../integration/cluster/test-node.ts';
+import { createTestNodesOf, requireRoot } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
 import { startDebianSystem } from './debian-system.ts';
 

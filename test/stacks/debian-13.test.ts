@@ -1,7 +1,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createTestNodesOf, requireRoot } from '../integration/cluster/test-node.ts';
+import { createTestNodesOf, requireRoot } from '../harness/test-node.ts';
 import { freshClone } from '../integration/installation/fresh-clone.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
 import { startDebianSystem } from './debian-system.ts';

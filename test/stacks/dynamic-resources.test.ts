@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { cdiDevicesOf, startTestDriver, type TestDriver } from '../../daemon/kubelet/testing/dra-driver.ts';
 import { cel, driver, exactly, slice } from '../../daemon/scheduler/testing/device-objects.ts';
-import { createTestNode, eventually, requireRoot } from '../integration/cluster/test-node.ts';
+import { createTestNode, eventually, requireRoot } from '../harness/test-node.ts';
 import { unstableDirectory } from './programs.ts';
 
 // A real container gets a device file from a DRA driver: not on Debian 12's containerd, and after an upgrade to containerd 2.

@@ -3,8 +3,8 @@ import { chmodSync, copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
-import { Switch } from '../integration/cluster/namespace.ts';
-import { eventually, kubectls, requireRoot } from '../integration/cluster/test-node.ts';
+import { Switch } from '../harness/namespace.ts';
+import { eventually, kubectls, requireRoot } from '../harness/test-node.ts';
 import { buildArchive } from './build-archive.ts';
 import { bootSystemdHost, type SystemdHost } from './systemd-host.ts';
 

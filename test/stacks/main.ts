@@ -1,6 +1,6 @@
 // npm run test:stacks [-- <name>...]: runs tests with other programs than this host's, and on other systems.
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import '../../scripts/compiler-cache.mjs';
 import { projectRoot } from '../../scripts/lib/project-files.ts';
 import { setup } from '../../scripts/setup.mjs';
@@ -11,11 +11,11 @@ import { nodeDirectory, unstableDirectory } from './programs.ts';
 type Stack = Pick<Run, 'path' | 'files'>;
 
 const testsIn = (directory: string, pattern: RegExp): string[] =>
-  readdirSync(join(projectRoot, directory))
-    .filter((name) => name.endsWith('.test.ts') && pattern.test(name))
+  readdirSync(join(projectRoot, directory), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.test.ts') && pattern.test(basename(name)))
     .map((name) => join(directory, name));
 
-const largeWrites = 'test/integration/large-writes.test.ts';
+const largeWrites = 'test/integration/api/large-writes.test.ts';
 const nodeTests = [
   largeWrites,
   ...testsIn('test/integration', /^(tour|store-|replicated-store|kubelet|restart|registry|host-containerd|ingress)/),

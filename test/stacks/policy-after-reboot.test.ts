@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { cutPower } from '../integration/cluster/reboot.ts';
-import { createTestCluster, eventually, requireRoot } from '../integration/cluster/test-node.ts';
+import { cutPower } from '../harness/reboot.ts';
+import { createTestCluster, eventually, requireRoot } from '../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(900_000);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
 import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
-import type { Programs } from '../integration/cluster/test-node.ts';
+import type { Programs } from '../harness/test-node.ts';
 
 /** Release 0.1.0, which wrote format 1. It builds on Debian 12 and runs on Node 20 only. */
 export const firstRelease = '968ef53';

@@ -4,9 +4,9 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { debianRoot, installOnHost } from '../../scripts/lib/debian.ts';
-import type { Switch } from '../integration/cluster/namespace.ts';
-import { makeCgroups, removeCgroup } from '../integration/cluster/own-cgroups.ts';
-import { eventually } from '../integration/cluster/test-node.ts';
+import type { Switch } from '../harness/namespace.ts';
+import { makeCgroups, removeCgroup } from '../harness/own-cgroups.ts';
+import { eventually } from '../harness/test-node.ts';
 
 /** A minimal Debian that systemd has booted, with its own processes, network and cgroups. */
 export interface SystemdHost {

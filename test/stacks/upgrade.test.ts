@@ -9,7 +9,7 @@ import {
   type Programs,
   requireRoot,
   type TestNode,
-} from '../integration/cluster/test-node.ts';
+} from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
 import { nodeDirectory } from './programs.ts';
 import { firstRelease, programsOf } from './release.ts';

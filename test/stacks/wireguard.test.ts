@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { keyFileOf } from '../../daemon/network/wireguard/key.ts';
-import { cutPower } from '../integration/cluster/reboot.ts';
-import { createTestNodes, eventually, requireRoot, type TestNode } from '../integration/cluster/test-node.ts';
-import { kernelHasWireguard } from '../integration/network-lab/wireguard.ts';
+import { cutPower } from '../harness/reboot.ts';
+import { createTestNodes, eventually, requireRoot, type TestNode } from '../harness/test-node.ts';
+import { kernelHasWireguard } from '../integration/network/lab/wireguard.ts';
 
 /** Two whole nodes with containers: encryption is turned on, survives a reboot without a server, is cleaned and turned off. */
 requireRoot();

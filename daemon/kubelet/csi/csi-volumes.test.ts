@@ -16,7 +16,7 @@ const record = (method: string) => async (request: { targetPath?: string }) => {
   calls.push({ method, ...request });
   if (request.targetPath) mkdirSync(request.targetPath, { recursive: true });
 };
-// The driver's side of gRPC is in test/integration/csi.test.ts.
+// The driver's side of gRPC is in test/integration/storage/csi.test.ts.
 Object.assign(CsiDriver.prototype, {
   can: async (capability: Capability) => capability !== Capability.GET_VOLUME_STATS,
   info: async () => ({ nodeId: 'id', maxVolumesPerNode }),

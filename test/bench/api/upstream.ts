@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { TestingHttp } from '../../../daemon/api/testing/http.ts';
 import { startKubeApiserver } from '../../differential/kube-apiserver.ts';
 import { findProgram, programPath } from '../../differential/programs.ts';
-import { freePorts } from '../../integration/cluster/debian-etcd.ts';
+import { freePorts } from '../../harness/debian-etcd.ts';
 import { apiserverEtcd } from '../common/apiserver-etcd.ts';
 import { printNote } from '../common/markdown.ts';
 import { startServer, versionOf } from '../common/processes.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../../daemon/api/testing/certificates.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { programPath } from '../../differential/programs.ts';
-import { builtPrograms } from '../../integration/cluster/test-node.ts';
+import { builtPrograms } from '../../harness/test-node.ts';
 import { apiserverEtcd } from './apiserver-etcd.ts';
 import type { Scope } from './clean-up.ts';
 import { residentMebibytes, type ServerProcess, startServer, versionOf, withDescendants } from './processes.ts';

@@ -4,7 +4,7 @@ import { cached } from '../../../scripts/lib/cache.ts';
 import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import { originalVersion } from '../../differential/programs.ts';
-import type { TestNode } from '../../integration/cluster/test-node.ts';
+import type { TestNode } from '../../harness/test-node.ts';
 import { type ServerProcess, startServer, versionOf } from './processes.ts';
 import type { Server } from './testbed.ts';
 

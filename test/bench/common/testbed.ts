@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { Switch } from '../../integration/cluster/namespace.ts';
-import { builtPrograms, eventually, TestNode } from '../../integration/cluster/test-node.ts';
+import { Switch } from '../../harness/namespace.ts';
+import { builtPrograms, eventually, TestNode } from '../../harness/test-node.ts';
 import type { Scope } from './clean-up.ts';
 import { startServer } from './processes.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { TestNode } from '../../integration/cluster/test-node.ts';
+import type { TestNode } from '../../harness/test-node.ts';
 import { commandOf, cpuSeconds, residentMebibytes, withDescendants } from './processes.ts';
 
 export interface HostProcesses {

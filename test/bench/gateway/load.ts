@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { TestNode } from '../../integration/cluster/test-node.ts';
+import type { TestNode } from '../../harness/test-node.ts';
 
 export interface LoadResult {
   readonly requests: number;

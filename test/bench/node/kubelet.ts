@@ -15,7 +15,7 @@ import {
 } from '../../../daemon/kubelet/images/local-images.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
-import type { TestNode } from '../../integration/cluster/test-node.ts';
+import type { TestNode } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
 import type { Server } from '../common/testbed.ts';

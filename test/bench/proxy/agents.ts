@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import type { TestNode } from '../../integration/cluster/test-node.ts';
+import type { TestNode } from '../../harness/test-node.ts';
 import { type Scope, withCleanUp } from '../common/clean-up.ts';
 import { startKubeProxy } from '../common/kubernetes-node.ts';
 import { figure } from '../common/markdown.ts';

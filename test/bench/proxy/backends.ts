@@ -5,8 +5,8 @@ import { IptablesBackend } from '../../../daemon/proxy/iptables/iptables-backend
 import { NftablesBackend } from '../../../daemon/proxy/nftables/nftables-backend.ts';
 import { serviceRules } from '../../../daemon/proxy/service-port-rules.ts';
 import type { RuleBackend, ServicePortRule, ServiceRules } from '../../../daemon/proxy/service-rules.ts';
-import { type ServiceFixture, serviceOf, sliceOf } from '../../integration/network-lab/fixtures.ts';
-import { Lab, nodeIp, podCidr } from '../../integration/network-lab/lab.ts';
+import { type ServiceFixture, serviceOf, sliceOf } from '../../integration/network/lab/fixtures.ts';
+import { Lab, nodeIp, podCidr } from '../../integration/network/lab/lab.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { figure, printHeader, printRow } from '../common/markdown.ts';
 import { sized } from '../common/size.ts';

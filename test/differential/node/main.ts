@@ -2,7 +2,7 @@
 // match to a real kubelet, records what it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
-import { enterPrivateNetwork } from '../../integration/network-lab/private-network.ts';
+import { enterPrivateNetwork } from '../../harness/private-network.ts';
 import { unstableDirectory } from '../../stacks/programs.ts';
 import { Report } from '../report.ts';
 import { readCases } from './cases.ts';

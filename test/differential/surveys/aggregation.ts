@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import { clientCertificate, newAuthority } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
-import { eventually } from '../../integration/cluster/test-node.ts';
+import { eventually } from '../../harness/test-node.ts';
 import { type Survey, startNeighbour, writeFile } from './survey.ts';
 
 const group = 'extension.example.com';

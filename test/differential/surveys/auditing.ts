@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
-import { eventually } from '../../integration/cluster/test-node.ts';
+import { eventually } from '../../harness/test-node.ts';
 import type { Setup } from '../pair.ts';
 import { type Survey, startNeighbour, writeFile } from './survey.ts';
 

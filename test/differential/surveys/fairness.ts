@@ -1,6 +1,6 @@
 import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
-import { eventually } from '../../integration/cluster/test-node.ts';
+import { eventually } from '../../harness/test-node.ts';
 import { type Survey, startNeighbour, type Visit } from './survey.ts';
 
 const base = '/apis/flowcontrol.apiserver.k8s.io/v1';

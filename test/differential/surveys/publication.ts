@@ -1,5 +1,5 @@
 import type { Answer } from '../../../daemon/api/testing/http.ts';
-import { eventually } from '../../integration/cluster/test-node.ts';
+import { eventually } from '../../harness/test-node.ts';
 import type { Survey } from './survey.ts';
 
 type Json = Answer['body'];

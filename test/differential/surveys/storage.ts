@@ -1,4 +1,4 @@
-import { eventually } from '../../integration/cluster/test-node.ts';
+import { eventually } from '../../harness/test-node.ts';
 import { samples } from '../samples.ts';
 import { type Survey, writeFile } from './survey.ts';
 

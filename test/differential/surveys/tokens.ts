@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { decodeJwt, exportJWK, SignJWT } from 'jose';
 import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
-import { eventually } from '../../integration/cluster/test-node.ts';
+import { eventually } from '../../harness/test-node.ts';
 import { type Survey, startNeighbour, type Visit, whoIs, writeFile } from './survey.ts';
 
 const tokenFile = [

@@ -198,7 +198,7 @@ export const behaviours: Readonly<Record<string, Readonly<Record<string, readonl
       '1.25 ephemeral container',
     ],
   },
-  'test/integration/registry.test.ts': {
+  'test/integration/kubelet/registry.test.ts': {
     'an image volume with the pull policy Always is pulled and mounted': ['1.36 image volume'],
   },
   'daemon/api/aggregation/aggregator.test.ts': {

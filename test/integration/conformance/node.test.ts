@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { request } from 'undici';
-import { createTestNode, eventually, requireRoot, type TestNode } from '../cluster/test-node.ts';
-import { inPrivateNetwork } from '../network-lab/private-network.ts';
+import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { conditionOf, type Json, Rest } from './rest.ts';
 
 const image = 'balsa.local/demo:v1';

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import type { Namespace } from '../cluster/namespace.ts';
-import { builtPrograms } from '../cluster/test-node.ts';
+import type { Namespace } from '../../harness/namespace.ts';
+import { builtPrograms } from '../../harness/test-node.ts';
 
 /** Text that would run, and add elements, if a page took it for HTML. */
 export const markup = '<img src=x onerror=alert(1)><script>alert(2)</script>';

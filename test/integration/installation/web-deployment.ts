@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { eventually, type TestNode } from '../cluster/test-node.ts';
+import { eventually, type TestNode } from '../../harness/test-node.ts';
 
 const manifest = readFileSync(new URL('../../../docs/examples/web.yaml', import.meta.url), 'utf8');
 

@@ -1,0 +1,80 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { unpackPackages } from '../../scripts/lib/debian.ts';
+import { freePorts } from './free-ports.ts';
+
+// Whoever compares with etcd gets Debian 12's etcd and etcdctl (3.4) on every host, since versions differ from each other.
+const debian12 = unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] });
+process.env['PATH'] = `${join(debian12, 'usr/bin')}:${process.env['PATH']}`;
+
+export { freePorts };
+
+export interface DebianEtcd {
+  /** `host:port` */
+  readonly endpoint: string;
+  stop(): Promise<void>;
+}
+
+/** Where one member is: `host:port` for clients, and for the others. */
+interface Place {
+  readonly name: string;
+  readonly endpoint: string;
+  readonly peer: string;
+}
+
+async function startMember(
+  { name, endpoint, peer }: Place,
+  all: readonly Place[],
+  dataDir: string,
+): Promise<DebianEtcd> {
+  const etcd = spawn(
+    'etcd',
+    [
+      `--name=${name}`,
+      `--data-dir=${dataDir}`,
+      `--listen-client-urls=http://${endpoint}`,
+      `--advertise-client-urls=http://${endpoint}`,
+      `--listen-peer-urls=http://${peer}`,
+      `--initial-advertise-peer-urls=http://${peer}`,
+      `--initial-cluster=${all.map((each) => `${each.name}=http://${each.peer}`).join()}`,
+      '--unsafe-no-fsync',
+      '--log-level=error',
+    ],
+    { stdio: 'ignore' },
+  );
+  for (;;) {
+    if (etcd.exitCode !== null) throw new Error(`etcd ended with ${etcd.exitCode}`);
+    try {
+      const { health } = (await (await fetch(`http://${endpoint}/health`)).json()) as { health: string };
+      if (health === 'true') break;
+    } catch {
+      // It does not listen yet.
+    }
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+  return {
+    endpoint,
+    async stop() {
+      etcd.kill('SIGKILL');
+      if (etcd.exitCode === null && etcd.signalCode === null) await once(etcd, 'exit');
+      rmSync(dataDir, { recursive: true });
+    },
+  };
+}
+
+/** Debian's etcd 3.4 by itself, ready: what Balsa's store is measured against. New, unless a directory with data is given. */
+export async function startDebianEtcd(restored?: string): Promise<DebianEtcd> {
+  const [client, peer] = await freePorts(2);
+  const one = { name: 'one', endpoint: `127.0.0.1:${client}`, peer: `127.0.0.1:${peer}` };
+  return startMember(one, [one], restored ?? newDirectory());
+}
+
+/** Several as one cluster. */
+export function startDebianCluster(places: readonly Place[]): Promise<DebianEtcd[]> {
+  return Promise.all(places.map((place) => startMember(place, places, newDirectory())));
+}
+
+const newDirectory = () => mkdtempSync(join(tmpdir(), 'balsa-etcd-'));

@@ -1,0 +1,197 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { explanationText } from '../../../ctl/why/text.ts';
+import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { deployment, image, ingress, mounting, object, pod, policy, service, shell } from './why/manifests.ts';
+
+/** `balsactl why` on what only a real kubelet and runtime say. All set-ups run at once, in one namespace of one node. */
+requireRoot();
+t.setTimeout(900_000);
+t.jobs = 1;
+
+const node = createTestNode(t);
+const password = 'hunter2-value';
+const quickly = { periodSeconds: 1, failureThreshold: 1, timeoutSeconds: 30 };
+const probe = (script) => ({ exec: { command: ['sh', '-c', script] }, ...quickly });
+const idle = 'trap exit TERM; sleep 9999 & wait';
+const withPassword = { env: [{ name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'login', key: 'password' } } }] };
+const to = (name, app, targetPort) => service(name, { selector: { app }, ports: [{ port: 80, targetPort }] });
+/** Its `cat` fails, as in an image without one. */
+const withoutCat = { env: [{ name: 'PATH', value: '/nowhere' }], command: ['/bin/httpd', '-f', '-p', '8080'] };
+
+/** The object, its one cause, and what that says. */
+const broken: readonly (readonly [object, string, RegExp])[] = [
+  [
+    deployment('crash', shell('echo starting; printf "login $PASSWORD \\033[2J refused\\n"; exit 3', withPassword)),
+    'CrashLoop',
+    /exit code 3\n[\s\S]*\| {3}starting\n {2}\| {3}login \[secret\] \\u001b\[2J refused\n/,
+  ],
+  [
+    pod('hungry', shell('exec tail /dev/zero', { resources: { limits: { memory: '24Mi' } } })),
+    'OOMKilled',
+    /at its limit of 24Mi/,
+  ],
+  [pod('typo', { container: { command: ['/bin/serev'] } }), 'CommandNotFound', /\| exec: "\/bin\/serev"/],
+  [pod('not-a-program', { container: { command: ['/bin'] } }), 'CannotStart', /\| exec: "\/bin".*(directory|denied)/],
+  [pod('odd-runtime', { runtimeClassName: 'odd' }), 'SandboxFailed', /no-such-handler/],
+  [pod('typo-in-script', shell('serev')), 'CommandNotFound', /exit code 127[\s\S]*serev: not found/],
+  [
+    pod('migrate', { initContainers: [{ name: 'schema', image, command: ['sh', '-c', 'echo locked; exit 1'] }] }),
+    'CrashLoop',
+    /init container schema keeps crashing[\s\S]*locked/,
+  ],
+  [
+    pod('unready', { container: { readinessProbe: { httpGet: { path: '/healthz', port: 8080 }, ...quickly } } }),
+    'ReadinessProbe',
+    /GET \/healthz on port 8080.*\n.*last output.*404/,
+  ],
+  [
+    pod('dead', shell(idle, { livenessProbe: probe('echo deadlock; exit 1') })),
+    'LivenessProbe',
+    /last output.*deadlock/,
+  ],
+  [
+    pod('slow', shell(idle, { startupProbe: { tcpSocket: { port: 81 }, ...quickly } })),
+    'StartupProbe',
+    /is killed because its startup probe fails \(TCP port 81\)\n.*connection refused/,
+  ],
+  [
+    pod('unpullable', { container: { image: '127.0.0.1:5999/web:2' } }),
+    'ImagePull',
+    /connection refused\n.*node can reach it/,
+  ],
+  [pod('root', { securityContext: { runAsNonRoot: true } }), 'RunAsNonRoot', /will run as root/],
+  [
+    pod('unmountable', mounting({ hostPath: { path: '/no/such/directory', type: 'Directory' } })),
+    'MountFailed',
+    /\/no\/such\/directory/,
+  ],
+  [
+    pod('litter', {
+      ...mounting({ emptyDir: { sizeLimit: '1Mi' } }),
+      ...shell(`head -c 3000000 /dev/zero >/data/file; ${idle}`, mounting({}).container),
+    }),
+    'Evicted',
+    /evicted it\n.*exceeds the limit.*\n.*raise that limit/,
+  ],
+  [pod('picky', { nodeSelector: { disk: 'ssd' } }), 'Unschedulable', /lacks the nodeSelector's label disk=ssd/],
+  [pod('locked-out', mounting({ secret: { secretName: 'none' } })), 'MissingSecret', /Secret none does not exist/],
+  [ingress('secure', {}, { tls: [{ secretName: 'none' }] }), 'TLSSecret', /Secret none does not exist/],
+  [
+    to('wrong-port', 'web', 80),
+    'TargetPort',
+    /targetPort 80, where nothing listens\n.*listens on 8080\n.*\n.*"targetPort":8080/,
+  ],
+  [to('loopback', 'shy', 8080), 'TargetPort', /listens only on the loopback address/],
+  [to('wrong-port-without-cat', 'bare', 81), 'TargetPort', /pod\/bare refuses a connection/],
+  [ingress('second', { host: 'web.example', name: 'undeclared' }), 'RouteRejected', /PathConflict/],
+];
+
+/** No port is declared. */
+const healthy = [
+  object('v1', 'Secret', 'login', { stringData: { password } }),
+  object('node.k8s.io/v1', 'RuntimeClass', 'odd', { handler: 'no-such-handler' }),
+  deployment('web'),
+  service('web'),
+  to('undeclared', 'bare', 8080),
+  ingress('first', { host: 'web.example' }),
+  pod('shy', { container: { command: ['httpd', '-f', '-p', '127.0.0.1:8080'] } }),
+  // The proxy of the pod's own node is not subject to policies.
+  pod('guarded'),
+  service('guarded'),
+  ingress('guarded', { name: 'guarded' }),
+  policy('deny', 'guarded', {}),
+  pod('bare', { container: withoutCat }),
+  pod('recovered', {
+    ...mounting({ emptyDir: {} }),
+    ...shell(`[ -e /data/ran ] || { touch /data/ran; exit 1; }; ${idle}`, mounting({}).container),
+  }),
+];
+
+const rbac = 'rbac.authorization.k8s.io';
+const roles = Object.entries({
+  narrow: ['services', 'deployments'],
+  viewer: ['services', 'ingresses', 'pods', 'events', 'networkpolicies'],
+}).flatMap(([name, resources]) => [
+  object(`${rbac}/v1`, 'Role', name, { rules: [{ apiGroups: ['*'], resources, verbs: ['get', 'list'] }] }),
+  object(`${rbac}/v1`, 'RoleBinding', name, {
+    roleRef: { apiGroup: rbac, kind: 'Role', name },
+    subjects: [{ apiGroup: rbac, kind: 'User', name }],
+  }),
+]);
+
+const nameOf = ({ kind, name }) => `${kind}/${name}`;
+const expected = new Map(broken.map(([{ kind, metadata }, id, says]) => [nameOf({ kind, ...metadata }), { id, says }]));
+
+await t.test('each set-up has its cause, and the healthy ones have none', async (t) => {
+  await node.start();
+  await eventually('the ServiceAccount', () => node.kubectl(['get', 'serviceaccount/default']));
+  const items = [...roles, ...healthy, ...broken.map(([manifest]) => manifest)];
+  await node.kubectl(['create', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+
+  // Containers that crash pass through other states, so each cause has to be seen once.
+  const seen = new Map<string, string>();
+  const last = await eventually(
+    'all causes, and none of the healthy set-ups',
+    async () => {
+      const { stdout } = await node.balsactl('why', 'namespace/default', '-o', 'json');
+      const explanation = JSON.parse(stdout);
+      const alarms = [];
+      for (const cause of explanation.causes) {
+        const name = nameOf(cause.path[1]);
+        const text = explanationText({ ...explanation, causes: [cause] }, false);
+        const wanted = expected.get(name);
+        if (wanted?.id === cause.id && wanted.says.test(text) && cause.objects.length === 1) seen.set(name, text);
+        else if (!seen.has(name)) alarms.push(text);
+      }
+      const missing = [...expected.keys()].filter((name) => !seen.has(name));
+      if (missing.length + alarms.length > 0) throw new Error(`missing: ${missing}\n${alarms.join('')}`);
+      return stdout;
+    },
+    300_000,
+    2_000,
+  );
+  for (const [name, text] of seen) t.notMatch(text, password, `${name}: ${expected.get(name).id}`);
+  t.notMatch(last, password);
+});
+
+await t.test('an Ingress that works, and a pod that has recovered', async (t) => {
+  const ask = (target: string) =>
+    eventually(`${target} is healthy`, async () => {
+      const { code, stdout } = await node.balsactl('why', target);
+      return code === 0 && / is healthy: (ready|served)/.test(stdout) && stdout;
+    });
+  t.equal(await ask('ingress/first'), `ingress/first is healthy: served at ${node.namespace.address}\n`);
+  t.match(await ask('pod/recovered'), /Note: container main runs again after exit code 1\n/);
+});
+
+await t.test('what the caller may not read is not checked, and never absent', async (t) => {
+  const [cert, key] = ['crt', 'key'].map((ending) => readFileSync(join(node.dataDir, `pki/ca.${ending}`), 'utf8'));
+  const kubeconfigOf = async (user: string) => {
+    const pair = await issue({ cert, key }, { commonName: user, usages: ['client'], days: 1 }, new Date());
+    const path = join(node.directory, `${user}.kubeconfig`);
+    writeFileSync(path, writeKubeconfig('test', user, { ...readKubeconfig(node.kubeconfig), ...pair }));
+    return `--kubeconfig=${path}`;
+  };
+  const [narrow, viewer] = await Promise.all(['narrow', 'viewer'].map(kubeconfigOf));
+  const ask = (user: string, target: string) => node.balsactl(user, 'why', target);
+  t.has(await ask(narrow, 'service/web'), {
+    code: 4,
+    stdout: 'service/web could not be checked in full\n\nNot checked: pods in namespace default (forbidden)\n',
+  });
+  t.match(await ask(narrow, 'deployment/crash'), { code: 4, stdout: /Not checked: replicasets/ });
+  t.match(await ask(viewer, 'ingress/secure'), {
+    code: 4,
+    stdout: /Not checked: secret\/none in.*\nNot checked: whether pod\/web-\S+ listens on port 8080 \(forbidden\)/,
+  });
+  await eventuallyMatches(
+    t,
+    async () => (await ask(viewer, 'pod/locked-out')).stdout,
+    /mounted.*\n.*secret "none" not found/,
+  );
+  t.match(await ask(viewer, 'pod/picky'), { code: 1, stdout: /0\/1 nodes are available[\s\S]*Not checked: nodes/ });
+});

@@ -1,0 +1,268 @@
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { startCluster } from 'balsa/testing';
+import t from 'tap';
+import { connect } from '../../../ctl/connection.ts';
+import { list, parseReference } from '../../../ctl/objects.ts';
+import { causeIds } from '../../../ctl/why/explanation.ts';
+import { unhealthyObjects, why } from '../../../ctl/why/index.ts';
+import { explanationText } from '../../../ctl/why/text.ts';
+import * as resources from '../../../daemon/apimachinery/types/resources.ts';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { pages, root } from '../../docs/pages.ts';
+import { gatewayCrds } from '../ingress/gateway-crds.ts';
+import { deployment, object, pod } from './why/manifests.ts';
+import { broken, guardPlugin, healthy, type Place, reserved, type Setup, testNodes } from './why/setups.ts';
+
+/** `balsactl why` on one cluster with simulated nodes, in which every set-up has a namespace. */
+t.setTimeout(900_000);
+t.jobs = 1;
+
+const timeoutMs = 180_000;
+const directory = t.testdir({ plugins: { 'guard.ts': guardPlugin } });
+const cluster = await startCluster({ nodes: testNodes, config: { pluginDir: join(directory, 'plugins') } });
+const control = connect({ kubeconfig: cluster.kubeconfigPath });
+t.teardown(() => {
+  control.close();
+  return cluster.stop();
+});
+
+writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}" "${root}dist/balsactl.js" "$@"\n`, {
+  mode: 0o755,
+});
+
+function sh(line: string): Promise<{ code: number; output: string }> {
+  const env = { PATH: `${directory}:${process.env['PATH']}`, KUBECONFIG: cluster.kubeconfigPath, HOME: directory };
+  return new Promise((resolve) => {
+    execFile('sh', ['-c', line], { env }, (error, stdout, stderr) =>
+      resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
+    );
+  });
+}
+
+function placeOf(namespace: string): Place {
+  const isGlobal = ({ kind }) =>
+    Object.values(resources).some((resource) => resource.kind === kind && !resource.namespaced);
+  return {
+    cluster,
+    namespace,
+    apply: (...objects) =>
+      cluster.apply(objects.map((one) => (isGlobal(one) ? one : { ...one, metadata: { ...one.metadata, namespace } }))),
+    waitFor: (target, condition) => cluster.waitFor(target, condition, { namespace, timeoutMs }),
+    async remove(target) {
+      const { kind, metadata } = await cluster.get(target, { namespace });
+      await cluster.client.delete(
+        Object.values(resources).find((resource) => resource.kind === kind),
+        metadata,
+      );
+    },
+  };
+}
+
+async function prepare(
+  namespace: string,
+  { namespaceLabels, objects = [], next }: Partial<Setup> = {},
+): Promise<Place> {
+  const place = placeOf(namespace);
+  await cluster.apply(object('v1', 'Namespace', namespace, {}, { labels: namespaceLabels }));
+  await place.waitFor('serviceaccount/default', () => true);
+  await place.apply(...objects);
+  await next?.(place);
+  return place;
+}
+
+/** Asks two minutes from now, when what is normal for a while has become a cause. */
+async function ask(namespace: string, { ask: target, from }: Pick<Setup, 'ask' | 'from'>) {
+  const reference = parseReference(target === 'namespace' ? `namespace/${namespace}` : target, undefined, namespace);
+  const client = from && (await cluster.waitFor(`pod/${from}`, 'Ready', { namespace, timeoutMs }));
+  return why(control, reference, { from: client, passive: true, now: Date.now() + 120_000 });
+}
+
+const answer = (namespace: string, setup: Setup, verdict: string) =>
+  eventually(
+    `${namespace} is ${verdict} with [${setup.causes}] and says ${setup.says}`,
+    async () => {
+      await setup.hold?.(placeOf(namespace));
+      const explanation = await ask(namespace, setup);
+      const text = explanationText(explanation, false);
+      const isRight =
+        explanation.verdict === verdict && explanation.causes.map(({ id }) => id).join() === setup.causes.join();
+      if (!isRight || !setup.says.test(text)) throw new Error(text);
+      return { explanation, text };
+    },
+    timeoutMs,
+  );
+
+await t.test('all set-ups are applied', async () => {
+  for (const name of ['down', 'drained'])
+    await cluster.client.patch(resources.nodes, { name }, { spec: reserved }, { type: 'merge' });
+  const [{ spec }] = gatewayCrds;
+  const widgets = object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', 'widgets.example.com', {
+    spec: {
+      group: 'example.com',
+      scope: 'Namespaced',
+      names: { kind: 'Widget', plural: 'widgets' },
+      versions: [{ ...spec.versions[0], name: 'v1', subresources: undefined }],
+    },
+  });
+  await cluster.apply(
+    gatewayCrds,
+    widgets,
+    object('networking.k8s.io/v1', 'IngressClass', 'balsa', { spec: { controller: 'balsa.io/haproxy' } }),
+  );
+  for (const { metadata } of [...gatewayCrds, widgets])
+    await cluster.waitFor(`crd/${metadata.name}`, 'Established', { timeoutMs });
+  await Promise.all(Object.entries({ ...broken, ...healthy }).map(([name, setup]) => prepare(name, setup)));
+});
+
+const commands = new Map<string, string>();
+
+for (const [name, setup] of Object.entries(broken))
+  await t.test(`broken: ${name}`, async (t) => {
+    const { explanation } = await answer(name, setup, 'broken');
+    t.strictSame(explanation.notChecked, []);
+    t.ok(
+      explanation.causes.every(({ severity, next }) => severity !== 'fault' || next),
+      'every fault has a next step',
+    );
+    t.notMatch(JSON.stringify(explanation), new RegExp(`hunter2|${btoa('hunter2-value')}`));
+    if (setup.commandFixes) commands.set(name, explanation.causes[0].command);
+  });
+
+for (const [name, setup] of Object.entries(healthy))
+  await t.test(`healthy: ${name}`, async (t) => {
+    const { explanation } = await answer(name, setup, 'healthy');
+    t.strictSame(explanation.notChecked, []);
+  });
+
+await t.test('a survey of objects in memory finds the same', async (t) => {
+  const names = [
+    ...[
+      'pods',
+      'replicasets',
+      'deployments',
+      'statefulsets',
+      'daemonsets',
+      'jobs',
+      'cronjobs',
+      'services',
+      'ingresses',
+    ],
+    ...['ingressclasses', 'persistentvolumeclaims', 'storageclasses', 'nodes', 'namespaces', 'events'],
+  ];
+  const held = {};
+  for (const resource of names) held[resource] = await list(control, { resource, allNamespaces: true });
+  const found = unhealthyObjects(held, Date.now() + 120_000);
+  const idsIn = (namespace) =>
+    found
+      .filter(({ object }) => object.namespace === namespace)
+      .map(({ object, causes }) => `${object.kind}: ${causes.map(({ id }) => id)}`);
+  t.strictSame(idsIn('ingress-to-quota'), ['Deployment: Quota', 'Service: Quota', 'Ingress: Quota']);
+  t.strictSame(idsIn('selector-typo'), ['Service: SelectorMatchesNothing']);
+  t.strictSame(idsIn('too-much-memory'), ['Deployment: Unschedulable']);
+  t.strictSame(idsIn('missing-key'), ['Pod: MissingKey'], "without Secrets, from the kubelet's words");
+  t.strictSame(
+    Object.keys(healthy).flatMap(idsIn),
+    ['Service: TargetPort'],
+    'only the port that the Ingress does not use',
+  );
+});
+
+await t.test('the commands that it suggests mend the fault', async (t) => {
+  for (const command of commands.values()) t.match(await sh(command), { code: 0 }, command);
+  for (const name of commands.keys()) {
+    const verdict = () =>
+      ask(name, broken[name]).then(
+        (found) => found.verdict,
+        (error) => error.details,
+      );
+    await eventually(`${name} is mended`, async () => /^healthy$|not found/.test(await verdict()), timeoutMs);
+  }
+});
+
+await t.test('a rollout in progress raises no alarm', async (t) => {
+  // At this time, nothing has waited too long however slow the machine is.
+  const now = Date.now();
+  const place = await prepare('rolling', { objects: [deployment('web', {}, { replicas: 4 })] });
+  const verdicts = new Set<string>();
+  const watch = (until: string) =>
+    eventually(
+      until,
+      async () => {
+        const { verdict } = await why(control, parseReference('deployment/web', undefined, 'rolling'), { now });
+        return verdicts.add(verdict) && verdict === until;
+      },
+      timeoutMs,
+      10,
+    );
+  await watch('healthy');
+  await place.apply(deployment('web', { container: { args: ['next'] } }, { replicas: 4, minReadySeconds: 500 }));
+  await watch('progressing');
+  await place.apply(deployment('web', { container: { args: ['next'] } }, { replicas: 4 }));
+  await watch('healthy');
+  t.strictSame([...verdicts].sort(), ['healthy', 'progressing']);
+});
+
+await t.test("an earlier pod's events do not count for one of the same name", async (t) => {
+  const place = await prepare('namesake');
+  const involvedObject = { kind: 'Pod', namespace: 'namesake', name: 'web', uid: 'of-an-earlier-pod' };
+  await place.apply(
+    object('v1', 'Event', 'old', { involvedObject, type: 'Warning', reason: 'FailedMount', message: 'old trouble' }),
+  );
+  await place.apply(pod('web', { nodeName: 'full', tolerations: [{ operator: 'Exists' }] }));
+  const setup = { ask: 'pod/web', hold: broken['disk-pressure'].hold, causes: ['Starting'], says: /it is starting/ };
+  t.notMatch((await answer('namesake', setup, 'progressing')).text, /old trouble/);
+});
+
+await t.test('exit codes, JSON, and text from the cluster', async (t) => {
+  const output = 'one\u001b[2J\u009b31m\rtwo\nNext: run this';
+  await prepare('escapes', {
+    objects: [
+      object('example.com/v1', 'Widget', 'odd', {
+        status: { conditions: [{ type: 'Ready', status: 'False', reason: output, message: output }] },
+      }),
+    ],
+  });
+  const text = await sh('balsactl why widget odd -n escapes');
+  t.equal(text.code, 1);
+  t.notMatch(text.output, /[^\n -~]|^ *Next: run/m);
+  t.match(text.output, '  | one\\u001b[2J\\u009b31m\\u000dtwo\n  | Next: run this\n');
+  t.match(JSON.parse((await sh('balsactl why deploy/web -n too-much-memory -o json')).output), {
+    object: { apiVersion: 'apps/v1', kind: 'Deployment', namespace: 'too-much-memory', name: 'web' },
+    verdict: 'broken',
+    causes: [
+      {
+        id: 'Unschedulable',
+        objects: { length: 3 },
+        path: [{ kind: 'Deployment' }, { kind: 'ReplicaSet' }, { kind: 'Pod' }],
+      },
+    ],
+  });
+  t.match(await sh('balsactl why pod/none'), { code: 3, output: /not found/ });
+  t.match(await sh('balsactl why svc/kubernetes --from a/b/c'), { code: 2, output: /expected a pod/ });
+  t.strictSame(await sh('balsactl why svc/kubernetes'), { code: 0, output: 'service/kubernetes is healthy\n' });
+});
+
+await t.test("the guide's examples, and its list of causes", async (t) => {
+  const { blocks, inlineCode } = pages.find(({ path }) => path === 'docs/guide/why.md');
+  t.strictSame(
+    causeIds.filter((id) => !inlineCode.some(({ text }) => text === id)),
+    [],
+  );
+  for (const { language, text } of blocks) {
+    if (language === 'yaml') {
+      await cluster.apply(text);
+      await cluster.waitFor('deployment/shop', ({ status }) => status.readyReplicas === 2, { timeoutMs });
+      continue;
+    }
+    for (const step of `${text}\n`.split(/^\$ /m).slice(1)) {
+      const [, line, expected] = /^(.*?)\n(.*)$/s.exec(step);
+      await eventually(line, async () => {
+        const { output } = await sh(line);
+        if (output !== expected) throw new Error(output);
+        return t.pass(line);
+      });
+    }
+  }
+});

@@ -1,0 +1,809 @@
+import { nodes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
+import { until } from '../../../../daemon/lib/testing/eventually.ts';
+import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
+import {
+  claim,
+  cronJob,
+  daemonSet,
+  deployment,
+  image,
+  ingress,
+  job,
+  mounting,
+  object,
+  pod,
+  policy,
+  replicaSet,
+  service,
+  statefulSet,
+} from './manifests.ts';
+
+/** A set-up's way to its own namespace. */
+export interface Place {
+  readonly cluster: Cluster;
+  readonly namespace: string;
+  apply(...objects: object[]): Promise<unknown>;
+  waitFor(target: string, condition): Promise<unknown>;
+  remove(target: string): Promise<unknown>;
+}
+
+export interface Setup {
+  /** What `why` is asked about; `namespace` is the set-up's own. */
+  readonly ask: string;
+  readonly from?: string;
+  readonly namespaceLabels?: Record<string, string>;
+  readonly objects?: readonly object[];
+  readonly next?: (place: Place) => Promise<unknown>;
+  /** Runs before each question, for a state that the cluster would end. */
+  readonly hold?: (place: Place) => Promise<unknown>;
+  /** The ids of all causes, in order. */
+  readonly causes: readonly string[];
+  readonly says: RegExp;
+  /** The command of the first cause makes the object healthy. */
+  readonly commandFixes?: boolean;
+}
+
+const zone = 'topology.kubernetes.io/zone';
+/** Only pods that tolerate the taint `reserved` go to the last two. */
+export const testNodes = [
+  { name: 'a', cpus: 4, memory: '8Gi', labels: { [zone]: 'east', disk: 'hdd' } },
+  { name: 'b', cpus: 2, memory: '8Gi', labels: { [zone]: 'west' } },
+  { name: 'down' },
+  { name: 'drained' },
+];
+export const reserved = { taints: [{ key: 'reserved', value: 'yes', effect: 'NoSchedule' }] };
+
+export const guardPlugin = `import { definePlugin, pods } from 'balsa/sdk';
+export default definePlugin({
+  admission: {
+    resources: [pods],
+    namespaceSelector: {
+      matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values: ['plug-in-denies', 'plug-in-throws'] }],
+    },
+    validate(_pod, { namespace }) {
+      if (namespace === 'plug-in-throws') throw new Error('a bug');
+      return 'not here';
+    },
+  },
+});
+`;
+
+const on = (node) => ({
+  nodeSelector: { 'kubernetes.io/hostname': node },
+  tolerations: [{ key: 'reserved', operator: 'Exists' }],
+});
+const requests = (amounts) => ({ container: { resources: { requests: amounts } } });
+const variable = (valueFrom) => ({ container: { env: [{ name: 'SETTING', valueFrom }] } });
+const http = { container: { ports: [{ name: 'http', containerPort: 8080 }] } };
+const web = [deployment('web', http, { replicas: 2 }), service('web')];
+const using = (claimName) => mounting({ persistentVolumeClaim: { claimName } });
+const unpullable = { container: { image: 'registry.example/web:2' }, simulate: { pullError: 'not found' } };
+const held = { finalizers: ['example.com/backup'] };
+const quota = (hard) => object('v1', 'ResourceQuota', 'team', { spec: { hard } });
+const budget = (spec) =>
+  object('policy/v1', 'PodDisruptionBudget', 'web', { spec: { selector: { matchLabels: { app: 'web' } }, ...spec } });
+const rolledOut = ({ waitFor }: Place) =>
+  waitFor('deployment/web', ({ spec, status }) => status.availableReplicas === spec.replicas);
+const inOwn = (namespace) => ({ matchLabels: { 'kubernetes.io/metadata.name': namespace } });
+const podCreation = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }];
+const admission = 'admissionregistration.k8s.io/v1';
+const gateway = 'gateway.networking.k8s.io/v1';
+const route = (parent, backend) =>
+  object(gateway, 'HTTPRoute', 'web', {
+    spec: { parentRefs: [{ name: parent }], rules: [{ backendRefs: [{ name: backend, port: 80 }] }] },
+  });
+const volume = (name, spec) =>
+  object('v1', 'PersistentVolume', name, {
+    spec: { capacity: { storage: '1Gi' }, accessModes: ['ReadWriteOnce'], hostPath: { path: '/nowhere' }, ...spec },
+  });
+
+/** Applies `objects` once admission refuses a pod: its policies reach it through watches. */
+const onceRefusing =
+  (...objects) =>
+  async ({ cluster, namespace, apply }: Place) => {
+    const probe = pod('probe', requests({ cpu: '2' }), { namespace });
+    const isRefused = () =>
+      cluster.client.create(pods, probe, { dryRun: true }).then(
+        () => false,
+        () => true,
+      );
+    await until(isRefused, 200);
+    await apply(...objects);
+  };
+const onceCounted =
+  (...objects) =>
+  async ({ apply, waitFor }: Place) => {
+    await waitFor('resourcequota/team', ({ status }) => status?.used !== undefined);
+    await apply(...objects);
+  };
+
+export const broken: Record<string, Setup> = {
+  'selector-typo': {
+    ask: 'service/web',
+    objects: [deployment('web'), deployment('db'), service('web', { selector: { app: 'wbe' } })],
+    causes: ['SelectorMatchesNothing'],
+    says: /selector app=wbe matches no pod\n.*closest: the pods of deployment\/web, with app=web/,
+    commandFixes: true,
+  },
+  'selector-with-a-label-too-many': {
+    ask: 'service/web',
+    objects: [pod('web'), service('web', { selector: { app: 'web', tier: 'front' } })],
+    causes: ['SelectorMatchesNothing'],
+    says: /closest: pod\/web, with app=web\n/,
+  },
+  'selector-for-another-namespace': {
+    ask: 'service/far',
+    objects: [service('far')],
+    next: ({ cluster }) => cluster.apply(pod('far')),
+    causes: ['SelectorMatchesNothing'],
+    says: /such pods run in namespace default/,
+  },
+  'named-target-port': {
+    ask: 'service/web',
+    objects: [deployment('web', http), service('web', { ports: [{ port: 80, targetPort: 'htp' }] })],
+    causes: ['TargetPort'],
+    says: /targetPort htp, but no pod has a TCP port of that name; did you mean http\?/,
+    commandFixes: true,
+  },
+  'load-balancer': {
+    ask: 'service/web',
+    objects: [web[0], service('web', { type: 'LoadBalancer', loadBalancerIP: '192.0.2.1' })],
+    causes: ['LoadBalancerPending'],
+    says: /no external address\n.*192\.0\.2\.1 is not in the pool/,
+  },
+  'policy-denies-all': {
+    ask: 'service/web',
+    objects: [...web, policy('deny', 'web', {})],
+    causes: ['NetworkPolicy'],
+    says: /NetworkPolicy deny blocks all ingress to port 8080/,
+  },
+  'policy-for-the-service-port': {
+    ask: 'service/web',
+    objects: [...web, policy('http', 'web', { ingress: [{ ports: [{ port: 80 }] }] })],
+    causes: ['NetworkPolicy'],
+    says: /blocks all ingress to port 8080\n.*http allows ingress from anywhere, on 80\/TCP/,
+  },
+  'policy-for-no-client': {
+    ask: 'service/web',
+    objects: [
+      ...web,
+      pod('client'),
+      policy('in', 'web', { ingress: [{ from: [{ podSelector: { matchLabels: { app: 'clinet' } } }] }] }),
+    ],
+    causes: ['NetworkPolicy'],
+    says: /in opens port 8080 only to pods that do not exist\n.*pods with app=clinet/,
+  },
+  'policy-for-other-namespaces': {
+    ask: 'service/web',
+    from: 'client',
+    objects: [
+      ...web,
+      pod('client'),
+      policy('in', 'web', { ingress: [{ from: [{ namespaceSelector: inOwn('default') }] }] }),
+    ],
+    causes: ['NetworkPolicy'],
+    says: /in blocks ingress from pod\/client to port 8080\n.*all pods in namespaces with kubernetes.io\/metadata.name=default/,
+  },
+  'egress-policy': {
+    ask: 'service/web',
+    from: 'client',
+    objects: [
+      ...web,
+      pod('client'),
+      policy('out', 'client', { policyTypes: ['Egress'], egress: [{ ports: [{ port: 53, protocol: 'UDP' }] }] }),
+    ],
+    causes: ['NetworkPolicy'],
+    says: /NetworkPolicy out blocks egress from pod\/client to port 8080/,
+  },
+
+  'ingress-without-service': {
+    ask: 'ingress/shop',
+    objects: [...web, ingress('shop', { name: 'webb' })],
+    causes: ['MissingService'],
+    says: /Service webb does not exist; did you mean web\?/,
+  },
+  'ingress-to-the-target-port': {
+    ask: 'ingress/shop',
+    objects: [...web, ingress('shop', { port: 8080 })],
+    causes: ['MissingServicePort'],
+    says: /has no port 8080\n.*the Service has: 80; 8080 is a targetPort/,
+  },
+  'ingress-without-secret': {
+    ask: 'ingress/shop',
+    objects: [...web, ingress('shop', {}, { tls: [{ hosts: ['shop.example'], secretName: 'cert' }] })],
+    causes: ['TLSSecret'],
+    says: /TLS Secret cert does not exist/,
+  },
+  'ingress-with-a-bad-certificate': {
+    ask: 'ingress/shop',
+    objects: [
+      ...web,
+      object('v1', 'Secret', 'cert', { type: 'kubernetes.io/tls', stringData: { 'tls.crt': 'x', 'tls.key': 'y' } }),
+      ingress('shop', {}, { tls: [{ secretName: 'cert' }] }),
+    ],
+    causes: ['TLSSecret'],
+    says: /has no PEM certificate in tls.crt/,
+  },
+  'ingress-class': {
+    ask: 'ingress/shop',
+    objects: [...web, ingress('shop', {}, { ingressClassName: 'traefik' })],
+    causes: ['IngressClass'],
+    says: /IngressClass traefik does not exist\n.*the cluster has: balsa/,
+  },
+  'policy-that-forgets-the-proxy': {
+    ask: 'ingress/shop',
+    objects: [...web, ingress('shop', {}), policy('in', 'web', { ingress: [{ from: [{ podSelector: {} }] }] })],
+    causes: ['NetworkPolicy'],
+    says: /service\/web: NetworkPolicy in blocks the Ingress proxy of other nodes/,
+  },
+  'ingress-to-quota': {
+    ask: 'ingress/shop',
+    objects: [quota({ pods: '0' })],
+    next: onceCounted(...web, ingress('shop', {})),
+    causes: ['Quota'],
+    says: /ResourceQuota team has no room.*\n.*limited: pods=0\n {2}Found through service\/web\b/,
+  },
+  'route-without-gateway-and-service': {
+    ask: 'httproute/web',
+    objects: [...web, route('edge', 'api')],
+    causes: ['MissingGateway', 'MissingService'],
+    says: /its Gateway \S+\/edge does not exist/,
+  },
+  'route-to-a-gateway-without-class': {
+    ask: 'httproute/web',
+    objects: [...web, route('edge', 'web'), object(gateway, 'Gateway', 'edge', { spec: { gatewayClassName: 'none' } })],
+    causes: ['MissingGateway'],
+    says: /edge: nothing serves it: GatewayClass none does not exist/,
+  },
+
+  'many-crashing-pods': {
+    ask: 'deployment/web',
+    objects: [deployment('web', { simulate: { exitCode: 2, output: 'no database' } }, { replicas: 4 })],
+    causes: ['CrashLoop'],
+    says: /pod\/web-\S+ and 3 more: container main keeps crashing with exit code 2\n[\s\S]*\| {3}no database\n/,
+  },
+  'simulated-probe': {
+    ask: 'service/web',
+    objects: [deployment('web', { simulate: { ready: false, output: 'no database' } }), service('web')],
+    causes: ['ReadinessProbe'],
+    says: /fails its readiness probe, so it gets no traffic\n.*last output.*no database/,
+  },
+  'program-that-ends': {
+    ask: 'daemonset/agent',
+    objects: [daemonSet('agent', { simulate: { exitCode: 0 } })],
+    causes: ['ContainerExits'],
+    says: /and 1 more: container main ends with exit code 0/,
+  },
+  'missing-config-map': {
+    ask: 'deployment/web',
+    objects: [
+      object('v1', 'ConfigMap', 'settings'),
+      deployment('web', { container: { envFrom: [{ configMapRef: { name: 'setings' } }] } }),
+    ],
+    causes: ['MissingConfigMap'],
+    says: /ConfigMap setings does not exist; did you mean settings\?/,
+  },
+  'missing-secret': {
+    ask: 'pod/web',
+    objects: [pod('web', mounting({ secret: { secretName: 'login' } }))],
+    causes: ['MissingSecret'],
+    says: /Secret login does not exist\n.*volume data needs it/,
+    commandFixes: true,
+  },
+  'missing-key': {
+    ask: 'pod/web',
+    objects: [
+      object('v1', 'Secret', 'login', { stringData: { password: 'hunter2-value' } }),
+      pod('web', variable({ secretKeyRef: { name: 'login', key: 'passwd' } })),
+    ],
+    causes: ['MissingKey'],
+    says: /Secret login has no key passwd; did you mean password\?/,
+  },
+  'missing-service-account': {
+    ask: 'replicaset/web',
+    objects: [replicaSet('web', { serviceAccountName: 'robot' })],
+    causes: ['MissingServiceAccount'],
+    says: /ServiceAccount robot does not exist/,
+  },
+  'missing-priority-class': {
+    ask: 'daemonset/agent',
+    objects: [daemonSet('agent', { priorityClassName: 'urgent' })],
+    causes: ['CreateFailed'],
+    says: /\| no PriorityClass with name urgent was found/,
+  },
+  'readiness-gate': {
+    ask: 'pod/web',
+    objects: [pod('web', { readinessGates: [{ conditionType: 'example.com/registered' }] })],
+    causes: ['ReadinessGate'],
+    says: /readiness gate example.com\/registered is not True/,
+  },
+
+  'quota-for-some-pods': {
+    ask: 'statefulset/db',
+    objects: [quota({ 'requests.memory': '100Mi' })],
+    next: onceCounted(statefulSet('db', requests({ memory: '64Mi' }), { replicas: 3 })),
+    causes: ['Quota'],
+    says: /1 of 3 pods ready[\s\S]*requested: requests.memory=64Mi, used: requests.memory=64Mi, limited: requests.memory=100Mi/,
+  },
+  'quota-without-requests': {
+    ask: 'job/import',
+    objects: [quota({ 'limits.cpu': '1' })],
+    next: onceCounted(job('import')),
+    causes: ['Quota'],
+    says: /do not state their resources\n.*must specify limits.cpu/,
+  },
+  'limit-range': {
+    ask: 'deployment/web',
+    objects: [object('v1', 'LimitRange', 'small', { spec: { limits: [{ type: 'Container', max: { cpu: '1' } }] } })],
+    next: onceRefusing(deployment('web', { container: { resources: { limits: { cpu: '2' } } } })),
+    causes: ['LimitRange'],
+    says: /LimitRange small refuses its pods\n.*maximum cpu usage per Container is 1, but limit is 2/,
+  },
+  'pod-security': {
+    ask: 'deployment/web',
+    namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'baseline' },
+    objects: [deployment('web', { hostPID: true, container: { securityContext: { privileged: true } } })],
+    causes: ['PodSecurity'],
+    says: /Pod Security level baseline:latest.*\n.*hostPID=true.*\n.*privileged/,
+  },
+  'admission-policy': {
+    ask: 'deployment/web',
+    objects: [
+      object(admission, 'ValidatingAdmissionPolicy', 'owner', {
+        spec: {
+          matchConstraints: { resourceRules: podCreation, namespaceSelector: inOwn('admission-policy') },
+          validations: [{ expression: "'owner' in object.metadata.labels", message: 'name an owner' }],
+        },
+      }),
+      object(admission, 'ValidatingAdmissionPolicyBinding', 'owner', {
+        spec: { policyName: 'owner', validationActions: ['Deny'] },
+      }),
+    ],
+    next: onceRefusing(deployment('web')),
+    causes: ['AdmissionDenied'],
+    says: /ValidatingAdmissionPolicy owner denies its pods\n {2}\| name an owner/,
+  },
+  'webhook-down': {
+    ask: 'deployment/web',
+    objects: [
+      object(admission, 'ValidatingWebhookConfiguration', 'guard', {
+        webhooks: [
+          {
+            name: 'guard.example.com',
+            clientConfig: { service: { namespace: 'webhook-down', name: 'guard' } },
+            rules: podCreation,
+            namespaceSelector: inOwn('webhook-down'),
+            sideEffects: 'None',
+            admissionReviewVersions: ['v1'],
+          },
+        ],
+      }),
+    ],
+    next: onceRefusing(deployment('web')),
+    causes: ['WebhookDown'],
+    says: /guard.example.com does not answer.*\n.*its Service webhook-down\/guard does not exist/,
+  },
+
+  'plug-in-denies': {
+    ask: 'deployment/web',
+    next: onceRefusing(deployment('web')),
+    causes: ['AdmissionDenied'],
+    says: /the plug-in guard denies its pods\n {2}\| not here/,
+  },
+  'plug-in-throws': {
+    ask: 'deployment/web',
+    next: onceRefusing(deployment('web')),
+    causes: ['PluginFailed'],
+    says: /plug-in guard fails.*\n.*a bug/,
+  },
+
+  'each-node-refuses': {
+    ask: 'pod/big',
+    objects: [pod('big', { ...requests({ cpu: '3' }), nodeSelector: { disk: 'ssd' } })],
+    causes: ['Unschedulable'],
+    says: /\| a: lacks the nodeSelector's label disk=ssd \(it has hdd\)\n {2}\| b: lacks .*ssd; not enough cpu: the pod requests 3, and 2 of 2 is free\n[\s\S]*drained: cordoned; untolerated taint reserved=yes:NoSchedule/,
+  },
+  'too-much-memory': {
+    ask: 'deployment/web',
+    objects: [deployment('web', requests({ memory: '1Ti' }), { replicas: 3 })],
+    causes: ['Unschedulable'],
+    says: /and 2 more: no node can take it\n.*not enough memory: the pod requests 1Ti, and [\d.]+Gi of [\d.]+Gi is free/,
+  },
+  'node-affinity': {
+    ask: 'pod/web',
+    objects: [
+      pod('web', {
+        affinity: {
+          nodeAffinity: {
+            requiredDuringSchedulingIgnoredDuringExecution: {
+              nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: 'In', values: ['north'] }] }],
+            },
+          },
+        },
+      }),
+    ],
+    causes: ['Unschedulable'],
+    says: /a, b: the node affinity wants topology.kubernetes.io\/zone In \(north\)/,
+  },
+  'anti-affinity': {
+    ask: 'deployment/web',
+    objects: [
+      deployment(
+        'web',
+        {
+          affinity: {
+            podAntiAffinity: {
+              requiredDuringSchedulingIgnoredDuringExecution: [
+                { topologyKey: zone, labelSelector: { matchLabels: { app: 'web' } } },
+              ],
+            },
+          },
+        },
+        { replicas: 3 },
+      ),
+    ],
+    causes: ['Unschedulable'],
+    says: /2 of 3 pods ready[\s\S]*a, b: the pod anti-affinity forbids another pod with app=web in the same topology/,
+  },
+  'topology-spread': {
+    ask: 'pod/web',
+    objects: [
+      pod('web', {
+        topologySpreadConstraints: [
+          { maxSkew: 1, topologyKey: 'rack', whenUnsatisfiable: 'DoNotSchedule', labelSelector: {} },
+        ],
+      }),
+    ],
+    causes: ['Unschedulable'],
+    says: /a, b: lacks the label rack/,
+  },
+  'host-port': {
+    ask: 'deployment/web',
+    objects: [deployment('web', { container: { ports: [{ containerPort: 80, hostPort: 8099 }] } }, { replicas: 3 })],
+    causes: ['Unschedulable'],
+    says: /a: host port 8099 is taken by pod host-port\/web-/,
+  },
+  'volume-zone': {
+    ask: 'pod/db',
+    objects: [
+      volume('east', {
+        storageClassName: 'east',
+        nodeAffinity: {
+          required: { nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: 'In', values: ['east'] }] }] },
+        },
+      }),
+      claim('data', { storageClassName: 'east' }),
+      pod('db', { ...using('data'), nodeSelector: { [zone]: 'west' } }),
+    ],
+    causes: ['Unschedulable'],
+    says: /\| b: the volume of claim data needs topology.kubernetes.io\/zone In \(east\)\n/,
+  },
+  'scheduling-gate': {
+    ask: 'pod/web',
+    objects: [pod('web', { schedulingGates: [{ name: 'example.com/approval' }] })],
+    causes: ['SchedulingGates'],
+    says: /gate example.com\/approval/,
+    commandFixes: true,
+  },
+  'unknown-scheduler': {
+    ask: 'pod/web',
+    objects: [pod('web', { schedulerName: 'volcano' })],
+    causes: ['NoScheduler'],
+    says: /the scheduler volcano has not looked at it\n/,
+  },
+
+  'missing-storage-class': {
+    ask: 'statefulset/db',
+    objects: [
+      statefulSet(
+        'db',
+        {},
+        {
+          replicas: 2,
+          podManagementPolicy: 'Parallel',
+          volumeClaimTemplates: [claim('data', { storageClassName: 'localpath' })],
+        },
+      ),
+    ],
+    causes: ['MissingStorageClass'],
+    says: /persistentvolumeclaim\/data-db-\d and 1 more: StorageClass localpath does not exist; did you mean local-path\?/,
+  },
+  'missing-claim': {
+    ask: 'pod/db',
+    objects: [pod('db', using('data'))],
+    causes: ['MissingClaim'],
+    says: /PersistentVolumeClaim data does not exist/,
+  },
+  'claim-without-volume': {
+    ask: 'pvc/data',
+    objects: [claim('data', { storageClassName: '' })],
+    causes: ['ClaimUnbound'],
+    says: /no PersistentVolume matches it.*\n.*1Gi, ReadWriteOnce/,
+  },
+  'claim-without-provisioner': {
+    ask: 'pvc/data',
+    objects: [
+      object('storage.k8s.io/v1', 'StorageClass', 'san', { provisioner: 'san.example.com' }),
+      claim('data', { storageClassName: 'san' }),
+    ],
+    causes: ['ClaimUnbound'],
+    says: /the provisioner san.example.com has not made its volume/,
+  },
+  'claim-of-an-unschedulable-pod': {
+    ask: 'pvc/data',
+    objects: [
+      claim('data', { storageClassName: 'local-path' }),
+      pod('db', { ...using('data'), nodeSelector: { disk: 'tape' } }),
+    ],
+    causes: ['Unschedulable'],
+    says: /pod\/db: no node can take it/,
+  },
+
+  finalizer: {
+    ask: 'configmap/old',
+    objects: [object('v1', 'ConfigMap', 'old', {}, held)],
+    next: ({ remove }) => remove('configmap/old'),
+    causes: ['Finalizer'],
+    says: /being deleted[\s\S]*the finalizer example.com\/backup holds its deletion/,
+    commandFixes: true,
+  },
+  'claim-in-use': {
+    ask: 'pvc/data',
+    objects: [claim('data', { storageClassName: 'local-path' }), pod('db', using('data'))],
+    next: ({ waitFor, remove }) => waitFor('pod/db', 'Ready').then(() => remove('pvc/data')),
+    causes: ['Finalizer'],
+    says: /pvc-protection holds its deletion while pod\/db uses it/,
+  },
+  'terminating-namespace': {
+    ask: 'namespace',
+    objects: [object('v1', 'Secret', 'old', { stringData: { key: 'hunter2-value' } }, held)],
+    next: ({ remove, namespace }) => remove(`namespace/${namespace}`),
+    causes: ['Finalizer'],
+    says: /secret\/old: the finalizer example.com\/backup holds/,
+  },
+  'all-in-a-namespace': {
+    ask: 'namespace',
+    objects: [...web, deployment('api', unpullable), service('api')],
+    causes: ['ImagePull'],
+    says: /Cause: pod\/api-\S+: container main cannot get its image/,
+  },
+  'custom-resource': {
+    ask: 'widget/blue',
+    objects: [
+      object('example.com/v1', 'Widget', 'blue', {
+        status: { conditions: [null, { type: 'Ready', status: 'False', reason: 'NoPaint', message: 'out of blue' }] },
+      }),
+    ],
+    causes: ['Condition'],
+    says: /Ready is False \(NoPaint\)\n {2}\| out of blue/,
+  },
+
+  'paused-rollout': {
+    ask: 'deployment/web',
+    objects: [deployment('web')],
+    next: (place) =>
+      rolledOut(place).then(() =>
+        place.apply(deployment('web', { container: { image: `${image}b` } }, { paused: true })),
+      ),
+    causes: ['RolloutPaused'],
+    says: /paused, so its current template is not rolled out/,
+    commandFixes: true,
+  },
+  'rollout-to-a-bad-image': {
+    ask: 'deployment/web',
+    objects: [deployment('web')],
+    next: (place) => rolledOut(place).then(() => place.apply(deployment('web', unpullable))),
+    causes: ['ImagePull', 'RolloutStuck'],
+    says: /1 of 1 pod ready[\s\S]*balsactl rollout undo deployment\/web/,
+  },
+  'rollout-past-its-deadline': {
+    ask: 'deployment/web',
+    objects: [
+      deployment(
+        'web',
+        { initContainers: [{ name: 'wait', image }], simulate: { container: 'wait', running: true } },
+        { progressDeadlineSeconds: 1 },
+      ),
+    ],
+    causes: ['RolloutStuck'],
+    says: /no progress for over 1s\n.*init container wait has not finished/,
+  },
+  'failed-job': {
+    ask: 'job/import',
+    objects: [job('import', { simulate: { exitCode: 3, output: 'bad row 7' } }, { backoffLimit: 0 })],
+    causes: ['ContainerFailed', 'JobFailed'],
+    says: /failed with exit code 3\n[\s\S]*bad row 7[\s\S]*backoffLimit of 0/,
+  },
+  'job-past-its-deadline': {
+    ask: 'job/import',
+    objects: [job('import', { simulate: { running: true } }, { activeDeadlineSeconds: 1 })],
+    causes: ['JobFailed'],
+    says: /activeDeadlineSeconds of 1/,
+  },
+  'suspended-cron-job': {
+    ask: 'cronjob/report',
+    objects: [cronJob('report', { suspend: true })],
+    causes: ['Suspended'],
+    says: /suspended, and starts no Jobs/,
+    commandFixes: true,
+  },
+
+  'node-down': {
+    ask: 'deployment/web',
+    objects: [deployment('web', on('down'), { replicas: 2 })],
+    next: (place) => rolledOut(place).then(() => place.cluster.simulate('node/down', { down: true })),
+    causes: ['NodeNotReady'],
+    says: /Cause: node\/down: the node has stopped reporting/,
+  },
+  'disk-pressure': {
+    ask: 'node/full',
+    objects: [object('v1', 'Node', 'full', { spec: reserved })],
+    hold({ cluster }) {
+      const lastHeartbeatTime = new Date().toISOString();
+      const conditions = ['Ready', 'DiskPressure'].map((type) => ({ type, status: 'True', lastHeartbeatTime }));
+      return cluster.client.patch(
+        nodes,
+        { name: 'full' },
+        { status: { conditions } },
+        { type: 'merge', subresource: 'status' },
+      );
+    },
+    causes: ['NodePressure'],
+    says: /short of disk space/,
+  },
+  'budget-blocks-drain': {
+    ask: 'node/drained',
+    objects: [deployment('web', on('drained')), budget({ minAvailable: 1 })],
+    next: (place) =>
+      rolledOut(place).then(() =>
+        place.cluster.client.patch(nodes, { name: 'drained' }, { spec: { unschedulable: true } }, { type: 'merge' }),
+      ),
+    causes: ['DisruptionBudget', 'Cordoned'],
+    says: /budget-blocks-drain\/web blocks a drain: pod\/web-.*\n.*needs 1 healthy pod, and has 1 of 1/,
+  },
+};
+
+/** `causes` are notes here. */
+export const healthy: Record<string, Setup> = {
+  'whole-chain': {
+    ask: 'ingress/shop',
+    objects: [...web, ingress('shop', {})],
+    causes: [],
+    says: /is healthy: served at/,
+  },
+  'ingress-of-another-controller': {
+    ask: 'ingress/shop',
+    objects: [
+      ...web,
+      object('networking.k8s.io/v1', 'IngressClass', 'other', { spec: { controller: 'example.com/other' } }),
+      ingress('shop', {}, { ingressClassName: 'other' }),
+    ],
+    causes: ['IngressClass'],
+    says: /Note: the controller of class other has published no address/,
+  },
+  'scaled-to-zero': {
+    ask: 'deployment/web',
+    objects: [deployment('web', {}, { replicas: 0 })],
+    causes: [],
+    says: /is healthy: scaled to zero\n$/,
+  },
+  'service-of-no-replicas': {
+    ask: 'service/web',
+    objects: [deployment('web', {}, { replicas: 0 }), service('web')],
+    causes: ['ScaledToZero'],
+    says: /deployment\/web is scaled to zero/,
+  },
+  'completed-job': { ask: 'job/import', objects: [job('import')], causes: [], says: /is healthy: completed\n$/ },
+  'cron-job': { ask: 'cronjob/report', objects: [cronJob('report')], causes: [], says: /is healthy\n$/ },
+  'daemon-set': { ask: 'daemonset/agent', objects: [daemonSet('agent')], causes: [], says: /2 of 2 pods ready/ },
+  'daemon-set-for-other-nodes': {
+    ask: 'daemonset/agent',
+    objects: [daemonSet('agent', { nodeSelector: { gpu: 'yes' } })],
+    causes: ['NoEligibleNode'],
+    says: /nodeSelector gpu=yes/,
+  },
+  headless: {
+    ask: 'service/db',
+    objects: [statefulSet('db'), service('db', { clusterIP: 'None', ports: [] })],
+    causes: [],
+    says: /1 of 1 pod ready\n$/,
+  },
+  'external-name': {
+    ask: 'service/db',
+    objects: [service('db', { type: 'ExternalName', externalName: 'db.example' })],
+    causes: [],
+    says: /an alias of db.example\n$/,
+  },
+  'no-selector': {
+    ask: 'service/db',
+    objects: [service('db', { selector: undefined })],
+    causes: ['NoEndpoints'],
+    says: /it has no selector/,
+  },
+  'first-consumer': {
+    ask: 'pvc/data',
+    objects: [claim('data', { storageClassName: 'local-path' })],
+    causes: ['WaitForFirstConsumer'],
+    says: /no pod uses it yet/,
+  },
+  'optional-and-unused-references': {
+    ask: 'pod/web',
+    objects: [
+      pod('web', {
+        ...variable({ secretKeyRef: { name: 'none', key: 'a', optional: true } }),
+        volumes: [{ name: 'unused', configMap: { name: 'none' } }],
+      }),
+    ],
+    causes: [],
+    says: /is healthy: ready on node/,
+  },
+  'fault-that-is-over': {
+    ask: 'statefulset/db',
+    objects: [statefulSet('db', { serviceAccountName: 'robot' })],
+    next: ({ waitFor, apply }) =>
+      waitFor('events', (events) => events.some(({ reason }) => reason === 'FailedCreate')).then(() =>
+        apply(statefulSet('db', { serviceAccountName: 'default' })),
+      ),
+    causes: [],
+    says: /1 of 1 pod ready\n$/,
+  },
+  'allowed-client': {
+    ask: 'service/web',
+    from: 'client',
+    objects: [
+      ...web,
+      pod('client'),
+      policy('deny', 'web', {}),
+      policy('in', 'web', {
+        ingress: [{ from: [{ podSelector: { matchLabels: { app: 'client' } } }], ports: [{ port: 'http' }] }],
+      }),
+      policy('out', 'client', { policyTypes: ['Egress'], egress: [{ to: [{ ipBlock: { cidr: '0.0.0.0/0' } }] }] }),
+    ],
+    causes: [],
+    says: /2 of 2 pods ready/,
+  },
+  'limited-clients': {
+    ask: 'service/web',
+    objects: [
+      ...web,
+      pod('client'),
+      policy('in', 'web', { ingress: [{ from: [{ podSelector: { matchLabels: { app: 'client' } } }] }] }),
+    ],
+    causes: ['NetworkPolicy'],
+    says: /Note: NetworkPolicy in limits who may connect/,
+  },
+  'isolated-neighbour': {
+    ask: 'service/web',
+    objects: [...web, pod('batch'), policy('out', 'batch', { policyTypes: ['Egress'] })],
+    causes: ['NetworkPolicy'],
+    says: /Note: NetworkPolicy out blocks egress from pod\/batch to port 8080/,
+  },
+  'isolated-pod': {
+    ask: 'pod/batch',
+    objects: [pod('batch'), policy('out', 'batch', { policyTypes: ['Egress'] })],
+    causes: ['NetworkPolicy'],
+    says: /Note: NetworkPolicy out blocks all of its egress/,
+  },
+  'broken-port-that-the-ingress-does-not-use': {
+    ask: 'ingress/shop',
+    objects: [
+      web[0],
+      service('web', {
+        ports: [
+          { name: 'a', port: 80, targetPort: 'http' },
+          { name: 'b', port: 81, targetPort: 'none' },
+        ],
+      }),
+      ingress('shop', {}),
+    ],
+    causes: [],
+    says: /is healthy: served at/,
+  },
+  'budget-without-drain': {
+    ask: 'node/a',
+    objects: [deployment('web', on('a')), budget({ maxUnavailable: 0 })],
+    next: rolledOut,
+    causes: [],
+    says: /^node\/a is healthy: Ready\n$/,
+  },
+};

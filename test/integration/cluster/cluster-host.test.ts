@@ -1,0 +1,60 @@
+import { chmodSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { builtPrograms, createTestNode, createTestNodesOf, onEtcd, requireRoot } from '../../harness/test-node.ts';
+
+/** What a node accepts from its host and its clients: users who are not root, and TLS versions. */
+requireRoot();
+t.setTimeout(600_000);
+t.jobs = 1;
+
+t.test('a user who is not root', async (t) => {
+  // The capability lets that user read a checkout below /root; it allows no writes.
+  const nobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
+  const reading = ['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'];
+  const balsad = [...nobody, ...reading, ...builtPrograms.balsad];
+  const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
+  await t.rejects(node.balsad('--role=server'), /cannot write to .*data: run balsad as root/);
+  await t.rejects(node.balsad('leave'), /cannot write to .*data: run balsad as root/);
+  for (const directory of [node.directory, node.dataDir]) chmodSync(directory, 0o777);
+  await t.rejects(node.balsad(), /a node that runs pods needs root/);
+  await t.rejects(node.balsad('--clean'), /--clean needs root/);
+  t.same(readdirSync(node.directory, { recursive: true }), ['data'], 'nothing was written');
+  await node.start(90_000, ['--role=server']);
+  t.match(await node.kubectl(['get', 'namespaces']), /kube-system/, 'a server without pods runs');
+});
+
+t.test('TLS versions', async (t) => {
+  const node = createTestNode(t);
+  await node.start();
+  const pki = join(node.dataDir, 'pki');
+  const admin = ['--cacert', `${pki}/ca.crt`, '--cert', `${pki}/admin.crt`, '--key', `${pki}/admin.key`];
+  const get = (port: number, path: string, ...flags: string[]) =>
+    node.namespace.exec([
+      ...['curl', '-sS', '-o', '/dev/null', '-w', '%{http_code} %{http_version}', ...admin, ...flags],
+      `https://127.0.0.1:${port}${path}`,
+    ]);
+  const tls12 = ['--tls-max', '1.2'];
+  for (const port of [6443, 6444]) {
+    t.equal(await get(port, '/api/v1/secrets', ...tls12, '--http2'), '200 2');
+    t.equal(await get(port, '/api/v1/secrets', ...tls12, '--http1.1'), '200 1.1');
+  }
+  t.equal(await get(10250, '/pods', ...tls12), '200 1.1');
+  for (const port of [6443, 10250])
+    await t.rejects(get(port, '/healthz', ...tls12, '--ciphers', 'ECDHE-ECDSA-AES128-SHA256'), /handshake failure/);
+  for (const port of [...(onEtcd ? [] : [2379, 2380]), 6440, 6441])
+    await t.rejects(get(port, '/', ...tls12), /protocol version/);
+
+  await node.stop();
+  await node.start(90_000, ['--tls-min-version=VersionTLS13']);
+  for (const port of [6443, 10250]) {
+    await t.rejects(get(port, '/healthz', ...tls12), /protocol version/);
+    t.match(await get(port, '/healthz'), /^200/);
+  }
+});
+
+t.test('balsactl works with a server that listens on one address only', async (t) => {
+  const node = createTestNode(t);
+  await node.start(90_000, ['--role=server', `--bind-address=${node.namespace.address}`]);
+  t.match(await node.balsactl('get', 'namespaces'), { code: 0, stdout: /kube-system/ });
+});

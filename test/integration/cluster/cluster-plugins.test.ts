@@ -1,0 +1,83 @@
+import { readFileSync } from 'node:fs';
+import t from 'tap';
+import { isRunning } from '../../../daemon/lib/processes.ts';
+import { PluginDirectory, validator } from '../../../daemon/plugins/testing/plugin-directory.ts';
+import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+
+/** --plugin-dir on two servers. */
+requireRoot();
+t.setTimeout(600_000);
+
+const guard = validator(
+  `if (map.metadata.name === 'loop') { writeFileSync(import.meta.dirname + '/../pid', String(process.pid)); for (;;); } if (map.metadata.name === 'bad') return 'no';`,
+  "import { writeFileSync } from 'node:fs';",
+  'timeoutSeconds: 30,',
+);
+const marker = `import { customResource } from 'balsa/sdk';
+const resource = customResource({ group: 'example.com', kind: 'Mark', plural: 'marks', spec: { type: 'object' } });
+export default { timeoutSeconds: 30, controller: { resource, reconcile: (_, { setStatus }) => setStatus({ by: import.meta.dirname }) } };`;
+const [first, second] = createTestNodes(t, 2, '--role=server') as [TestNode, TestNode];
+const [one, two] = [first, second].map((node) => {
+  const directory = new PluginDirectory(t, { 'guard.ts': guard, 'marker.ts': marker });
+  node.configure(`--plugin-dir=${directory.path}`);
+  return directory;
+}) as [PluginDirectory, PluginDirectory];
+const create = async (node: TestNode, name: string) => (await node.tryKubectl(['create', 'configmap', name])).stderr;
+/** A server that is slow to answer is left out of the output, so this asks until the output is complete. */
+const exitCodeWith = (wanted: RegExp, ...command: string[]) =>
+  eventually(String(wanted), async () => {
+    const { code, stdout } = await first.balsactl(...command);
+    if (!wanted.test(stdout)) throw new Error(stdout);
+    return code;
+  });
+const markedBy = (directory: PluginDirectory) =>
+  eventually(
+    'the mark',
+    async () => (await second.kubectl(['get', 'mark/m', '-o=jsonpath={.status.by}'])) === directory.path,
+  );
+
+await t.test('every server admits, and the leader reconciles', async (t) => {
+  await first.start();
+  const token = (await first.balsactl('token', 'create', '--role', 'server')).stdout.trim();
+  await second.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`]);
+  for (const node of [first, second]) t.match(await create(node, 'bad'), /plug-in "guard" denied the request: no/);
+  const input = '{"apiVersion": "example.com/v1", "kind": "Mark", "metadata": {"name": "m"}, "spec": {}}';
+  await eventually('the CRD', () => second.kubectl(['create', '-f', '-'], { input }));
+  await markedBy(one);
+  t.equal(await exitCodeWith(/( running .*\n.*){4}/, 'plugin', 'list'), 0);
+});
+
+await t.test('servers that differ are reported', async (t) => {
+  two.write('guard.ts', guard.replace("'no'", "'never'"));
+  await eventually('the reload', async () => /never/.test(await create(second, 'bad')));
+  const differ = /Plug-ins differ between the servers:\n {2}guard: .* runs \w{12}, .* runs \w{12}\n/;
+  for (const command of [['plugin', 'list'], ['status']]) t.equal(await exitCodeWith(differ, ...command), 1);
+});
+
+await t.test('a killed balsad leaves no plug-in behind, and starts with the last good version', async (t) => {
+  const looping = create(first, 'loop');
+  const pid = await eventually('the loop', () => Number(readFileSync(`${one.root}/pid`, 'utf8')) || undefined);
+  await first.kill();
+  await eventually('the end of the plug-in', () => !isRunning(pid));
+  await looping;
+  one.write('guard.ts', guard.slice(0, -10));
+  const starting = first.start();
+  const answer = await eventually('an answer', async () => {
+    const stderr = await create(first, 'bad');
+    return (stderr === '' || /plug-in/.test(stderr)) && { stderr };
+  });
+  await starting;
+  t.match(answer.stderr, /denied the request: no/, 'the first request is validated');
+  t.match((await first.balsactl('status')).stdout, /plugins\/guard +unhealthy +0 +outdated: guard.ts:\d/);
+  t.equal(await eventually('readyz', () => first.kubectl(['get', '--raw=/readyz'])), 'ok');
+});
+
+await t.test('the controller moves with the lead', async (t) => {
+  for (const [node, directory] of [
+    [first, one],
+    [second, two],
+  ] as const) {
+    await eventually('the transfer', async () => (await first.balsactl('leader', 'transfer', node.name)).code === 0);
+    t.ok(await markedBy(directory));
+  }
+});

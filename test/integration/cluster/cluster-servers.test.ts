@@ -1,0 +1,266 @@
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { writePair } from '../../../daemon/cluster/pki/pki.ts';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createTestNodes, eventually, kubectls, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
+
+/** From one server to three, and on without the one that led. */
+requireRoot();
+t.setTimeout(600_000);
+t.jobs = 1;
+
+/** So short that every certificate is replaced, and the first ones expire, while these tests run. */
+const lifetime = '--certificate-lifetime=60s';
+const [first, second, third, agent] = createTestNodes(t, 4, lifetime) as [TestNode, TestNode, TestNode, TestNode];
+const nodes = [first, second, third];
+
+interface Member {
+  readonly name: string;
+  readonly isLeader: boolean;
+  readonly isLearner: boolean;
+}
+
+async function members(asked: TestNode): Promise<readonly Member[]> {
+  const { stdout, stderr } = await asked.balsactl('status', '-o', 'json');
+  if (stdout === '') throw new Error(stderr);
+  return (JSON.parse(stdout) as { members: Member[] }).members;
+}
+
+const apiOf = (node: TestNode): string => `https://${node.namespace.address}:6443`;
+
+/** All pods on one node: that a node is dead shows only after 40 s, and until then pods would be placed on it too. */
+const deployment = (name: string, node: TestNode): string => `
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: ${name} }
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: ${name} } }
+  template:
+    metadata: { labels: { app: ${name} } }
+    spec:
+      terminationGracePeriodSeconds: 1
+      nodeSelector: { kubernetes.io/hostname: ${node.name} }
+      containers: [{ name: main, image: 'balsa.local/demo:v1' }]
+`;
+
+await t.test('two more servers join', async (t) => {
+  await first.start();
+  await first.kubectl(['create', 'configmap', 'early', '--from-literal=written=before']);
+  const made = await first.balsactl('token', 'create', '--role', 'server');
+  t.equal(made.code, 0, made.stderr);
+  const token = made.stdout.trim();
+  for (const node of [second, third]) {
+    await node.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`, '--role=server,agent']);
+    for (const file of ['ca.key', 'etcd/ca.key', 'sa.key'])
+      t.equal(statSync(join(node.dataDir, 'pki', file)).mode & 0o777, 0o600, file);
+  }
+  const all = await members(third);
+  t.same(all.map((member) => member.name).sort(), nodes.map((node) => node.name).sort());
+  t.notOk(all.some((member) => member.isLearner));
+});
+
+await t.test('every server answers, and what one writes the others read', async (t) => {
+  for (const node of nodes) {
+    t.equal(await node.kubectl(['get', 'configmap', 'early', '-o', 'jsonpath={.data.written}']), 'before');
+    await node.kubectl(['create', 'configmap', `from-${node.name}`]);
+    const listed = await node.kubectl(['get', 'nodes']);
+    for (const other of nodes) t.match(listed, new RegExp(`^${other.name} +Ready `, 'm'));
+  }
+  for (const node of nodes)
+    for (const other of nodes)
+      await eventually(
+        `${node.name} reads`,
+        async () => (await node.tryKubectl(['get', 'configmap', `from-${other.name}`])).code === 0,
+      );
+});
+
+await t.test('an agent joins at any of them', async (t) => {
+  const made = await third.balsactl('token', 'create');
+  await agent.start(90_000, [`--join=${second.namespace.address}`, `--token=${made.stdout.trim()}`]);
+  t.match(await first.kubectl(['get', 'nodes']), new RegExp(`^${agent.name} +Ready `, 'm'));
+});
+
+await t.test('the lead is handed over', async (t) => {
+  const moved = await first.balsactl('leader', 'transfer', second.name);
+  t.equal(moved.code, 0, moved.stderr);
+  await eventuallyMatches(
+    t,
+    async () => (await third.balsactl(...(onEtcd ? ['status'] : ['member', 'list']))).stdout,
+    new RegExp(`^${second.name} +(\\w+ +)?leader`, 'm'),
+  );
+  await third.kubectl(['apply', '-f', '-'], { input: deployment('handed-over', third) });
+  await third.kubectl(['rollout', 'status', 'deployment/handed-over', '--timeout=60s']);
+});
+
+await t.test('a server is demoted, answers on, and votes again', async (t) => {
+  const isLearner = async () => (await members(first)).find(({ name }) => name === third.name)?.isLearner;
+  const demoted = await first.balsactl('member', 'demote', third.name);
+  if (onEtcd) return void t.match(demoted, { code: 1, stderr: /etcdctl member/ });
+  t.equal(demoted.code, 0, demoted.stderr);
+  t.equal(await isLearner(), true);
+  await third.kubectl(['create', 'configmap', 'by-a-learner']);
+  await eventually('it has caught up', async () => (await first.balsactl('member', 'promote', third.name)).code === 0);
+  t.equal(await isLearner(), false);
+});
+
+/** As a user of the agent has it: at an address of its own, which reaches any server. */
+const kubectlOnAgent = (...args: string[]): Promise<string> =>
+  agent.namespace.exec([
+    kubectls[0]?.program ?? 'kubectl',
+    `--kubeconfig=${join(agent.dataDir, 'node.kubeconfig')}`,
+    ...args,
+  ]);
+
+/** It is also the server that the agent was talking to. */
+await t.test('after kill -9 of the leader writes go on and controllers run elsewhere', async () => {
+  await kubectlOnAgent('get', 'node', agent.name);
+  await second.kill();
+  await eventually('kubectl on the agent goes on', () => kubectlOnAgent('get', 'node', agent.name));
+  await eventually('a new leader', async () =>
+    (await members(first)).some((m) => m.isLeader && m.name !== second.name),
+  );
+  await eventually('the Lease names it', async () => {
+    const path = 'jsonpath={.spec.holderIdentity}';
+    const lease = ['get', 'lease', '-n', 'kube-system', 'kube-controller-manager', '-o', path];
+    const leader = (await members(first)).find((member) => member.isLeader);
+    return (await first.kubectl(lease)).startsWith(`${leader?.name}_`);
+  });
+  await first.kubectl(['apply', '-f', '-'], { input: deployment('after', agent) });
+  await eventually('pods of the new deployment', async () =>
+    /after +2\/2 /.test(await third.kubectl(['get', 'deployment', 'after'])),
+  );
+});
+
+await t.test('the dead server is no endpoint of the API any more', async () => {
+  const path = 'jsonpath={.endpoints[*].addresses[*]}';
+  await eventually('two endpoints', async () => {
+    const listed = await third.kubectl(['get', 'endpointslice', 'kubernetes', '-o', path]);
+    return listed === [first, third].map((node) => node.namespace.address).join(' ');
+  });
+});
+
+await t.test('the server that was killed comes back, without a token', async () => {
+  await second.start();
+  await eventually('it has caught up', async () =>
+    /after +2\/2 /.test(await second.kubectl(['get', 'deployment', 'after'])),
+  );
+});
+
+/** Of the deployment that was made for the agent. */
+const podOnAgent = (): Promise<string> =>
+  first.kubectl(['get', 'pods', '-l', 'app=after', '-o', 'jsonpath={.items[0].metadata.name}']);
+
+/** What a TLS port shows, to someone who may have no certificate. */
+const shownAt = async (node: TestNode, port: number): Promise<X509Certificate> => {
+  const address = `${node.namespace.address}:${port}`;
+  // It fails where a certificate is demanded, but has seen the port's by then.
+  const shown = await first.namespace.exec(['sh', '-c', `openssl s_client -connect ${address} -tls1_3 || true`]);
+  return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
+};
+
+await t.test('after the first certificates have expired all goes on, with new ones', async (t) => {
+  const ports = {
+    api: [first, 6443],
+    kubelet: [agent, 10250],
+    control: [second, 6440],
+    join: [third, 6441],
+    ...(onEtcd ? {} : { peer: [third, 2380] }),
+  } as const;
+  const shown = await Promise.all(Object.values(ports).map(([node, port]) => shownAt(node, port)));
+  const expired = Math.max(...shown.map(({ validTo }) => Date.parse(validTo)));
+  await eventually('their end', async () => Date.now() > expired, 120_000);
+  for (const [name, [node, port]] of Object.entries(ports))
+    await eventually(
+      `${name} shows a good one`,
+      async () => Date.parse((await shownAt(node, port)).validTo) > Date.now(),
+    );
+  await eventually('the agent writes to the API', async () => {
+    const path = 'jsonpath={.spec.renewTime}';
+    const renewed = await first.kubectl(['get', 'lease', '-n', 'kube-node-lease', agent.name, '-o', path]);
+    return Date.parse(renewed) > expired;
+  });
+  const pod = await podOnAgent();
+  t.equal(await first.kubectl(['exec', pod, '--', 'hostname']), `${pod}\n`);
+});
+
+await t.test('the authorities are replaced while everything runs', async (t) => {
+  const authority = () => readFileSync(join(agent.dataDir, 'pki/ca.crt'), 'utf8');
+  const before = authority();
+  const rotated = await first.balsactl('ca', 'rotate');
+  t.equal(rotated.code, 0, rotated.stderr);
+  t.match(rotated.stdout, /the old CAs are removed/);
+  t.notMatch(authority(), before.trim());
+  t.equal(authority().match(/BEGIN/g)?.length, 1);
+  const pod = await podOnAgent();
+  await eventually('exec on the agent', async () =>
+    (await first.kubectl(['exec', pod, '--', 'hostname'])).includes(pod),
+  );
+  // Pods have it from there, within the minute in which kubelets look at their volumes again.
+  const path = 'jsonpath={.data.ca\\.crt}';
+  await eventually('what pods are told to believe is the new authority alone', async () => {
+    return (await third.kubectl(['get', 'configmap', 'kube-root-ca.crt', '-o', path])) === authority();
+  });
+});
+
+await t.test('while one server is down, none that is up may go', async (t) => {
+  await third.kill();
+  const refused = await first.balsactl('member', 'remove', second.name);
+  t.equal(refused.code, 1);
+  t.match(refused.stderr, onEtcd ? /etcdctl member/ : /unhealthy cluster/);
+});
+
+/** Whether a port of the store answers who has a certificate as `holder` had it before the tests began to remove servers. */
+async function opensStore(holder: TestNode, server: TestNode, port: number): Promise<boolean> {
+  const pki = join(first.dataDir, 'pki/etcd');
+  const authority = { cert: readFileSync(join(pki, 'ca.crt'), 'utf8'), key: readFileSync(join(pki, 'ca.key'), 'utf8') };
+  const request = { commonName: holder.name, node: holder.name, usages: ['client'] as const, days: 1 };
+  writePair(first.directory, 'shown', await issue(authority, request, beforeRemoval));
+  const shown = ['--cert', join(first.directory, 'shown.crt'), '--key', join(first.directory, 'shown.key')];
+  const url = `https://${server.namespace.address}:${port}/version`;
+  try {
+    await first.namespace.exec(['curl', '-sS', '--cacert', join(pki, 'ca.crt'), ...shown, url]);
+    return true;
+  } catch {
+    return false;
+  }
+}
+const beforeRemoval = new Date();
+
+await t.test('a server that is dead is removed from the store', async (t) => {
+  const removed = await first.balsactl(onEtcd ? 'node' : 'member', 'remove', third.name);
+  t.equal(removed.code, 0, removed.stderr);
+  t.same((await members(first)).map((member) => member.name).sort(), [first.name, second.name].sort());
+  await first.kubectl(['create', 'configmap', 'after-removal']);
+  if (onEtcd) return;
+  await eventually('its certificate opens the store no more', async () => {
+    for (const server of [first, second])
+      for (const port of [2379, 2380]) if (await opensStore(third, server, port)) return false;
+    return true;
+  });
+  for (const port of [2379, 2380]) t.ok(await opensStore(second, first, port), `those of others open port ${port}`);
+});
+
+await t.test('nodes leave, until one server is the cluster', async (t) => {
+  for (const node of [agent, second]) {
+    const credentials = readFileSync(join(node.dataDir, 'node.kubeconfig'));
+    t.match(await node.balsad('leave'), `${node.name} has left the cluster`);
+    t.notMatch(await first.kubectl(['get', 'nodes']), node.name);
+    await t.rejects(node.start(), /this node left its cluster on .*: run balsad --clean/);
+    if (node !== agent) continue;
+    // What the node had still names a user, whose certificate lasts for months.
+    writeFileSync(join(first.dataDir, 'of-agent.kubeconfig'), credentials);
+    const flags = [`--kubeconfig=${join(first.dataDir, 'of-agent.kubeconfig')}`, `--server=${apiOf(first)}`];
+    const refused = await first.tryKubectl(['get', 'nodes', ...flags]);
+    t.match(refused.stderr, /Unauthorized|must be logged in/);
+  }
+  t.same(
+    (await members(first)).map((member) => member.name),
+    [first.name],
+  );
+  await first.kubectl(['create', 'configmap', 'alone-again']);
+  await t.rejects(first.balsad('leave'), /this is the only server/);
+});

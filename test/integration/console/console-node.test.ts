@@ -1,0 +1,142 @@
+import t from 'tap';
+import { commandLinesOf } from '../../docs/command-lines.ts';
+import { pages } from '../../docs/pages.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { markup, openPage, startChromium, startConsole } from './harness.ts';
+
+/** The console's logs and terminal with real containers, and the commands of its guide. */
+requireRoot();
+t.setTimeout(900_000);
+t.jobs = 1;
+
+const node = createTestNode(t);
+const { namespace } = node;
+const [browser] = await Promise.all([startChromium(namespace), node.start()]);
+const start = (...args) => startConsole([`--kubeconfig=${node.kubeconfig}`, ...args], { namespace });
+
+const container = (name, script) => ({
+  name,
+  image: 'balsa.local/demo:v1',
+  command: ['sh', '-c', script],
+  env: [{ name: 'MARKUP', value: markup }],
+  volumeMounts: [{ name: 'shared', mountPath: '/shared' }],
+});
+const pod = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'talker' },
+  spec: {
+    volumes: [{ name: 'shared', emptyDir: {} }],
+    containers: [
+      container('main', 'echo "$MARKUP"; touch /shared/log; tail -n +1 -f /shared/log'),
+      container(
+        'once',
+        '[ -e /shared/ran ] || { touch /shared/ran; echo first life; exit 1; }; echo second life; sleep 9999',
+      ),
+    ],
+  },
+};
+await eventually('the pod is created', () => node.kubectl(['apply', '-f', '-'], { input: JSON.stringify(pod) }));
+const inPod = (script) => node.kubectl(['exec', 'talker', '-c', 'main', '--', 'sh', '-c', script]);
+
+const running = await start('console');
+const { page, faults } = await openPage(browser, running.link);
+const log = page.getByRole('log');
+const terminal = page.getByRole('region', { name: 'Terminal' });
+
+await t.test('the overview has the member and the usage of the node', async (t) => {
+  await page.getByRole('listitem').filter({ hasText: node.name }).getByText('leader').waitFor();
+  await page
+    .getByRole('figure')
+    .filter({ hasText: /Memory.*iB.*% of/ })
+    .waitFor();
+  t.same(faults, []);
+});
+
+await t.test('logs are text, follow, and stay bounded', async (t) => {
+  await page.goto(`${running.origin}/#/object/Pod/default/talker/logs`);
+  await log.getByText(markup).waitFor();
+  t.equal(await log.locator('img, script').count(), 0);
+  await inPod('seq 10000 >>/shared/log');
+  await log.getByText('10000', { exact: true }).waitFor();
+  t.equal(await log.locator('pre > div').count(), 2000);
+  t.ok(await log.evaluate((element) => element.scrollHeight - element.scrollTop - element.clientHeight < 2));
+});
+
+await t.test('a terminal starts on request, follows the size of the window, and ends with its tab', async (t) => {
+  const type = (line) => page.keyboard.insertText(line).then(() => page.keyboard.press('Enter'));
+  const shells = async () =>
+    (await inPod('ps -o tty,args')).split('\n').filter((line) => /^\d+,\d+ /.test(line)).length;
+  const size = async () => {
+    await type('clear; echo "size=$(stty size)"');
+    return /size=(\d+) (\d+)/
+      .exec(await terminal.locator('.xterm-rows').textContent())
+      ?.slice(1)
+      .map(Number);
+  };
+  await page.getByRole('link', { name: 'Terminal' }).click();
+  t.equal(await shells(), 0);
+  await page.getByRole('button', { name: 'Start a shell' }).click();
+  await terminal.locator('.xterm-rows').getByText('#').waitFor();
+  await type(`printf '\\033[38;2;1;200;3m%s\\033[0m\\n' "$MARKUP"`);
+  await terminal.getByText(markup).waitFor();
+  t.equal(await terminal.locator('img, script').count(), 0);
+  t.equal(await terminal.getByText(markup).evaluate((element) => getComputedStyle(element).color), 'rgb(1, 200, 3)');
+  await type('seq 50000; echo "done $((6 * 7))"');
+  await terminal.getByText('done 42').waitFor();
+
+  const [rows, columns] = await eventually('a size', size);
+  await page.setViewportSize({ width: 900, height: 600 });
+  await eventually('a smaller size', async () => {
+    const now = await size();
+    return now[0] < rows && now[1] < columns;
+  });
+  await type('exit');
+  await page.getByText('The shell has ended.').waitFor();
+  await page.keyboard.press('Shift+Tab');
+  await page.getByRole('button', { name: 'Start a new shell' }).and(page.locator(':focus')).waitFor();
+  await page.keyboard.press('Enter');
+  await eventually('a shell', async () => (await shells()) === 1);
+  await page.getByRole('link', { name: 'Logs' }).click();
+  await eventually('no shell', async () => (await shells()) === 0);
+});
+
+await t.test('the log of another container, and of its previous life', async (t) => {
+  await page.getByLabel('Container').selectOption('once');
+  await log.getByText('second life').waitFor();
+  await page.getByLabel('Previous').check();
+  await log.getByText('first life').waitFor();
+  t.equal(await log.textContent(), 'first life');
+});
+
+await t.test("the guide's commands", async (t) => {
+  const guide = pages.find(({ path }) => path === 'docs/guide/console.md');
+  const commands = commandLinesOf({ ...guide, inlineCode: [] }).filter(({ words }) => words[0] === 'balsactl');
+  t.equal(commands.length, 3);
+  for (const { words } of commands) {
+    const other = await start(...words.slice(1));
+    t.match(other.link, words.includes('--port') ? 'http://127.0.0.1:8001/#token=' : '/#token=');
+    if (words.includes('--namespace')) {
+      await page.goto(other.link);
+      await page.getByText('Showing only the namespace shop.').waitFor();
+      await page.getByRole('link', { name: 'Workloads' }).click();
+      await page.getByText('0 workloads · 0 pods').waitFor();
+    }
+    t.equal(await other.stop(), 0);
+  }
+});
+
+await t.test('the page is stale while the server is away, and catches up', async (t) => {
+  await page.goto(`${running.origin}/#/workloads`);
+  await page.getByText('Live', { exact: true }).waitFor();
+  await node.kill();
+  await page.getByRole('alert').getByText('may be out of date').waitFor();
+  await page.getByRole('link', { name: /^Pod talker/ }).waitFor();
+  await node.start();
+  await node.kubectl(['create', 'service', 'clusterip', 'later', '--tcp=80']);
+  await page.getByRole('link', { name: /^Service later/ }).waitFor();
+  await page.getByText('Live', { exact: true }).waitFor();
+  t.same(faults, []);
+  await browser.close();
+  t.equal(await running.stop(), 0);
+});

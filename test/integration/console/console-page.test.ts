@@ -1,0 +1,95 @@
+import { once } from 'node:events';
+import t from 'tap';
+import { Access } from '../../../ctl/console/access.ts';
+import { startHttpServer } from '../../../ctl/console/http-server.ts';
+import { readAssets } from '../../../ctl/console/page.ts';
+import { markup, openPage, startChromium } from './harness.ts';
+
+/** The console's page on made-up data: 5,000 pods, and markup where the API would refuse it. */
+t.setTimeout(600_000);
+t.jobs = 1;
+
+const row = (id, rest) => ({ id, health: 'healthy', status: 'Running', detail: '', ...rest });
+const range = (count) => Array.from({ length: count }, (_, index) => String(index).padStart(4, '0'));
+const apps = range(1000);
+const rows = [
+  ...range(500).map((index) => row(`Node//node-${index}`)),
+  row('Ingress/a/all', { targets: apps.map((app) => `Service/a/app-${app}`) }),
+  ...apps.flatMap((app) => [
+    row(`Service/a/app-${app}`, { targets: [`Deployment/a/app-${app}`] }),
+    row(`Deployment/a/app-${app}`),
+    ...range(app === '0000' ? 2003 : 3).map((pod) =>
+      row(`Pod/a/app-${app}-${pod}`, { owner: `Deployment/a/app-${app}` }),
+    ),
+  ]),
+];
+const connection = { user: 'ada', server: 'here', loaded: true, limits: [] };
+const pairs = [[markup, markup]];
+const object = { yaml: '', created: '', facts: pairs, labels: pairs, annotations: [], related: [], containers: [] };
+
+let cluster = { socket: undefined, rows };
+const update = (message) => cluster.socket.send(JSON.stringify(message));
+const access = new Access();
+const server = await startHttpServer({
+  port: 0,
+  access,
+  assets: readAssets(new URL('../../../dist/', import.meta.url)),
+  calls: { why: async () => ({ id: '', state: '', causes: [], notChecked: [] }) },
+  streams: {
+    async cluster(socket, _, closed) {
+      cluster = { ...cluster, socket };
+      update({ rows: cluster.rows, connection, samples: [{ time: 1, nodes: [['node-0000', 1, 1]] }] });
+      await once(closed, 'abort');
+    },
+    async object(socket, _, closed) {
+      socket.send(JSON.stringify({ object }));
+      await once(closed, 'abort');
+    },
+  },
+});
+t.teardown(server.stop);
+const browser = await startChromium();
+t.teardown(() => browser.close());
+const { page, faults } = await openPage(browser, `http://127.0.0.1:${server.port}/#token=${access.newToken()}`);
+const link = (name) => page.getByRole('link', { name });
+const hasFocus = (name) => link(name).and(page.locator(':focus')).waitFor();
+const isSmall = async (t, view) => t.ok((await page.locator('*').count()) < 1500, `${view} has a bounded document`);
+
+await t.test('5,000 pods', async (t) => {
+  await page.getByText('of 5,000 ready').waitFor();
+  await isSmall(t, 'the overview');
+  await link('Workloads').click();
+  await page.getByText('1,000 workloads · 5,000 pods').waitFor();
+  await link(/^Deployment app-0000/).click();
+  await page.getByText('1–20 of 2003').waitFor();
+  await isSmall(t, 'a workload');
+  await page.goBack();
+  await hasFocus(/^Deployment app-0000/);
+  await isSmall(t, 'the top of the graph');
+  await page.keyboard.press('End');
+  await hasFocus(/^Deployment app-0999/);
+  await link(/^Deployment app-0995/).waitFor();
+  await isSmall(t, 'its end');
+});
+
+await t.test('the focus outlasts an update that removes its object', async (t) => {
+  update({
+    removed: rows.map(({ id }) => id).filter((id) => id.includes('app-0999')),
+    rows: [row('Ingress/a/all', { targets: [] })],
+  });
+  await hasFocus(/^Service app-0998/);
+  t.same(faults, []);
+});
+
+await t.test('a new connection replaces what the page had; markup in rows and labels stays text', async (t) => {
+  cluster.rows = [row(`Deployment/${markup.replaceAll('/', '')}/${markup}`, { status: markup, detail: markup })];
+  cluster.socket.terminate();
+  await page.getByText('1 workload · 0 pods').waitFor();
+  await page.getByText('Live', { exact: true }).waitFor();
+  t.equal(await page.locator('.card b').textContent(), markup);
+  t.equal(await page.locator('main :is(img, script)').count(), 0);
+  await page.locator('.card').click();
+  await page.getByRole('region', { name: 'Labels' }).getByText(markup).nth(1).waitFor();
+  t.equal(await page.locator('main :is(img, script)').count(), 0);
+  t.same(faults, []);
+});

@@ -1,0 +1,133 @@
+// Every built-in part gives way: to a CNI network that a DaemonSet installs, to the real kube-proxy, and to Traefik.
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { partNames } from '../../../daemon/config/parts.ts';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { condaEnvironment } from '../../../scripts/lib/conda.ts';
+import { startKubeProxy } from '../../bench/common/kubernetes-node.ts';
+import { startServer } from '../../bench/common/processes.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+
+requireRoot();
+t.setTimeout(600_000);
+
+const traefik = join(condaEnvironment(['traefik']), 'bin/traefik');
+const node = createTestNode(t);
+const { namespace } = node;
+const [confDir, binDir] = [join(node.directory, 'net.d'), join(node.directory, 'cni-bin')];
+node.configure(`--external-cni-conf-dir=${confDir}`, `--external-cni-bin-dir=${binDir}`);
+
+const apply = (input) => node.kubectl(['apply', '-f', '-'], { input });
+const curl = (...args) => namespace.exec(['curl', '-sS', '--fail', '-m', '2', ...args]);
+const ownObjects = ['ingressclass/balsa', 'storageclass/local-path', 'service/kube-dns'];
+const present = async () => {
+  const names = await node.kubectl(['get', '-n', 'kube-system', '--ignore-not-found', '-o', 'name', ...ownObjects]);
+  return names.split('\n').filter(Boolean).length;
+};
+const tables = async () => (await namespace.exec(['nft', 'list', 'tables'])).match(/balsa\S*/g) ?? [];
+const metrics = async () => (await node.tryKubectl(['get', '--raw', '/apis/metrics.k8s.io/v1beta1'])).code;
+
+await t.test('with the parts on, Helm would find no APIService of metrics-server in its way', async (t) => {
+  await node.start();
+  await apply(`
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: deny}
+spec: {podSelector: {}}`);
+  await eventually('the objects of the parts', async () => (await present()) === ownObjects.length);
+  await eventually('their rules', async () => (await tables()).includes('balsa-proxy'));
+  await eventually('the APIServices', () => node.kubectl(['get', 'apiservice', 'v1.apps']));
+  t.notMatch(await node.kubectl(['get', 'apiservices']), /metrics\.k8s\.io/);
+  t.equal(await metrics(), 0);
+  await node.stop();
+});
+
+await t.test('--disable takes away their objects, rules and processes', async (t) => {
+  node.configure(`--disable=${partNames}`);
+  await node.start();
+  await eventually('no objects of the parts', async () => (await present()) === 0);
+  t.same(await tables(), []);
+  t.notMatch(await namespace.exec(['ip', 'address']), /10\.96\.0\.10/);
+  t.notMatch(await namespace.exec(['ss', '-lntu']), /:(53|80|10256) /);
+  t.equal(await metrics(), 1);
+  t.ok(['ptp', 'host-local', 'loopback'].every((name) => existsSync(join(binDir, name))));
+  t.same(readdirSync(confDir), []);
+  await eventuallyMatches(t, () => node.kubectl(['get', 'nodes']), /NotReady/);
+});
+
+await t.test('a DaemonSet installs the network', async (t) => {
+  const ipam = { type: 'host-local', subnet: '10.88.0.0/24', dataDir: join(node.directory, 'ipam') };
+  const routed = { ...ipam, routes: [{ dst: '0.0.0.0/0' }] };
+  const network = { cniVersion: '1.0.0', name: 'other', plugins: [{ type: 'ptp', ipam: routed }] };
+  await apply(`
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: cni}
+spec:
+  selector: {matchLabels: {app: cni}}
+  template:
+    metadata: {labels: {app: cni}}
+    spec:
+      hostNetwork: true
+      terminationGracePeriodSeconds: 0
+      tolerations: [{operator: Exists}]
+      volumes: [{name: conf, hostPath: {path: ${confDir}}}]
+      containers:
+        - name: install
+          image: balsa.local/demo:v1
+          command: [sh, -c, 'echo "$CONFIG" > /conf/new && mv /conf/new /conf/10-other.conflist && exec sleep 3600']
+          env: [{name: CONFIG, value: '${JSON.stringify(network)}'}]
+          volumeMounts: [{name: conf, mountPath: /conf}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: web, labels: {app: web}}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers:
+    - name: web
+      image: balsa.local/demo:v1
+      command: [sh, -c, 'mkdir /www && echo served > /www/index.html && exec httpd -f -p 8080 -h /www']
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web}
+spec: {type: LoadBalancer, clusterIP: 10.96.0.10, selector: {app: web}, ports: [{port: 8000, targetPort: 8080}]}`);
+  await eventuallyMatches(t, () => node.kubectl(['get', 'pod', 'web', '-o', 'wide']), /Running.* 10\.88\.0\./);
+});
+
+await t.test('kube-proxy serves Services, also at the address that the DNS had', async (t) => {
+  await t.rejects(curl('http://10.96.0.10:8000'));
+  const proxy = await startKubeProxy(node, node);
+  t.teardown(() => proxy.stop());
+  await eventuallyMatches(t, () => curl('http://10.96.0.10:8000'), /served/);
+  t.match(await node.kubectl(['get', 'service', 'web']), /<pending>/, 'left to another load balancer');
+});
+
+await t.test('Traefik serves Ingresses on port 80', async (t) => {
+  await node.kubectl(['create', 'ingress', 'web', '--rule=web.example/*=web:8000']);
+  const command = ['env', `KUBECONFIG=${node.kubeconfig}`, traefik, '--providers.kubernetesingress'];
+  const quiet = ['--global.checknewversion=false', '--global.sendanonymoususage=false'];
+  const server = await startServer(
+    ...namespace.enter([...command, ...quiet, '--entrypoints.web.address=:80']),
+    node.directory,
+    'traefik',
+  );
+  t.teardown(() => server.stop());
+  await eventuallyMatches(t, () => curl('-H', 'host: web.example', `http://${namespace.address}`), /served/);
+});
+
+await t.test('a class that still names local-path gets no volume, and its claim says why', async (t) => {
+  await apply(`
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: mine}
+provisioner: balsa.io/local-path
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {storageClassName: mine, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}`);
+  await eventuallyMatches(t, () => node.kubectl(['describe', 'pvc', 'data']), /turned off by --disable/);
+});

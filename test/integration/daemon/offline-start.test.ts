@@ -1,0 +1,192 @@
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { endpointslices, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { openCheckpoint } from '../../../daemon/cluster/checkpoint/checkpoint-client.ts';
+import { CheckpointFiles } from '../../../daemon/cluster/checkpoint/files.ts';
+import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import { cutPower } from '../../harness/reboot.ts';
+import { createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
+import { gatewayCrds } from '../ingress/gateway-crds.ts';
+
+/** An agent that reboots with no server in reach runs its pods from its checkpoint, and catches up when a server is back. */
+requireRoot();
+t.setTimeout(900_000);
+
+const [server, agent] = createTestNodes(t, 2);
+const within = <T>(what: string, check: () => T | Promise<T>) => eventually(what, check, 120_000);
+const shared = join(agent.directory, 'shared');
+const sharedFile = (name: string) => readFileSync(join(shared, name), 'utf8').trim();
+
+const object = (kind: string, name: string, rest: object, apiVersion = 'v1') => ({
+  apiVersion,
+  kind,
+  metadata: { name, labels: { app: name } },
+  ...rest,
+});
+/** A pod that runs `script` with the host's directory at /shared. */
+const pod = (name: string, script: string, container: object = {}, volumes: Record<string, object> = {}) => {
+  const all = Object.entries({ shared: { hostPath: { path: shared } }, ...volumes });
+  const volumeMounts = all.map(([name]) => ({ name, mountPath: `/${name}` }));
+  return object('Pod', name, {
+    spec: {
+      terminationGracePeriodSeconds: 1,
+      containers: [{ name, image: 'balsa.local/demo:v1', command: ['sh', '-c', script], volumeMounts, ...container }],
+      volumes: all.map(([name, source]) => ({ name, ...source })),
+    },
+  });
+};
+const token = '/var/run/secrets/kubernetes.io/serviceaccount/token';
+const web = pod(
+  'web',
+  `echo -n x >>/claim/starts; mkdir /tmp/www
+   echo $GREETING $PASSWORD $(cat /config/greeting /secret/password /downward/name) $(test -s ${token} && echo token) \
+     $(cat /claim/starts) >/tmp/www/index.html
+   exec httpd -f -p 8080 -h /tmp/www`,
+  {
+    env: [
+      { name: 'GREETING', valueFrom: { configMapKeyRef: { name: 'config', key: 'greeting' } } },
+      { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'for-env', key: 'password' } } },
+      { name: 'NONE', valueFrom: { secretKeyRef: { name: 'absent', key: 'none', optional: true } } },
+    ],
+    readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1, timeoutSeconds: 30 },
+  },
+  {
+    config: { configMap: { name: 'config' } },
+    secret: { secret: { secretName: 'for-volume' } },
+    downward: { downwardAPI: { items: [{ path: 'name', fieldRef: { fieldPath: 'metadata.name' } }] } },
+    claim: { persistentVolumeClaim: { claimName: 'claim' } },
+  },
+);
+/** Appends what the Service answers, or `refused`, to a file of its name. */
+const caller = (name: string, container: object = {}) =>
+  pod(
+    name,
+    `trap exit TERM; while :; do (timeout 2 wget -qO- http://web || echo refused) >>/shared/${name}; sleep 0.5; done`,
+    container,
+  );
+const items = [
+  object('ConfigMap', 'config', { data: { greeting: 'hello' } }),
+  object('Secret', 'for-env', { stringData: { password: 'one' } }),
+  object('Secret', 'for-volume', { stringData: { password: 'two' } }),
+  object('Secret', 'of-stranger', { stringData: { password: 'three' } }),
+  object('PersistentVolumeClaim', 'claim', {
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+  }),
+  object('Service', 'web', { spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] } }),
+  object(
+    'NetworkPolicy',
+    'web',
+    {
+      spec: {
+        podSelector: { matchLabels: { app: 'web' } },
+        ingress: [{ from: [{ podSelector: { matchLabels: { app: 'friend' } } }] }],
+      },
+    },
+    'networking.k8s.io/v1',
+  ),
+  object(
+    'Ingress',
+    'web',
+    { spec: { defaultBackend: { service: { name: 'web', port: { number: 80 } } } } },
+    'networking.k8s.io/v1',
+  ),
+  object(
+    'Gateway',
+    'web',
+    { spec: { gatewayClassName: 'balsa', listeners: [{ name: 'http', port: 81, protocol: 'HTTP' }] } },
+    'gateway.networking.k8s.io/v1',
+  ),
+  object(
+    'HTTPRoute',
+    'web',
+    { spec: { parentRefs: [{ name: 'web' }], rules: [{ backendRefs: [{ name: 'web', port: 80 }] }] } },
+    'gateway.networking.k8s.io/v1',
+  ),
+  web,
+  caller('friend'),
+  caller('stranger', { envFrom: [{ secretRef: { name: 'of-stranger' } }] }),
+];
+
+const apiPods = async () => JSON.parse(await server.kubectl(['get', 'pods', '-o', 'json'])).items;
+const addressesOf = (all) => Object.fromEntries(all.map(({ metadata, status }) => [metadata.name, status.podIP]));
+const checkpointed = async () => Object.keys((await new CheckpointFiles(agent.dataDir).readIndex()).objects);
+const lines = (name: string) => sharedFile(name).split('\n');
+/** Not one of the children that it forks for requests. */
+const isWebServer = (pid: number) =>
+  commandLineOf(pid)[0] === 'httpd' && /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+const answer = (starts: string) => `hello one hellotwoweb token ${starts}`;
+
+await t.test('an agent reboots without its server', async (t) => {
+  mkdirSync(shared);
+  server.configure('--role=server');
+  await server.start();
+  const { token, address } = JSON.parse((await server.balsactl('token', 'create', '-o', 'json')).stdout);
+  agent.configure(`--join=${address}`, `--token=${token}`);
+  await agent.start();
+  await server.kubectl(['apply', '-f', '-'], {
+    input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items: gatewayCrds }),
+  });
+  await server.kubectl(['wait', '--for=condition=Established', 'crds', '--all']);
+  await server.kubectl(['apply', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+  await server.kubectl(['wait', '--for=condition=Ready', 'pods', '--all', '--timeout=120s']);
+  await within('the Service answers', () => lines('friend').includes(answer('x')));
+  await server.kubectl(['wait', '--for=condition=Programmed', 'gateway/web', '--timeout=120s']);
+  const addresses = addressesOf(await apiPods());
+  await within('the checkpoint has all of it', async () => {
+    const checkpoint = await openCheckpoint(agent.dataDir, agent.name);
+    const { items } = await checkpoint.list(pods, { fieldSelector: `spec.nodeName=${agent.name}` });
+    const slices = JSON.stringify(await checkpoint.list(endpointslices));
+    // Three tokens, four Secrets, the claim, its volume, and two ConfigMaps with the cluster's CA.
+    return items.length === 3 && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 11;
+  });
+  // So that the last changes are written too.
+  await agent.stop();
+
+  await cutPower(agent);
+  await server.kubectl(['delete', 'pod', 'stranger', '--force']);
+  await server.stop();
+  const unknownPod = join(agent.dataDir, 'kubelet/pods/not-in-the-checkpoint');
+  mkdirSync(unknownPod);
+  const callsBefore = lines('stranger').length;
+  const ready = agent.start(600_000);
+  // It is awaited below; a failure before that must not hide the one that caused it.
+  ready.catch(() => undefined);
+
+  await within('a pod reaches the other by its Service name', () => lines('friend').includes(answer('xx')));
+  const curl = (host: string) => agent.namespace.exec(['curl', '-fsS', '-m', '5', `http://${host}/`]);
+  t.equal((await curl(`${addresses.web}:8080`)).trim(), answer('xx'), 'the pod has its address');
+  t.equal((await within('Ingress', () => curl(agent.namespace.address))).trim(), answer('xx'));
+  t.equal((await within('Gateway', () => curl(`${agent.namespace.address}:81`))).trim(), answer('xx'));
+  const callsSoFar = lines('stranger').length;
+  await within('the stranger has tried again', () => lines('stranger').length >= callsSoFar + 2);
+  t.same([...new Set(lines('stranger').slice(callsBefore))], ['refused'], 'the NetworkPolicy held from the start');
+  t.match(readFileSync(agent.log, 'utf8'), 'the node runs from its checkpoint');
+  t.ok(existsSync(unknownPod), 'what the checkpoint does not list is kept');
+
+  await server.start();
+  await ready;
+  const running = await within('the statuses are reported', async () => {
+    const all = await apiPods();
+    return (
+      all.every(({ status }) => status.containerStatuses[0].restartCount > 0 && status.containerStatuses[0].ready) &&
+      all
+    );
+  });
+  t.same(addressesOf(running), { friend: addresses.friend, web: addresses.web });
+  await within(
+    'the deleted pod is gone',
+    () => !existsSync(join(agent.dataDir, 'cni/networks/balsa', addresses.stranger)),
+  );
+  await within('its Secret is gone', async () => !(await checkpointed()).includes('secrets default/of-stranger'));
+  await within('what the API does not list is removed', () => !existsSync(unknownPod));
+  t.same(
+    (await apiPods()).map(({ status }) => status.containerStatuses[0].restartCount),
+    [1, 1],
+    'only the reboot restarted them',
+  );
+
+  await server.stop();
+  process.kill(await within('the web server', () => agent.ownProcesses().find(isWebServer)), 'SIGKILL');
+  await within('a node that loses its server restarts containers', () => lines('friend').includes(answer('xxx')));
+});

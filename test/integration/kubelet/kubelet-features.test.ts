@@ -1,0 +1,183 @@
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { createTestNode, eventually } from '../../harness/test-node.ts';
+
+/** What needs the kernel or the runtime to enforce it. containerd 1.x must refuse some of it; `test:stacks` runs this on 2.x too. */
+if (inPrivateNetwork(t, import.meta.url)) {
+  const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' }).trim();
+  const isModern = !/ v?1\.\d+\.\d+/.test(run('containerd', '--version'));
+  const node = createTestNode(t);
+  const at = (path: string) => join(node.directory, path);
+  // The root of a user namespace must reach the run directory, as it can reach /run.
+  chmodSync(node.directory, 0o711);
+  chmodSync(node.dataDir, 0o700);
+  mkdirSync(at('tree/below'), { recursive: true });
+  mkdirSync(at('directory'));
+  run('mount', '-t', 'tmpfs', 'tmpfs', at('tree/below'));
+  const [formatted, raw] = ['formatted', 'raw'].map((name) => {
+    writeFileSync(at(name), name);
+    truncateSync(at(name), 8 << 20);
+    if (name === 'formatted') run('mkfs.ext4', '-qF', at(name));
+    const device = run('losetup', '--find', '--show', at(name));
+    t.teardown(() => void run('losetup', '--detach', device));
+    return device;
+  });
+
+  const object = (kind: string, name: string, spec: object, annotations = {}) => ({
+    apiVersion: 'v1',
+    kind,
+    metadata: { name, annotations },
+    spec,
+  });
+  const pod = (name: string, container: object, spec: object = {}, annotations = {}) => {
+    const containers = [{ name: 'c', image: 'balsa.local/demo:v1', ...container }];
+    return object('Pod', name, { terminationGracePeriodSeconds: 0, containers, ...spec }, annotations);
+  };
+  const claim = (name: string, spec: object = {}) =>
+    object('PersistentVolumeClaim', name, {
+      accessModes: ['ReadWriteOnce'],
+      resources: { requests: { storage: '1Mi' } },
+      ...spec,
+    });
+  const local = (name: string, local: object, { volumeMode = 'Filesystem', ...spec }) => [
+    object('PersistentVolume', name, {
+      accessModes: ['ReadWriteOnce'],
+      capacity: { storage: '1Mi' },
+      nodeAffinity: {
+        required: { nodeSelectorTerms: [{ matchExpressions: [{ key: 'kubernetes.io/os', operator: 'Exists' }] }] },
+      },
+      ...{ local, volumeMode, ...spec },
+    }),
+    claim(name, { storageClassName: '', volumeName: name, volumeMode }),
+  ];
+  const claimed = (name: string) => ({ name, persistentVolumeClaim: { claimName: name } });
+  const mounted = (...names: string[]) => names.map((name) => ({ name, mountPath: `/${name}` }));
+  const noPages = { limits: { 'hugepages-2Mi': '0', memory: '128Mi' } };
+  const items = [
+    claim('data'),
+    ...local('directory', { path: at('directory') }, { mountOptions: ['noexec', 'discard'] }),
+    ...local('disk', { path: formatted, fsType: 'ext4' }, { mountOptions: ['noatime'] }),
+    ...local('raw', { path: raw }, { volumeMode: 'Block' }),
+    pod(
+      'storage',
+      {
+        resources: noPages,
+        volumeMounts: mounted('data', 'directory', 'disk', 'scratch', 'huge'),
+        volumeDevices: [{ name: 'raw', devicePath: '/dev/raw' }],
+      },
+      {
+        volumes: [
+          ...['data', 'directory', 'disk', 'raw'].map(claimed),
+          { name: 'scratch', emptyDir: {} },
+          { name: 'huge', emptyDir: { medium: 'HugePages-2Mi' } },
+        ],
+      },
+    ),
+    pod('limited', {}, {}, { 'kubernetes.io/ingress-bandwidth': '8M', 'kubernetes.io/egress-bandwidth': '4M' }),
+    pod(
+      'recursive',
+      { volumeMounts: [{ name: 'tree', mountPath: '/tree', readOnly: true, recursiveReadOnly: 'Enabled' }] },
+      { volumes: [{ name: 'tree', hostPath: { path: at('tree') } }] },
+    ),
+    pod('strict', {}, { securityContext: { supplementalGroups: [7], supplementalGroupsPolicy: 'Strict' } }),
+    claim('mapped'),
+    pod(
+      'mapped',
+      { volumeMounts: mounted('mapped', 'image') },
+      {
+        hostUsers: false,
+        volumes: [claimed('mapped'), { name: 'image', image: { reference: 'balsa.local/demo:v1' } }],
+      },
+    ),
+  ];
+
+  await node.start();
+  await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
+  await node.kubectl(['create', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+  const get = async (...what: string[]) => JSON.parse(await node.kubectl(['get', ...what, '-o', 'json']));
+  const ready = (name: string) => node.kubectl(['wait', '--for=condition=Ready', `pod/${name}`, '--timeout=100s']);
+  const sh = (name: string, script: string) => node.kubectl(['exec', name, '--', 'sh', '-c', script]);
+  const warnings = (name: string) => () =>
+    node.kubectl(['get', 'events', `--field-selector=type=Warning,involvedObject.name=${name}`]);
+  const kubelet = (path: string) => node.kubectl(['get', '--raw', `/api/v1/nodes/${node.name}/proxy${path}`]);
+
+  await t.test('local directories and disks, and huge pages, are mounted as they say', async (t) => {
+    await ready('storage');
+    const mounts = await sh('storage', 'cat /proc/mounts');
+    t.match(readFileSync('/proc/mounts', 'utf8'), /local-volume\/directory\/mount \S+ \S*noexec/);
+    if (/^runc version 1\.[01]\./.test(run('runc', '--version'))) t.match(mounts, /^\S+ \/directory \S+ \S*noexec/m);
+    else await eventuallyMatches(t, warnings('storage'), /removed the mount options noexec of volume "directory"/);
+    t.match(mounts, new RegExp(`^${formatted} /disk ext4 \\S*noatime`, 'm'));
+    t.match(mounts, /^\S+ \/huge hugetlbfs \S*pagesize=2M/m);
+    t.equal(await sh('storage', 'head -c 3 /dev/raw'), 'raw');
+    await eventuallyMatches(t, warnings('storage'), /UnsupportedMountOption .* options discard of volume "directory"/);
+  });
+
+  await t.test('the summary and the metrics say how full volumes are', async (t) => {
+    await sh(
+      'storage',
+      'for d in scratch disk directory; do head -c 2000000 /dev/zero > /$d/file; done; sync /disk/file',
+    );
+    const { pods } = JSON.parse(await kubelet('/stats/summary'));
+    const stats = pods.find(({ podRef }) => podRef.name === 'storage');
+    const volume = (name: string) => stats.volume.find((one) => one.name === name);
+    for (const name of ['data', 'directory', 'disk']) t.same(volume(name).pvcRef, { name, namespace: 'default' });
+    t.ok(volume('disk').usedBytes >= 2e6 && volume('disk').capacityBytes <= 8 << 20, 'a disk has its own figures');
+    t.ok(volume('scratch').usedBytes >= 2e6 && volume('scratch').usedBytes < 3e6, 'an emptyDir counts its own files');
+    t.ok(stats['ephemeral-storage'].usedBytes >= 2e6 && stats['ephemeral-storage'].usedBytes < 4e6, 'without claims');
+    t.match(stats, {
+      network: { name: 'eth0', rxBytes: Number, interfaces: [{ name: 'eth0' }] },
+      containers: [{ rootfs: { capacityBytes: Number }, logs: { inodesUsed: 2 } }],
+    });
+    t.match(
+      await kubelet('/metrics'),
+      /^kubelet_volume_stats_available_bytes\{namespace="default",\w+="data"\} [1-9]/m,
+    );
+    t.notMatch(await kubelet('/stats/summary?only_cpu_and_memory=true'), 'ephemeral-storage');
+  });
+
+  await t.test('a pod goes without the data of its volumes', async (t) => {
+    const { metadata } = await get('pod', 'storage');
+    await node.kubectl(['delete', 'pod', 'storage']);
+    await eventually('its directory is gone', () => !existsSync(join(node.dataDir, 'kubelet/pods', metadata.uid)));
+    t.equal(statSync(at('directory/file')).size, 2e6);
+  });
+
+  await t.test('bandwidth annotations limit that pod alone, and leave nothing behind', async (t) => {
+    await ready('limited');
+    const limits = async () => (await node.namespace.exec(['tc', 'qdisc'])).match(/^qdisc tbf .*/gm) ?? [];
+    t.match(await limits(), [/dev veth.* rate 8Mbit/, /dev balsa-bw\d+ .* rate 4Mbit/]);
+    t.equal((await limits()).length, 2);
+    const { status } = await get('pod', 'limited');
+    t.ok(await eventually('it answers', () => node.namespace.exec(['curl', '-sfm5', `http://${status.podIP}:8080`])));
+    await node.kubectl(['delete', 'pod', 'limited']);
+    await eventually('its queues are gone', async () => (await limits()).length === 0);
+  });
+
+  if (isModern)
+    await t.test('containerd 2 enforces recursiveReadOnly, Strict and hostUsers', async (t) => {
+      await Promise.all(['recursive', 'strict', 'mapped'].map(ready));
+      t.match((await get('node', node.name)).status, {
+        features: { supplementalGroupsPolicy: true },
+        runtimeHandlers: [{ name: '', features: { recursiveReadOnlyMounts: true, userNamespaces: true } }],
+      });
+      const statusOf = async (name: string) => (await get('pod', name)).status.containerStatuses[0];
+      await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
+      t.match(await statusOf('recursive'), { volumeMounts: [{ recursiveReadOnly: 'Enabled' }] });
+      t.match((await statusOf('strict')).user, { linux: { uid: 0, gid: 0, supplementalGroups: [7] } });
+      const script = 'touch /mapped/file; cat /proc/self/uid_map; stat -c %u /mapped/file; ls /image/bin/sh';
+      t.match(await sh('mapped', script), /^ +0 +[1-9]\d+ +65536\n0\n/);
+      const { spec } = await get('pv', (await get('pvc', 'mapped')).spec.volumeName);
+      t.equal(statSync(join(spec.hostPath.path, 'file')).uid, 0, 'the volume is idmapped');
+    });
+  else
+    await t.test('containerd 1 does not get recursiveReadOnly, Strict or hostUsers', async (t) => {
+      await eventuallyMatches(t, warnings('recursive'), /requested recursive read-only mode, but it is not supported/);
+      await eventuallyMatches(t, warnings('strict'), /SupplementalGroupsPolicyNotSupported/);
+      await eventuallyMatches(t, warnings('mapped'), /runtime does not support user namespaces/);
+    });
+}

@@ -1,0 +1,219 @@
+import { readFileSync } from 'node:fs';
+import t from 'tap';
+import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
+
+/** A dual-stack node with real pods, on a host where other programs manage the firewall, routes and links. */
+
+requireRoot();
+t.setTimeout(900_000);
+
+const ranges = ['--pod-cidr=10.244.0.0/16,fd00:10:244::/56', '--service-cidr=10.96.0.0/12,fd00:10:96::/112'];
+const cluster = createTestCluster(t, 1, ...ranges);
+const node = cluster.nodes[0]!;
+const outside = cluster.outside();
+const nodeIp = node.namespace.address;
+const sh = (script: string) => node.namespace.exec(['sh', '-ec', script]);
+/** Shorter than the periodic checks, so that only noticing the loss passes. */
+const restoreTimeoutMs = 25_000;
+
+const pod = (name: string, ports: object[] = []) => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name, labels: { app: name } },
+  spec: { terminationGracePeriodSeconds: 0, containers: [{ name, image: 'balsa.local/demo:v1', ports }] },
+});
+const apply = (...items: object[]) =>
+  node.kubectl(['apply', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+const podIp = (name: string) => node.kubectl(['get', 'pod', name, '-o=jsonpath={.status.podIP}']);
+let webIp = '';
+let isolatedIp = '';
+
+await t.test('the node starts with its pods', async (t) => {
+  await sh('ip address add 2001:db8::1/64 dev eth0 nodad');
+  await outside.exec([
+    'sh',
+    '-ec',
+    'ip address add 2001:db8::2/64 dev eth0 nodad; ip address add 10.100.5.5/32 dev eth0',
+  ]);
+  // The host has no default route, and a network of its own inside the Service CIDR.
+  await sh(`ip route delete default; ip route add 10.100.0.0/16 via ${outside.address}`);
+  await sh('iptables-nft -P FORWARD DROP');
+  await node.start();
+
+  await eventually('the pods are created', () =>
+    apply(
+      pod('web', [{ containerPort: 8080, hostPort: 18_080 }]),
+      pod('client'),
+      pod('isolated'),
+      {
+        apiVersion: 'v1',
+        kind: 'Service',
+        metadata: { name: 'web' },
+        spec: {
+          type: 'NodePort',
+          ipFamilyPolicy: 'RequireDualStack',
+          clusterIP: '10.96.1.1',
+          clusterIPs: ['10.96.1.1', 'fd00:10:96::101'],
+          selector: { app: 'web' },
+          ports: [{ port: 80, targetPort: 8080, nodePort: 30_080 }],
+        },
+      },
+      {
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'NetworkPolicy',
+        metadata: { name: 'isolated' },
+        spec: { podSelector: { matchLabels: { app: 'isolated' } }, policyTypes: ['Ingress'] },
+      },
+    ),
+  );
+  await node.kubectl(['wait', '--for=condition=Ready', 'pod', '--all', '--timeout=120s']);
+  [webIp, isolatedIp] = await Promise.all([podIp('web'), podIp('isolated')]);
+  t.ok(webIp);
+});
+
+const inClient = (...command: string[]) => node.kubectl(['exec', 'client', '--', ...command]);
+const fetchInClient = (url: string) => inClient('timeout', '1', 'wget', '-qO-', url);
+const curl = (url: string) => ['curl', '-sSfg', '--noproxy', '*', '-m', '1', url];
+const paths = {
+  'pod to Service by name': () => fetchInClient('http://web'),
+  'pod to Service, IPv6': () => fetchInClient('http://[fd00:10:96::101]'),
+  'pod to LAN': () => inClient('ping', '-c1', '-W1', outside.address),
+  'pod to LAN, IPv6': () => inClient('ping', '-c1', '-W1', '2001:db8::2'),
+  'node to Service': () => node.namespace.exec(curl('http://10.96.1.1')),
+  'node to Service, IPv6': () => node.namespace.exec(curl('http://[fd00:10:96::101]')),
+  'node port on localhost': () => node.namespace.exec(curl('http://127.0.0.1:30080')),
+  'node port': () => outside.exec(curl(`http://${nodeIp}:30080`)),
+  'host port': () => outside.exec(curl(`http://${nodeIp}:18080`)),
+  'host port, IPv6': () => outside.exec(curl('http://[2001:db8::1]:18080')),
+};
+
+/** Resolves with the seconds until every path has worked. */
+async function allPathsWork(): Promise<string> {
+  const began = performance.now();
+  await Promise.all(Object.entries(paths).map(([name, use]) => eventually(name, use, restoreTimeoutMs)));
+  return ((performance.now() - began) / 1000).toFixed(1);
+}
+
+const policyHolds = () =>
+  eventually(
+    'the NetworkPolicy is enforced',
+    () => fetchInClient(`http://${isolatedIp}:8080`).then(() => false, Boolean),
+    restoreTimeoutMs,
+  );
+
+async function doctor(): Promise<string> {
+  const { stdout } = await node.balsactl('doctor', '--run-dir', node.runDir, '--data-dir', node.dataDir);
+  return stdout;
+}
+
+async function survives(damages: readonly string[]): Promise<void> {
+  for (const damage of damages) {
+    await t.test(damage.trim().replaceAll(/\s+/g, ' '), async (t) => {
+      await sh(damage);
+      t.pass(`all paths work after ${await allPathsWork()} s`);
+    });
+  }
+}
+
+await t.test('with FORWARD DROP from the start, traffic flows and NetworkPolicy holds', async (t) => {
+  await allPathsWork();
+  await node.namespace.exec([...curl(`http://${isolatedIp}:8080`), '-m', '30']);
+  await policyHolds();
+  t.match(await doctor(), /^OK +firewall +iptables-nft denies by default in FORWARD; pods are accepted$/m);
+});
+
+await t.test('machines in the Service CIDR stay reachable, and the overlap is reported', async (t) => {
+  await sh('busybox ping -c1 -W5 10.100.5.5');
+  await inClient('ping', '-c1', '-W5', '10.100.5.5');
+  const overlap = '--service-cidr 10.96.0.0/12 overlaps the route 10.100.0.0/16 dev eth0';
+  t.match(readFileSync(node.log, 'utf8'), overlap);
+  t.match(await doctor(), new RegExp(`^warning +address ranges +${overlap}$`, 'm'));
+});
+
+await survives([
+  'nft flush ruleset',
+  'nft flush chain ip balsa-network nat-postrouting; nft flush map ip balsa-proxy service-ips; nft flush table ip6 balsa-proxy',
+  'iptables-nft -t nat -F; ip6tables-nft -t nat -F CNI-HOSTPORT-DNAT',
+  'ip link delete balsa-services',
+  'ip address flush dev balsa-services; ip route flush proto 98; ip -6 route flush proto 98',
+  `link=$(ip -o route get ${webIp} | cut -d' ' -f3); ip link set $link down; ip address flush dev $link`,
+  `ip route delete ${webIp}`,
+  'cd /proc/sys/net; echo 0 | tee ipv4/ip_forward ipv6/conf/all/forwarding ipv4/conf/all/route_localnet',
+]);
+
+await t.test('a flushed policy table is enforced again', async (t) => {
+  await sh('nft flush table ip balsa-policy');
+  t.ok(await policyHolds());
+});
+
+const denyAll = (program: string) => `
+  ${program} -F; ${program} -A INPUT -i lo -j ACCEPT; ${program} -A INPUT -p icmpv6 -j ACCEPT;
+  ${program} -A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT; ${program} -P INPUT DROP; ${program} -P FORWARD DROP`;
+await survives([
+  ['iptables-nft', 'ip6tables-nft', 'iptables-legacy', 'ip6tables-legacy'].map(denyAll).join(';'),
+  'iptables-nft -I FORWARD -j REJECT; iptables-legacy -I FORWARD -j REJECT',
+  'iptables-legacy -F BALSA-FORWARD',
+  'iptables-legacy -F BALSA-FORWARD',
+]);
+
+await t.test("the administrator's rule about one address holds for pods", async (t) => {
+  // In one transaction: balsad would put its own rule back between two commands, and so before this one.
+  const input = `*filter\n-F FORWARD\n-A FORWARD -d ${outside.address} -j DROP\nCOMMIT\n`;
+  await node.namespace.exec(['iptables-nft-restore', '--noflush'], { input });
+  await eventually('pods reach the LAN', () => inClient('ping', '-c1', '-W1', '10.100.5.5'), restoreTimeoutMs);
+  await t.rejects(paths['pod to LAN']());
+  await sh('iptables-nft -D FORWARD 1');
+  await policyHolds();
+});
+
+await t.test('a native nftables firewall is reported with commands that work', async (t) => {
+  await sh(`nft 'add table inet host; add chain inet host out { type filter hook forward priority 0; policy drop; }'`);
+  await t.rejects(paths['node port']());
+  await eventually('the log warns', async () => readFileSync(node.log, 'utf8').includes('inet host out denies pod'));
+  const [, commands = 'false'] = /inet host out denies pod traffic\n +-> run: (.*)/.exec(await doctor()) ?? [];
+  await sh(commands);
+  await allPathsWork();
+  t.notMatch(await doctor(), 'inet host out');
+});
+
+await t.test('doctor names what a running node is missing', async (t) => {
+  t.match(await doctor(), /^OK +kernel state/m);
+  process.kill(node.pid, 'SIGSTOP');
+  try {
+    await sh('nft flush ruleset; iptables-legacy -F BALSA-FORWARD; ip link delete balsa-services');
+    const report = await doctor();
+    t.match(report, /^FAILURE +kernel state +missing: masquerading .*Service rules.*DNS address.*host port 18080$/m);
+    t.match(report, /^FAILURE +firewall +iptables-legacy .* no rule accepts pods$/m);
+  } finally {
+    process.kill(node.pid, 'SIGCONT');
+  }
+  await allPathsWork();
+});
+
+await t.test('a start removes the route to the whole Service CIDR that a release left', async (t) => {
+  await node.stop();
+  await sh(
+    'ip route add 10.96.0.0/12 dev balsa-services proto 98; ip route add fd00:10:96::/112 dev balsa-services proto 98',
+  );
+  node.configure('--proxy-mode=iptables');
+  await node.start();
+  const wide = () => sh('ip route show 10.96.0.0/12; ip -6 route show fd00:10:96::/112');
+  t.ok(await eventually('the routes are gone', async () => (await wide()) === ''));
+  await allPathsWork();
+});
+
+await survives(['iptables-nft -t nat -F KUBE-NODEPORTS; ip6tables-nft -t nat -F PREROUTING', 'nft flush ruleset']);
+
+await t.test('the host port of a deleted pod is not restored', async (t) => {
+  await node.kubectl(['delete', 'pod', 'web']);
+  t.ok(await eventually('its rules are gone', async () => !(await sh('iptables-nft-save')).includes('18080')));
+});
+
+await t.test('--clean removes our rules and leaves those of the host', async (t) => {
+  await node.stop();
+  await node.balsad('--clean');
+  const saved = await sh('for p in iptables ip6tables; do $p-nft-save; $p-legacy-save; done');
+  t.notMatch(saved, /BALSA/);
+  t.match(saved, '-A FORWARD -j REJECT');
+  t.equal(await sh('ip route show proto 98'), '');
+});

@@ -1,0 +1,105 @@
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import t, { type Test } from 'tap';
+import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
+import { removeTree } from '../../../daemon/kubelet/files.ts';
+import { isMountPoint, unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { removeState } from '../../../daemon/node/clean.ts';
+import { planVolumes } from '../../../daemon/node/clean-volumes.ts';
+import { inPrivateNetwork } from '../../harness/private-network.ts';
+
+function sandbox(t: Test) {
+  const root = mkdtempSync(join(tmpdir(), 'balsa-mounts-'));
+  t.teardown(async () => {
+    await unmountBelow(root);
+    rmSync(root, { recursive: true });
+  });
+  const at = (path: string): string => join(root, path);
+  const mount = (path: string, ...how: string[]): void => {
+    mkdirSync(at(path), { recursive: true });
+    execFileSync('mount', [...how, at(path)]);
+  };
+  const file = (path: string): string => {
+    mkdirSync(dirname(at(path)), { recursive: true });
+    writeFileSync(at(path), path);
+    return at(path);
+  };
+  return { at, mount, file, disk: (path: string) => mount(path, '-t', 'tmpfs', 'tmpfs') };
+}
+
+/** Removing directories and pinning subPaths, with real mounts in a mount namespace of the test's own. */
+if (inPrivateNetwork(t, import.meta.url)) {
+  t.test('nothing is removed through a mount, whatever links lead there', async (t) => {
+    const { at, mount, file } = sandbox(t);
+    const precious = file('share/file');
+    mount('real/data/kubelet/nfs volume', '--bind', at('share'));
+    symlinkSync(at('real'), at('link'));
+    await t.rejects(removeTree(at('link/data')), /is still mounted/);
+    await removeState(at('link/data'), []);
+    t.notOk(existsSync(at('real/data')));
+    t.ok(existsSync(precious));
+  });
+
+  t.test('unmounting a recursive bind mount leaves the mounts of its source', async (t) => {
+    const { at, mount, disk } = sandbox(t);
+    disk('host');
+    mount('host', '--make-shared');
+    disk('host/disk');
+    mount('pod/copy', '--rbind', at('host'));
+    await unmountBelow(at('pod'));
+    t.same(readdirSync(at('pod/copy')), []);
+    t.ok(await isMountPoint(at('host/disk')));
+  });
+
+  t.test(
+    "a data directory that is a mount point keeps other people's files and stays mounted; a disk for a volume is kept",
+    async (t) => {
+      const { at, file, disk } = sandbox(t);
+      disk('data');
+      file('data/pki/ca.key');
+      file('data/photos/holiday');
+      file('data/local-path/pvc-1_default_a/file');
+      disk('data/local-path/pvc-2_default_a');
+      const precious = file('data/local-path/pvc-2_default_a/file');
+      const plan = await planVolumes(at('data'), false);
+      t.same(plan, { deleted: [at('data/local-path/pvc-1_default_a')], kept: [dirname(precious)] });
+      await removeState(at('data'), plan.kept);
+      t.ok(await isMountPoint(at('data')));
+      t.same(readdirSync(at('data')), ['local-path', 'photos']);
+      t.same(readdirSync(at('data/local-path')), ['pvc-2_default_a']);
+      t.ok(existsSync(precious));
+    },
+  );
+
+  t.test('a pinned subPath stays what it was, and a link out of the volume is refused', async (t) => {
+    const { at, file } = sandbox(t);
+    file('volume/sub/own');
+    file('outside/secret');
+    await pinSubPath(at('volume'), 'sub', at('pins/0'));
+    renameSync(at('volume/sub'), at('volume/moved'));
+    symlinkSync(at('outside'), at('volume/sub'));
+    t.same(readdirSync(at('pins/0')), ['own']);
+    await t.rejects(pinSubPath(at('volume'), 'sub/new', at('pins/1')), /not within volume path/);
+    symlinkSync(at('outside/dangling'), at('volume/dangling'));
+    await t.rejects(pinSubPath(at('volume'), 'dangling', at('pins/1')));
+    t.same(readdirSync(at('outside')), ['secret'], 'nothing is made outside');
+    symlinkSync('moved/own', at('volume/inside'));
+    await pinSubPath(at('volume'), 'inside', at('pins/0'));
+    t.equal(
+      execFileSync('cat', [at('pins/0')], { encoding: 'utf8' }),
+      'volume/sub/own',
+      'a file, in place of the directory',
+    );
+  });
+}

@@ -1,0 +1,159 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { builtPrograms, createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+
+/** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
+requireRoot();
+t.setTimeout(240_000);
+
+const node = createTestNode(t);
+
+const manifest = `
+apiVersion: v1
+kind: Service
+metadata: { name: db }
+spec: { clusterIP: None, selector: { app: db }, ports: [{ port: 80 }] }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: db }
+spec:
+  serviceName: db
+  replicas: 2
+  selector: { matchLabels: { app: db } }
+  template:
+    metadata: { labels: { app: db } }
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers:
+        - name: main
+          image: balsa.local/demo:v1
+          volumeMounts: [{ name: data, mountPath: /data }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
+`;
+
+await t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
+  await node.start();
+  await node.kubectl(['apply', '-f', '-'], { input: manifest });
+  await node.kubectl(['rollout', 'status', 'statefulset/db', '--timeout=90s']);
+  const claims = await node.kubectl([
+    'get',
+    'pvc',
+    '-o',
+    'jsonpath={.items[*].status.phase} {.items[*].spec.storageClassName}',
+  ]);
+  t.equal(claims, 'Bound Bound local-path local-path');
+  const directory = await node.kubectl(['get', 'pv', '-o', 'jsonpath={.items[0].spec.hostPath.path}']);
+  t.ok(existsSync(directory), 'the volume is a directory of the node');
+  t.match(directory, /\/pvc-[0-9a-f-]+_default_data-db-[01]$/);
+
+  await node.kubectl(['delete', 'statefulset', 'db', '--wait=true']);
+  await eventually('the pods are gone', async () => (await node.kubectl(['get', 'pods', '-o', 'name'])) === '');
+  t.ok(existsSync(directory), 'data outlives the pods');
+  await node.kubectl(['delete', 'pvc', '--all', '--timeout=60s']);
+  await eventually('the volumes are gone', async () => (await node.kubectl(['get', 'pv', '-o', 'name'])) === '');
+  await eventually('the directories are gone', async () => !existsSync(directory), 90_000);
+  const records = join(node.dataDir, 'kubelet/local-path-volumes');
+  await eventually('nothing is remembered of them', () => readdirSync(records).length === 0);
+});
+
+const writer = (name: string, volumeMounts: object[] = [{ name: 'data', mountPath: '/data' }]): string =>
+  [
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name },
+      spec: {
+        terminationGracePeriodSeconds: 1,
+        containers: [{ name: 'c', image: 'balsa.local/demo:v1', volumeMounts }],
+        volumes: [
+          { name: 'data', persistentVolumeClaim: { claimName: name } },
+          { name: 'scratch', emptyDir: {} },
+        ],
+      },
+    },
+  ]
+    .map((object) => JSON.stringify(object))
+    .join('\n');
+
+/** Runs a pod that writes /data/file; returns its volume and that volume's directory. */
+async function written(name: string, volumeMounts?: object[]): Promise<{ volume: string; directory: string }> {
+  await node.kubectl(['create', '-f', '-'], { input: writer(name, volumeMounts) });
+  await node.kubectl(['wait', '--for=condition=Ready', `pod/${name}`, '--timeout=90s']);
+  await node.kubectl(['exec', name, '--', 'sh', '-c', 'echo precious > /data/file']);
+  const volume = await node.kubectl(['get', 'pvc', name, '-o', 'jsonpath={.spec.volumeName}']);
+  return { volume, directory: await node.kubectl(['get', 'pv', volume, '-o', 'jsonpath={.spec.hostPath.path}']) };
+}
+
+await t.test('a retained volume outlives its object, until balsactl removes it', async (t) => {
+  const { volume, directory } = await written('retained');
+  t.match(await node.balsactl('volume', 'remove', volume), {
+    code: 1,
+    stderr: /belongs to the claim default.retained/,
+  });
+  const annotations = { 'balsa.io/orphaned-volumes': JSON.stringify([directory]) };
+  const other = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'other', annotations } };
+  await node.kubectl(['create', '-f', '-'], { input: JSON.stringify(other) });
+  t.match((await node.balsactl('volume', 'list')).stdout, /Split +default.retained +other/);
+  t.match(await node.balsactl('volume', 'remove', volume, '--node=other'), {
+    code: 1,
+    stderr: /has another directory/,
+  });
+  await node.kubectl(['delete', 'node', 'other']);
+  await node.kubectl(['patch', 'pv', volume, '-p', '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}']);
+  await node.kubectl(['delete', 'pod/retained', 'pvc/retained', `pv/${volume}`]);
+  await eventually('it is listed', async () => (await node.balsactl('volume', 'list')).stdout.includes('Orphaned'));
+  t.equal(readFileSync(join(directory, 'file'), 'utf8'), 'precious\n');
+  await eventuallyMatches(t, () => readFileSync(node.log, 'utf8'), /has no PersistentVolume and is kept/);
+  t.equal((await node.balsactl('volume', 'remove', 'pvc-other')).code, 3);
+  t.match(await node.balsactl('volume', 'remove', volume), { code: 0, stdout: /removed/ });
+  t.notOk(existsSync(directory));
+});
+
+await t.test('a pod is removed without the data that is mounted in its directory', async (t) => {
+  const { directory } = await written('mounts', [
+    { name: 'data', mountPath: '/data', subPath: 'a/b' },
+    { name: 'scratch', mountPath: '/scratch' },
+  ]);
+  const uid = await node.kubectl(['get', 'pod', 'mounts', '-o', 'jsonpath={.metadata.uid}']);
+  const pod = join(node.dataDir, 'kubelet/pods', uid);
+  t.same(readdirSync(join(pod, 'volume-subpaths/data/c/0')), ['file'], 'the subPath is a bind mount');
+  // As a container does it that has the emptyDir with Bidirectional propagation.
+  const inScratch = join(pod, 'volumes/kubernetes.io~empty-dir/scratch/share');
+  mkdirSync(inScratch);
+  execFileSync('mount', ['--bind', directory, inScratch]);
+  await node.kubectl(['delete', 'pod', 'mounts', '--timeout=60s']);
+  t.notOk(existsSync(pod));
+  t.equal(readFileSync(join(directory, 'a/b/file'), 'utf8'), 'precious\n');
+});
+
+await t.test('--clean names the volumes, asks on a terminal, and keeps them when told to', async (t) => {
+  const [name = ''] = readdirSync(join(node.dataDir, 'local-path'));
+  const file = join(node.dataDir, 'local-path', name, 'file');
+  writeFileSync(file, 'precious');
+  await node.stop();
+  const onTerminal = (answer: string) => {
+    const command = [...builtPrograms.balsad, '--clean', `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`];
+    const [program, args] = node.namespace.enter(['script', '-qec', command.join(' '), '/dev/null']);
+    return spawnSync(program, args, { input: `${answer}\n`, encoding: 'utf8' });
+  };
+  t.match(onTerminal('n'), { status: 1, stdout: /claim default.mounts.*Delete them.*nothing was changed/s });
+  t.ok(existsSync(node.kubeconfig));
+  await t.rejects(node.balsad('--keep-volumes'), /need --clean/);
+  await node.balsad('--clean', '--keep-volumes');
+  t.same(readdirSync(node.dataDir), ['local-path']);
+  t.equal(readFileSync(file, 'utf8'), 'precious');
+  t.match(onTerminal('y'), { status: 0 });
+  t.notOk(existsSync(node.dataDir));
+});

@@ -1,0 +1,52 @@
+import t from 'tap';
+import { createLogger } from '../../../daemon/lib/logger.ts';
+import { ExternalStore } from '../../../daemon/store/external/external.ts';
+import { storeContract } from '../../../daemon/store/testing/store-contract.ts';
+import { freePorts, startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
+import { eventually } from '../../harness/test-node.ts';
+
+// One suite, every store: here Debian's etcd 3.4, a fresh one for each test.
+
+t.setTimeout(240_000);
+await storeContract(t, async () => {
+  const etcd = await startDebianEtcd();
+  const store = new ExternalStore({ endpoints: [etcd.endpoint], logger: createLogger('test', 'error') });
+  await store.connect();
+  return {
+    store,
+    stop: async () => {
+      await store.stop();
+      await etcd.stop();
+    },
+  };
+});
+
+t.test('watches do not stay with a member that has lost its leader', async (t) => {
+  const ports = await freePorts(4);
+  const places = [0, 2].map((at) => ({
+    name: `m${at}`,
+    endpoint: `127.0.0.1:${ports[at]}`,
+    peer: `127.0.0.1:${ports[at + 1]}`,
+  }));
+  const [[cutOff, other], healthy] = await Promise.all([startDebianCluster(places), startDebianEtcd()]);
+  await other!.stop();
+  await eventually('the loss', async () => !(await fetch(`http://${cutOff!.endpoint}/health`)).ok);
+  const logger = createLogger('test', 'fatal');
+  const stores = Array.from({ length: 4 }, () => {
+    return new ExternalStore({ endpoints: [cutOff!.endpoint, healthy.endpoint], logger });
+  });
+  const writer = new ExternalStore({ endpoints: [healthy.endpoint], logger });
+  const key = Buffer.from('key');
+  const seen = stores.map(async (store) => {
+    let tell!: (value: string) => void;
+    const event = new Promise<string>((resolve) => {
+      tell = resolve;
+    });
+    await store.watch({ key }, { onEvents: ([first]) => tell(String(first!.kv.value)), onCancel: () => {} });
+    await writer.put({ key, value: Buffer.from('news') });
+    return event;
+  });
+  t.same(new Set(await Promise.all(seen)), new Set(['news']));
+  await Promise.all([...stores, writer].map((store) => store.stop()));
+  await Promise.all([cutOff!.stop(), healthy.stop()]);
+});

@@ -1,0 +1,324 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { createLogger } from '../../../daemon/lib/logger.ts';
+import { until } from '../../../daemon/lib/testing/eventually.ts';
+import {
+  type EmbeddedStoreOptions,
+  type RunningStore,
+  startEmbeddedStore,
+} from '../../../daemon/store/embedded/embedded.ts';
+import type { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
+import { openStore } from '../../../daemon/store/embedded/native.ts';
+import { authMethods } from '../../../daemon/store/etcd/auth.ts';
+import { AuthGate } from '../../../daemon/store/etcd/auth-gate.ts';
+import { etcdMethods } from '../../../daemon/store/etcd/services.ts';
+import { encodeRange } from '../../../daemon/store/etcd-messages.ts';
+import { piecesOf, recordsOf, type SnapshotRecord } from '../../../daemon/store/snapshot/snapshot-chunks.ts';
+import { storeContract } from '../../../daemon/store/testing/store-contract.ts';
+import type { Caller } from '../../../daemon/transport/grpc/server.ts';
+import { Permission_Type } from '../../../proto/generated/etcd/auth.ts';
+import {
+  AuthRoleAddRequest,
+  AuthRoleGetRequest,
+  AuthRoleGetResponse,
+  AuthRoleGrantPermissionRequest,
+} from '../../../proto/generated/etcd/messages.ts';
+import { freePorts } from '../../harness/free-ports.ts';
+
+// Members of one cluster over gRPC on loopback: each with its own thread, disk and listener.
+
+const logger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'fatal');
+t.setTimeout(600_000);
+/**
+ * For clusters that nobody harms: on a machine that is busy with other things a leader may be silent for longer than the 200 ms after which
+ * the others replace it here, and what it was about to write is lost with it.
+ */
+const patient = { heartbeatInterval: 100, electionTimeout: 2_000 } as const;
+const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) } as const;
+
+interface TestMember {
+  readonly name: string;
+  readonly options: EmbeddedStoreOptions;
+  running: RunningStore | undefined;
+}
+
+class TestCluster {
+  readonly directory = mkdtempSync(join(tmpdir(), 'balsa-replicated-'));
+  readonly members: TestMember[] = [];
+
+  static async start(size: number, more: Partial<EmbeddedStoreOptions> = {}): Promise<TestCluster> {
+    const cluster = new TestCluster();
+    const ports = await freePorts(size);
+    const initialMembers = ports.map((port, index) => ({
+      name: `m${index}`,
+      peerUrls: [`http://127.0.0.1:${port}`],
+    }));
+    for (const [index, port] of ports.entries()) {
+      cluster.members.push({
+        name: `m${index}`,
+        options: cluster.#options(`m${index}`, port, { initialMembers, ...more }),
+        running: undefined,
+      });
+    }
+    await Promise.all(cluster.members.map((member) => cluster.startMember(member)));
+    await cluster.leader();
+    return cluster;
+  }
+
+  #options(name: string, port: number, more: Partial<EmbeddedStoreOptions>): EmbeddedStoreOptions {
+    return {
+      dataDir: join(this.directory, name),
+      nodeName: name,
+      clusterToken: this.directory,
+      peerListen: { host: '127.0.0.1', port },
+      peerUrls: [`http://127.0.0.1:${port}`],
+      heartbeatInterval: 20,
+      electionTimeout: 200,
+      autoCompaction: 0,
+      logger,
+      ...more,
+    };
+  }
+
+  async startMember(member: TestMember): Promise<void> {
+    member.running = await startEmbeddedStore(member.options);
+  }
+
+  async stopMember(member: TestMember): Promise<void> {
+    await member.running?.stop();
+    member.running = undefined;
+  }
+
+  /** Adds a member, as a learner or at once as a voter, and starts it. */
+  async join(name: string, isLearner: boolean): Promise<TestMember> {
+    const [port] = await freePorts(1);
+    const leader = await this.leader();
+    const added = await leader.membership.add([`http://127.0.0.1:${port}`], isLearner);
+    const members = (await leader.members()).map(({ id, name: each, peerUrls }) => ({
+      id: Number(id),
+      name: each,
+      peerUrls,
+    }));
+    const join = { memberId: Number(added.id), clusterId: leader.clusterId, members };
+    const member = { name, options: this.#options(name, port!, { ...patient, join }), running: undefined };
+    this.members.push(member);
+    await this.startMember(member);
+    return member;
+  }
+
+  running(): EmbeddedStore[] {
+    return this.members.flatMap(({ running }) => (running === undefined ? [] : [running.store as EmbeddedStore]));
+  }
+
+  async leader(): Promise<EmbeddedStore> {
+    return until(() => this.running().find((store) => store.isLeader()));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.members.map((member) => this.stopMember(member)));
+    rmSync(this.directory, { recursive: true });
+  }
+}
+
+/** Tries again while the cluster has no leader to do it. */
+async function retried<T>(attempt: () => Promise<T>): Promise<T> {
+  return until(async () => {
+    try {
+      return { value: await attempt() };
+    } catch {
+      return undefined;
+    }
+  }).then(({ value }) => value);
+}
+
+async function sameEverywhere(stores: readonly EmbeddedStore[]): Promise<number> {
+  const newest = Math.max(...stores.map((store) => store.native.state().revision));
+  await until(() => stores.every((store) => store.native.state().revision >= newest));
+  const hashes = await Promise.all(stores.map(async (store) => (await store.native.hashKv(newest)).hash));
+  return new Set(hashes).size;
+}
+
+t.test('three members keep the contract of one', async (t) => {
+  const cluster = await TestCluster.start(3, patient);
+  t.teardown(() => cluster.stop());
+  await storeContract(t, async () => {
+    const store = await cluster.leader();
+    for (const lease of await store.leases()) await store.leaseRevoke(lease);
+    await store.deleteRange(everything);
+    return { store, stop: async () => {} };
+  });
+});
+
+t.test('any member takes writes and reads, and all end up the same', async (t) => {
+  const cluster = await TestCluster.start(3, patient);
+  t.teardown(() => cluster.stop());
+  const stores = cluster.running();
+  await Promise.all(
+    Array.from({ length: 300 }, (_, index) =>
+      stores[index % 3]!.put({ key: Buffer.from(`k${index}`), value: Buffer.from(`${index}`) }),
+    ),
+  );
+  for (const store of stores) t.equal((await store.range({ ...everything, countOnly: true })).count, 300);
+  t.equal(await sameEverywhere(stores), 1);
+  const follower = stores.find((store) => !store.isLeader())!;
+  const { id } = await follower.leaseGrant(60);
+  t.equal((await follower.leaseKeepAlive(id)).ttl, 60, 'renewed at the leader');
+  const { ttl } = await follower.leaseTimeToLive(id, false);
+  t.ok(ttl > 50 && ttl <= 60, 'the leader’s time');
+  t.equal((await retried(async () => follower.members())).length, 3);
+  await until(async () => (await follower.members()).every((member) => member.name !== ''));
+});
+
+t.test('what is granted at several members at once is all granted', async (t) => {
+  const cluster = await TestCluster.start(3, patient);
+  t.teardown(() => cluster.stop());
+  const members = cluster.running().map((store) => authMethods(store, new AuthGate(store)).unary ?? {});
+  const caller: Caller = { headers: {}, commonName: undefined, gone: new AbortController().signal };
+  const name = 'reader';
+  await members[0]!['RoleAdd']!(Buffer.from(AuthRoleAddRequest.encode({ name }).finish()), caller);
+  const keys = Array.from({ length: 12 }, (_, index) => `key-${String(index).padStart(2, '0')}`);
+  await Promise.all(
+    keys.map((key, index) => {
+      const perm = { permType: Permission_Type.READ, key: Buffer.from(key), rangeEnd: Buffer.alloc(0) };
+      const request = AuthRoleGrantPermissionRequest.encode({ name, perm }).finish();
+      return members[index % 3]!['RoleGrantPermission']!(Buffer.from(request), caller);
+    }),
+  );
+  for (const member of members) {
+    const role = await member['RoleGet']!(Buffer.from(AuthRoleGetRequest.encode({ role: name }).finish()), caller);
+    t.same(
+      AuthRoleGetResponse.decode(role).perm.map(({ key }) => key.toString()),
+      keys,
+    );
+  }
+});
+
+t.test('nothing acknowledged is lost when leaders fail, one after the other', async (t) => {
+  const cluster = await TestCluster.start(3);
+  t.teardown(() => cluster.stop());
+  const acknowledged = new Set<string>();
+  let writing = true;
+  const writers = Array.from({ length: 8 }, async (_, writer) => {
+    for (let count = 0; writing; count++) {
+      const name = `${writer}/${count}`;
+      const stores = cluster.running();
+      const store = stores[count % stores.length]!;
+      try {
+        await store.put({ key: Buffer.from(name), value: Buffer.from(name) });
+        acknowledged.add(name);
+      } catch {
+        // Whether it was done is not known: it may be there or not.
+      }
+    }
+  });
+  for (let round = 0; round < 4; round++) {
+    const before = acknowledged.size;
+    await until(() => acknowledged.size > before + 200);
+    const leader = await cluster.leader();
+    const failing = cluster.members.find(({ running }) => running?.store === leader)!;
+    await cluster.stopMember(failing);
+    await cluster.leader();
+    await cluster.startMember(failing);
+  }
+  writing = false;
+  await Promise.all(writers);
+  const { kvs } = await retried(async () => (await cluster.leader()).range(everything));
+  const found = new Set(kvs.map((kv) => kv.key.toString()));
+  const lost = [...acknowledged].filter((name) => !found.has(name));
+  t.same(lost, [], `${acknowledged.size} acknowledged`);
+  t.equal(await sameEverywhere(cluster.running()), 1);
+});
+
+/** Changes the last byte of every value that a stopped member holds, with all checksums as they should be. */
+async function falsify(dataDir: string): Promise<void> {
+  const native = openStore(join(dataDir, 'db'));
+  const snapshot = native.snapshot();
+  const records: SnapshotRecord[] = [];
+  for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read()) {
+    records.push(...recordsOf(piece));
+  }
+  snapshot.close();
+  for (const { family, value } of records) if (family === 'revisions') value[value.length - 1]! ^= 1;
+  const install = native.installSnapshot();
+  const batches = (async function* () {
+    yield records;
+  })();
+  for await (const piece of piecesOf(snapshot, batches)) await install.write(piece);
+  await install.finish(native.logState().hardState);
+  native.close();
+}
+
+t.test('a member that holds other data than the rest is found, and then nothing is written', async (t) => {
+  const cluster = await TestCluster.start(3, { ...patient, corruptionCheck: 1 });
+  t.teardown(() => cluster.stop());
+  const value = Buffer.from('right');
+  const key = Buffer.from('k');
+  await retried(async () => (await cluster.leader()).put({ key, value }));
+  const follower = cluster.members.find(({ running }) => running?.store.isLeader() === false)!;
+  const { memberId } = follower.running!;
+  await until(async () => (await follower.running!.store.range({ key, serializable: true })).count === 1);
+  await cluster.stopMember(follower);
+  await falsify(follower.options.dataDir);
+  await cluster.startMember(follower);
+  const alarms = () => cluster.running().flatMap((store) => store.native.alarms());
+  await until(() => alarms().length >= 3);
+  for (const alarm of alarms()) t.same(alarm, { memberId, alarm: 'corrupt' });
+  const sound = cluster.running().find((store) => store.memberId !== memberId)!;
+  await t.rejects(sound.put({ key, value }), { code: 'corrupt', message: 'etcdserver: corrupt cluster' });
+  t.same((await sound.range({ key })).kvs[0]?.value, value, 'reads go on');
+});
+
+t.test('members come and go', async (t) => {
+  const cluster = await TestCluster.start(1, patient);
+  t.teardown(() => cluster.stop());
+  const first = await cluster.leader();
+  const value = Buffer.alloc(1000, 'x');
+  const put = (store: EmbeddedStore, from: number, count: number) =>
+    Promise.all(
+      Array.from({ length: count }, (_, index) => store.put({ key: Buffer.from(`k${from + index}`), value })),
+    );
+  // More than the log keeps: whoever joins needs a snapshot.
+  for (let round = 0; round < 21; round++) await put(first, round * 1000, 1000);
+
+  const learner = await cluster.join('learner', true);
+  const learnerStore = learner.running!.store as EmbeddedStore;
+  await until(() => learnerStore.native.state().revision === first.native.state().revision);
+  t.ok(learnerStore.native.logState().compactedIndex > 0, 'it came by snapshot');
+  await until(async () => (await learnerStore.status()).isLearner);
+  await until(() => learnerStore.thread.state?.config.learners.length === 1);
+  const calls = etcdMethods(learnerStore);
+  const ask = async (path: string, request: Uint8Array) => {
+    const method = calls.get(path);
+    const caller: Caller = { headers: {}, commonName: undefined, gone: new AbortController().signal };
+    return method !== undefined && 'unary' in method && method.unary(Buffer.from(request), caller);
+  };
+  const refused = { code: 'not_supported_for_learner' };
+  await t.rejects(ask('/etcdserverpb.KV/Range', encodeRange(everything)), refused, 'clients are to ask a voter');
+  await t.resolves(ask('/etcdserverpb.KV/Range', encodeRange({ ...everything, serializable: true })));
+  await t.resolves(ask('/etcdserverpb.Maintenance/Status', Buffer.alloc(0)));
+  await until(async () => (await first.members()).some((member) => member.name === 'learner'));
+  await put(first, 30_000, 100);
+  await retried(() => learnerStore.membership.promote(learnerStore.memberId));
+  await until(async () => (await first.members()).every((member) => !member.isLearner));
+  t.equal((await first.status()).errors.length, 0);
+
+  const third = await cluster.join('third', false);
+  const thirdStore = third.running!.store as EmbeddedStore;
+  await retried(() => thirdStore.put({ key: Buffer.from('from the third'), value }));
+  t.equal(await sameEverywhere(cluster.running()), 1);
+
+  // The leader itself goes.
+  await until(async () => (await first.members()).every((member) => member.name !== ''));
+  const leader = await cluster.leader();
+  await leader.membership.remove(leader.memberId);
+  const rest = cluster.running().filter((store) => store !== leader);
+  const next = await until(() => rest.find((store) => store.isLeader()));
+  await retried(() => next.put({ key: Buffer.from('after'), value }));
+  t.equal((await next.members()).length, 2);
+  t.equal(await sameEverywhere(rest), 1);
+  await next.moveLeader(Number(rest.find((store) => store !== next)!.memberId));
+  await until(() => rest.find((store) => store !== next && store.isLeader()));
+  t.pass('leadership was handed over');
+});
