@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander';
-import { exitCodes, explainFailure } from './exit-codes.ts';
+import { exitCodes, explainFailure } from './command-line/exit-codes.ts';
+import { guardTerminal } from './output/terminal.ts';
 import { program } from './program.ts';
-import { guardTerminal } from './terminal.ts';
 
 guardTerminal(process.stdout);
 guardTerminal(process.stderr);

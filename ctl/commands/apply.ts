@@ -5,9 +5,9 @@ import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { readManifests } from '../../daemon/apimachinery/manifests.ts';
 import { decodeText } from '../../daemon/apimachinery/text-file.ts';
 import { type ApplyResponse, ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 interface ApplyFlags extends OutputFlags {
   readonly filename: readonly string[];

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { AuthoritiesClient, type RotateAuthoritiesStep } from '../../proto/generated/balsa/control/v1/authorities.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 /** `balsactl ca rotate`. */
 export function addCa(program: Command): void {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { completionScript } from '../completion.ts';
+import { completionScript } from '../command-line/completion.ts';
 
 /** `balsactl completion bash|zsh|fish`: prints the script for that shell to source. */
 export function addCompletion(program: Command): void {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { ConnectionFlags } from '../connection.ts';
-import { UsageError } from '../usage-error.ts';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 
 interface ConsoleFlags {
   readonly port?: string;

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { DeleteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { parseTargets } from '../targets.ts';
-import { UsageError } from '../usage-error.ts';
+import { call, withServer } from '../client/call.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { parseTargets } from '../objects/targets.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 interface DeleteFlags extends OutputFlags {
   readonly namespace?: string;

@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { describeObject, withoutSecrets } from '../describe.ts';
-import { inOrder } from '../event-rows.ts';
-import { get, list } from '../objects.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output.ts';
-import { parseTargets } from '../targets.ts';
+import { withServer } from '../client/call.ts';
+import { describeObject, withoutSecrets } from '../objects/describe.ts';
+import { inOrder } from '../objects/event-rows.ts';
+import { get, list } from '../objects/objects.ts';
+import { parseTargets } from '../objects/targets.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 
 interface DescribeFlags extends OutputFlags {
   readonly namespace?: string;

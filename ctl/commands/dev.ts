@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { formatColumns } from '../columns.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import { describeShape, down, list, up } from '../dev/clusters.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 interface DevFlags extends OutputFlags {
   readonly name: string;

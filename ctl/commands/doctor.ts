@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { parsePrefix } from '../../daemon/lib/ip.ts';
-import { type Colour, paint } from '../colours.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { jsonOption } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { type Colour, paint } from '../output/colours.ts';
+import { jsonOption } from '../output/output.ts';
 
 interface DoctorFlags {
   readonly dataDir: string;

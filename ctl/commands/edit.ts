@@ -9,10 +9,10 @@ import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { mergePatchBetween } from '../merge-patch.ts';
-import { get, parseReference, patch, typedName } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
+import { withServer } from '../client/call.ts';
+import { mergePatchBetween } from '../objects/merge-patch.ts';
+import { get, parseReference, patch, typedName } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 /**
  * Lets the user's editor change `text`, then calls `submit` with the file. When that throws, the file stays, so that the

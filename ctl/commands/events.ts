@@ -5,12 +5,12 @@ import {
   GetRequest_Format,
   type GetResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../call.ts';
-import { formatColumns } from '../columns.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { eventHeadings, eventRow, inOrder } from '../event-rows.ts';
-import { list, parseReference, watch, wholeRequest } from '../objects.ts';
-import { jsonOption } from '../output.ts';
+import { call } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { eventHeadings, eventRow, inOrder } from '../objects/event-rows.ts';
+import { list, parseReference, watch, wholeRequest } from '../objects/objects.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption } from '../output/output.ts';
 
 interface EventsFlags {
   readonly namespace?: string;

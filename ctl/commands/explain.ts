@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { lookupResource } from '../../daemon/cluster/control/resource-lookup.ts';
-import { withServer } from '../call.ts';
-import { explain, explainFacts, type Schemas } from '../explain.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output.ts';
-import { rawJson } from '../raw.ts';
+import { withServer } from '../client/call.ts';
+import { rawJson } from '../client/raw.ts';
+import { explain, explainFacts, type Schemas } from '../objects/explain.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 
 /** `balsactl explain <resource>[.field...]`. */
 export function addExplain(program: Command): void {

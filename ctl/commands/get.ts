@@ -9,11 +9,11 @@ import {
   type GetResponse,
   type WatchResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { fillTemplate } from '../json-path-template.ts';
-import { printTable } from '../tables.ts';
-import { parseTargets } from '../targets.ts';
-import { UsageError } from '../usage-error.ts';
+import { call, withServer } from '../client/call.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { parseTargets } from '../objects/targets.ts';
+import { fillTemplate } from '../output/json-path-template.ts';
+import { printTable } from '../output/tables.ts';
 
 interface GetFlags {
   readonly namespace?: string;

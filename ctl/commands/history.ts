@@ -1,10 +1,10 @@
 import { type Command, Option } from 'commander';
-import { withServer } from '../call.ts';
+import { withServer } from '../client/call.ts';
+import { rawText } from '../client/raw.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import { parseMoment } from '../history/times.ts';
-import { parseReference } from '../objects.ts';
-import { jsonOption, type OutputFlags } from '../output.ts';
-import { rawText } from '../raw.ts';
-import { UsageError } from '../usage-error.ts';
+import { parseReference } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags } from '../output/output.ts';
 
 interface HistoryFlags extends OutputFlags {
   readonly namespace?: string;

@@ -5,14 +5,14 @@ import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { ImagesClient, type ImagesResponse, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
-import { call, withServer } from '../call.ts';
-import { formatBytes, formatColumns } from '../columns.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { exitCodeOf, exitCodes, plainly } from '../exit-codes.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
-import { showProgress } from '../progress.ts';
-import { rawJson } from '../raw.ts';
-import { UsageError } from '../usage-error.ts';
+import { call, withServer } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { rawJson } from '../client/raw.ts';
+import { exitCodeOf, exitCodes, plainly } from '../command-line/exit-codes.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { formatBytes, formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
+import { showProgress } from '../output/progress.ts';
 
 interface ImageFlags extends OutputFlags {
   readonly node?: readonly string[];

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
 import { environmentName } from '../../daemon/config/options.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import {
   archiveCommand,
   isInArchive,
@@ -15,8 +16,7 @@ import {
 } from '../installation/archive.ts';
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
 import { readOptions, serviceOptionsFile, variablesOf, writeOptions } from '../installation/service-options.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 const unit = 'balsad.service';
 /** There while systemd runs this host. */

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { get, parseReference, patch } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { withServer } from '../client/call.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { get, parseReference, patch } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 /** `key=value` sets, `key-` takes away (null). Throws an Error that says so. */
 export function parseChanges(texts: readonly string[]): Readonly<Record<string, string | null>> {

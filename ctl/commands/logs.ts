@@ -2,13 +2,13 @@ import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { coloured } from '../colours.ts';
-import { parseDuration } from '../durations.ts';
-import { get, parseReference } from '../objects.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output.ts';
-import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../pod-logs.ts';
-import { UsageError } from '../usage-error.ts';
+import { withServer } from '../client/call.ts';
+import { parseDuration } from '../command-line/durations.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { get, parseReference } from '../objects/objects.ts';
+import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../objects/pod-logs.ts';
+import { coloured } from '../output/colours.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 
 interface LogsFlags extends OutputFlags {
   readonly namespace?: string;

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { MemberResponse, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { formatColumns } from '../columns.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 type Member = StatusResponse['members'][number];
 

@@ -6,11 +6,11 @@ import {
   NodesClient,
   type RemoveNodeStep,
 } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { call, withServer } from '../call.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { get, patch } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { call, withServer } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { get, patch } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 const seconds =
   (flag: string) =>

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { formatAge, formatColumns } from '../columns.ts';
-import type { ConnectionFlags } from '../connection.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { askMembers, ofEveryServer } from '../member-status.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output.ts';
+import { call, withServer } from '../client/call.ts';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { formatAge, formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 import { differingPlugins, printDifferingPlugins } from './status.ts';
 
 const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];

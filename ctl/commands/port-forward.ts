@@ -10,10 +10,10 @@ import type {
   PortForwardRequest,
   PortForwardResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { get, list, parseReference } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { withServer } from '../client/call.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { get, list, parseReference } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 interface Target {
   readonly namespace: string;

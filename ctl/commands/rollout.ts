@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import type { DaemonSet, Deployment, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { formatColumns } from '../columns.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { get, type ObjectReference, parseReference, patch, watch } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
-import { rolloutProgress } from '../rollout.ts';
-import { UsageError } from '../usage-error.ts';
-import { deploymentOf, historyOf, restartWorkload, rollBack } from '../workload-actions.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { get, type ObjectReference, parseReference, patch, watch } from '../objects/objects.ts';
+import { rolloutProgress } from '../objects/rollout.ts';
+import { deploymentOf, historyOf, restartWorkload, rollBack } from '../objects/workload-actions.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 type Client = ReturnType<typeof connect>;
 

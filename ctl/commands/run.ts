@@ -7,10 +7,10 @@ import {
   type DeleteResponse,
   type LogsResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { watch } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { call, withServer } from '../client/call.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { watch } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { runSession } from './exec.ts';
 
 interface RunFlags extends OutputFlags {

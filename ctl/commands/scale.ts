@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { parseReference } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
-import { scaleWorkload } from '../workload-actions.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { parseReference } from '../objects/objects.ts';
+import { scaleWorkload } from '../objects/workload-actions.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 interface ScaleFlags extends OutputFlags {
   readonly replicas: string;

@@ -5,11 +5,11 @@ import {
   SecretsEncryptionClient,
   type SecretsStatusResponse,
 } from '../../proto/generated/balsa/control/v1/secrets.ts';
-import { call } from '../call.ts';
-import { formatColumns } from '../columns.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
+import { call } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 const summaries = {
   enabled: 'enabled',

@@ -4,11 +4,11 @@ import type {
   DaemonLogsResponse,
   ListCertificatesResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { type Colour, coloured, paint } from '../colours.ts';
-import { formatAge, formatColumns } from '../columns.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
-import { linesOf } from '../pod-logs.ts';
+import { call, withServer } from '../client/call.ts';
+import { linesOf } from '../objects/pod-logs.ts';
+import { type Colour, coloured, paint } from '../output/colours.ts';
+import { formatAge, formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 const levelColours: Readonly<Record<string, Colour>> = { warn: 'yellow', error: 'red', fatal: 'red', debug: 'blue' };
 

@@ -18,13 +18,13 @@ import type {
   Snapshot,
   SnapshotSchedule,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { formatAge, formatBytes, formatColumns } from '../columns.ts';
-import { parseDuration } from '../durations.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
-import { showProgress } from '../progress.ts';
-import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '../snapshot-bucket.ts';
-import { UsageError } from '../usage-error.ts';
+import { call, withServer } from '../client/call.ts';
+import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '../cluster/snapshot-bucket.ts';
+import { parseDuration } from '../command-line/durations.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
+import { showProgress } from '../output/progress.ts';
 
 interface SaveFlags extends OutputFlags, BucketFlags {
   readonly withoutKeys?: boolean;

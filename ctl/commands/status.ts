@@ -5,14 +5,14 @@ import type {
   StatusResponse,
   StoreStatus,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../call.ts';
-import { formatAge, formatBytes, formatColumns } from '../columns.ts';
-import type { ConnectionFlags } from '../connection.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { askMembers, type OfServer, ofEveryServer } from '../member-status.ts';
-import { jsonOption, toJson } from '../output.ts';
-import { pluginDifferences } from '../plugin-differences.ts';
-import { escapeControls } from '../terminal.ts';
+import { call, withServer } from '../client/call.ts';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { askMembers, type OfServer, ofEveryServer } from '../cluster/member-status.ts';
+import { pluginDifferences } from '../cluster/plugin-differences.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
+import { jsonOption, toJson } from '../output/output.ts';
+import { escapeControls } from '../output/terminal.ts';
 import { roleOf } from './member.ts';
 
 /** Compares the servers that answer. One of a release without plug-ins runs none. */

@@ -4,10 +4,10 @@ import type {
   DeleteTokenResponse,
   ListTokensResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { formatAge, formatColumns } from '../columns.ts';
-import { type ConnectionFlags, connect } from '../connection.ts';
-import { parseDuration } from '../durations.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { parseDuration } from '../command-line/durations.ts';
+import { formatAge, formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 /** `balsactl token create | list | delete`. */
 export function addToken(program: Command): void {

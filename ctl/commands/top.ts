@@ -2,12 +2,18 @@ import type { Command } from 'commander';
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import { withServer } from '../call.ts';
-import { formatColumns } from '../columns.ts';
-import { list } from '../objects.ts';
-import { jsonOption, toJson } from '../output.ts';
-import { rawJson } from '../raw.ts';
-import { type Consumption, consumptionOf, metricsApi, type NodeMetrics, type PodMetrics } from '../resource-metrics.ts';
+import { withServer } from '../client/call.ts';
+import { rawJson } from '../client/raw.ts';
+import { list } from '../objects/objects.ts';
+import {
+  type Consumption,
+  consumptionOf,
+  metricsApi,
+  type NodeMetrics,
+  type PodMetrics,
+} from '../objects/resource-metrics.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, toJson } from '../output/output.ts';
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 1024 ** 2)}Mi`;
 const percent = (part: number, whole: number): string =>

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { withServer } from '../call.ts';
-import { parseReference } from '../objects.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output.ts';
-import { rawText } from '../raw.ts';
+import { withServer } from '../client/call.ts';
+import { rawText } from '../client/raw.ts';
+import { parseReference } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 
 /** `balsactl trace <deployment or pod>`: where the time went. */
 export function addTrace(program: Command): void {

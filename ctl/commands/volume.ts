@@ -17,12 +17,12 @@ import {
   type ControlClient,
   PatchRequest_Type,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { formatColumns } from '../columns.ts';
-import { parseDuration } from '../durations.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { list, patch } from '../objects.ts';
-import { jsonOption, type OutputFlags, tell, toJson } from '../output.ts';
+import { withServer } from '../client/call.ts';
+import { parseDuration } from '../command-line/durations.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { list, patch } from '../objects/objects.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 const pollIntervalMs = 500;
 

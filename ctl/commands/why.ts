@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../call.ts';
-import { coloured } from '../colours.ts';
-import { exitCodes } from '../exit-codes.ts';
-import { get, parseReference } from '../objects.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output.ts';
-import { UsageError } from '../usage-error.ts';
+import { withServer } from '../client/call.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { get, parseReference } from '../objects/objects.ts';
+import { coloured } from '../output/colours.ts';
+import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 import type { Explanation } from '../why/explanation.ts';
 
 interface WhyFlags extends OutputFlags {

@@ -1,7 +1,7 @@
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { ObjectReference } from '../objects.ts';
-import { isCurrent } from '../rollout.ts';
-import { deploymentOf, historyOf, restartWorkload, rollBack, scaleWorkload } from '../workload-actions.ts';
+import type { ObjectReference } from '../objects/objects.ts';
+import { isCurrent } from '../objects/rollout.ts';
+import { deploymentOf, historyOf, restartWorkload, rollBack, scaleWorkload } from '../objects/workload-actions.ts';
 import { changesOf } from './changes.ts';
 import { diagnose } from './diagnosis.ts';
 import type { Parameters } from './http-server.ts';

@@ -1,8 +1,8 @@
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
 import { resourcePath } from '../../daemon/client/resource-path.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { rawText } from '../client/raw.ts';
 import { diffLines, type HistoryOptions, readHistory } from '../history/index.ts';
-import { rawText } from '../raw.ts';
 import { resourceOf } from './kinds.ts';
 import type { Calls, Target } from './protocol.ts';
 

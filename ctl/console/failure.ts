@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { plainly } from '../exit-codes.ts';
+import { plainly } from '../command-line/exit-codes.ts';
 
 const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
 

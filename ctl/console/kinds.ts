@@ -1,7 +1,7 @@
 import { gatewayGroup } from '../../daemon/apimachinery/gateway-api.ts';
 import type { Resource } from '../../daemon/apimachinery/resource.ts';
 import * as builtIn from '../../daemon/apimachinery/types/resources.ts';
-import type { ObjectReference } from '../objects.ts';
+import type { ObjectReference } from '../objects/objects.ts';
 import type { Parameters } from './http-server.ts';
 import type { Target } from './protocol.ts';
 

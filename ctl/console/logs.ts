@@ -1,7 +1,7 @@
 import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
 import type { ControlClient, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { escapeControls } from '../terminal.ts';
+import { escapeControls } from '../output/terminal.ts';
 import type { StreamHandler } from './http-server.ts';
 import { targetIn } from './kinds.ts';
 import { type LogUpdate, maxLogLines } from './protocol.ts';

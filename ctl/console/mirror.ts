@@ -8,9 +8,9 @@ import type { Status } from '../../daemon/apimachinery/types/meta-v1.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
 import { backoffMs } from '../../daemon/lib/backoff.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { WatchEvent } from '../objects.ts';
-import { linesOf } from '../pod-logs.ts';
-import { rawChunks, rawJson } from '../raw.ts';
+import { rawChunks, rawJson } from '../client/raw.ts';
+import type { WatchEvent } from '../objects/objects.ts';
+import { linesOf } from '../objects/pod-logs.ts';
 import { failureText, isForbidden, isNotFound } from './failure.ts';
 import { pause } from './timing.ts';
 

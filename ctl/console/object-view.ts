@@ -2,7 +2,7 @@ import { referencesOf } from '../../daemon/apimachinery/pod-references.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Container, ContainerStatus, Node, Pod, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
-import { stateText, summarize } from '../summaries.ts';
+import { stateText, summarize } from '../objects/summaries.ts';
 import { findResource } from './kinds.ts';
 import { type ContainerView, type Health, idOf, type ObjectView, type Pairs } from './protocol.ts';
 

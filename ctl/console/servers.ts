@@ -1,10 +1,10 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../call.ts';
-import { formatBytes } from '../columns.ts';
+import { call } from '../client/call.ts';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
 import { roleOf } from '../commands/member.ts';
-import type { ConnectionFlags } from '../connection.ts';
-import { askMembers, ofEveryServer } from '../member-status.ts';
+import { formatBytes } from '../output/columns.ts';
 import { failureText, isForbidden } from './failure.ts';
 import type { Servers } from './protocol.ts';
 

@@ -1,7 +1,7 @@
 import { cniPluginNames } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, kebab } from '../../daemon/config/options.ts';
 import { isPlausibleTime, setClockAdvice } from '../../daemon/lib/plausible-clock.ts';
-import { formatBytes } from '../columns.ts';
+import { formatBytes } from '../output/columns.ts';
 import type { HostFacts } from './host-facts.ts';
 
 export type Verdict = 'ok' | 'warning' | 'failure';

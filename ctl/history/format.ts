@@ -1,8 +1,8 @@
 import { formatDuration } from '../../daemon/apimachinery/duration.ts';
 import type { HistoryRange } from '../../daemon/apimachinery/history.ts';
-import { paint } from '../colours.ts';
-import { formatBytes } from '../columns.ts';
-import { escapeControls } from '../terminal.ts';
+import { paint } from '../output/colours.ts';
+import { formatBytes } from '../output/columns.ts';
+import { escapeControls } from '../output/terminal.ts';
 import type { Change, History } from './changes.ts';
 import { type DiffLine, diffLines } from './diff-lines.ts';
 import { formatLocalTime } from './times.ts';

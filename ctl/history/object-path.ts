@@ -1,6 +1,6 @@
 import { collectionPath, lookupResource, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
-import type { ObjectReference } from '../objects.ts';
-import { UsageError } from '../usage-error.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import type { ObjectReference } from '../objects/objects.ts';
 import type { GetText } from './pages.ts';
 
 /** Finds the API path of what a command line names. The object need not exist. */

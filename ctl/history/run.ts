@@ -1,8 +1,8 @@
 import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
-import { coloured } from '../colours.ts';
-import { exitCodes } from '../exit-codes.ts';
-import type { ObjectReference } from '../objects.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import type { ObjectReference } from '../objects/objects.ts';
+import { coloured } from '../output/colours.ts';
 import { readHistory } from './changes.ts';
 import { formatHistory, formatRange, oneLine } from './format.ts';
 import { asManifest } from './manifest.ts';

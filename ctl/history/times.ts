@@ -1,5 +1,5 @@
-import { parseDuration } from '../durations.ts';
-import { UsageError } from '../usage-error.ts';
+import { parseDuration } from '../command-line/durations.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 
 /** What `--at` names. Times are milliseconds since 1970. */
 export type Moment = { readonly revision: number } | { readonly time: number } | { readonly agoMs: number };

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { environmentName, kebab, optionRows } from '../../daemon/config/options.ts';
-import { UsageError } from '../usage-error.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import { readVariables, withVariables } from './environment-file.ts';
 
 /** The options of balsad.service, as variables. */

@@ -1,6 +1,6 @@
-import { formatAge, formatColumns } from '../columns.ts';
 import { oneLine } from '../history/format.ts';
 import { formatLocalTime } from '../history/times.ts';
+import { formatAge, formatColumns } from '../output/columns.ts';
 import type { Precision, Step } from './steps.ts';
 import type { Trace } from './trace.ts';
 

@@ -1,4 +1,4 @@
-import { escapeControls } from '../terminal.ts';
+import { escapeControls } from '../output/terminal.ts';
 import type { Cause, Explanation, ObjectName, Severity, Verdict } from './explanation.ts';
 
 const maxLineLength = 400;

@@ -1,6 +1,6 @@
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import type { Event, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import { inOrder } from '../event-rows.ts';
+import { inOrder } from '../objects/event-rows.ts';
 import type { Facts, Selection } from './facts.ts';
 
 /**

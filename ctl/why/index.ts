@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { get, type ObjectReference } from '../objects.ts';
+import { get, type ObjectReference } from '../objects/objects.ts';
 import { conclude } from './conclusion.ts';
 import { type Explanation, isFault, nameOf } from './explanation.ts';
 import { HeldFacts, type HeldObjects } from './held-facts.ts';

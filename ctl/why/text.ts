@@ -1,4 +1,4 @@
-import { type Colour, paint } from '../colours.ts';
+import { type Colour, paint } from '../output/colours.ts';
 import type { Cause, Explanation, ObjectName, Severity, Verdict } from './explanation.ts';
 import { shortName } from './words.ts';
 

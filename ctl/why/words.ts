@@ -1,6 +1,6 @@
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import { typedName } from '../objects.ts';
+import { typedName } from '../objects/objects.ts';
 import type { Facts } from './facts.ts';
 
 export const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;

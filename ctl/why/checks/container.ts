@@ -8,7 +8,7 @@ import type {
   Probe,
 } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { lastSeen } from '../../event-rows.ts';
+import { lastSeen } from '../../objects/event-rows.ts';
 import type { CauseId, Finding } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { type Check, findingsOf, firstOf, type Walk } from '../walk.ts';

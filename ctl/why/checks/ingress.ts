@@ -3,7 +3,7 @@ import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.t
 import { ingressclasses, ingresses, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { lastSeen } from '../../event-rows.ts';
+import { lastSeen } from '../../objects/event-rows.ts';
 import type { Finding } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';

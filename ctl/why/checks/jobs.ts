@@ -4,7 +4,7 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import { jobs } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { lastSeen } from '../../event-rows.ts';
+import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, isFault } from '../explanation.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
 import { commandFor, count, patchCommand } from '../words.ts';

@@ -4,7 +4,7 @@ import type { ContainerStatus, Pod } from '../../../daemon/apimachinery/types/co
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import { lastSeen } from '../../event-rows.ts';
+import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, type CauseId, nameOf } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';

@@ -5,7 +5,7 @@ import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../../da
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
-import { isCurrent, revisionsOf, rolloutProgress } from '../../rollout.ts';
+import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
 import { commandFor, editCommand, eventsCommand, labelText, shortName } from '../words.ts';

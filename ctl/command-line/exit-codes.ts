@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { errorMessage } from '../daemon/lib/errors.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { UsageError } from './usage-error.ts';
 
 /** What the shell sees. Listed in docs/reference/balsactl.md; scripts may rely on them. */

@@ -1,4 +1,4 @@
-import { milliOf, unitsOf } from '../daemon/apimachinery/quantity.ts';
+import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 
 interface Usage {
   readonly cpu: string;

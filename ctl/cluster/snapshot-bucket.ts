@@ -1,11 +1,11 @@
 import { tmpdir } from 'node:os';
 import { type Command, Option } from 'commander';
-import { Bucket } from '../daemon/cluster/backup/s3/bucket.ts';
-import { withUnnamedFile } from '../daemon/cluster/backup/s3/unnamed-file.ts';
-import { loadConfig } from '../daemon/config/config.ts';
-import { kebab } from '../daemon/config/options.ts';
-import { s3OptionRows, usesS3 } from '../daemon/config/s3-options.ts';
-import { UsageError } from './usage-error.ts';
+import { Bucket } from '../../daemon/cluster/backup/s3/bucket.ts';
+import { withUnnamedFile } from '../../daemon/cluster/backup/s3/unnamed-file.ts';
+import { loadConfig } from '../../daemon/config/config.ts';
+import { kebab } from '../../daemon/config/options.ts';
+import { s3OptionRows, usesS3 } from '../../daemon/config/s3-options.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 
 export interface BucketFlags {
   readonly s3?: boolean;

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
-import type { KubernetesObject } from '../daemon/apimachinery/resource.ts';
-import type { Event } from '../daemon/apimachinery/types/core-v1.ts';
-import { formatColumns } from './columns.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
+import { formatColumns } from '../output/columns.ts';
 import { eventHeadings, eventRow, inOrder } from './event-rows.ts';
 import { summarize } from './summaries.ts';
 

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { defaultKubeconfigPath, type KubeconfigContext, readKubeconfig } from '../daemon/client/kubeconfig.ts';
-import { readOptions, serviceOptionsFile } from './installation/service-options.ts';
+import { defaultKubeconfigPath, type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
 
 const defaultDataDir = '/var/lib/balsa';
 

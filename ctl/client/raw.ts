@@ -1,4 +1,4 @@
-import type { ControlClient, RawResponse } from '../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 
 /** The answer of the Kubernetes API to a GET of `path`, as it arrives. Leaving the loop or aborting `signal` hangs up. */
 export async function* rawChunks(client: ControlClient, path: string, signal?: AbortSignal): AsyncGenerator<Buffer> {

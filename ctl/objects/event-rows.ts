@@ -1,5 +1,5 @@
-import { humanDuration } from '../daemon/apimachinery/duration.ts';
-import type { Event } from '../daemon/apimachinery/types/core-v1.ts';
+import { humanDuration } from '../../daemon/apimachinery/duration.ts';
+import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
 
 /** When an event was last seen, in milliseconds since 1970; 0 when it does not say. */
 export function lastSeen(event: Event): number {

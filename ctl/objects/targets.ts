@@ -1,4 +1,4 @@
-import { UsageError } from './usage-error.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 
 /** What a command is about: one object, or with an empty name all of a resource. */
 export interface Target {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../daemon/apimachinery/types/apps-v1.ts';
+import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import { isCurrent, revisionsOf, rolloutProgress, undoTarget } from './rollout.ts';
 
 const template = (image: string) => ({

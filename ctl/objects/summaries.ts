@@ -1,7 +1,7 @@
-import type { KubernetesObject } from '../daemon/apimachinery/resource.ts';
-import type { Deployment } from '../daemon/apimachinery/types/apps-v1.ts';
-import type { ContainerState, ContainerStatus, Node, Pod, Service } from '../daemon/apimachinery/types/core-v1.ts';
-import { formatColumns } from './columns.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
+import type { ContainerState, ContainerStatus, Node, Pod, Service } from '../../daemon/apimachinery/types/core-v1.ts';
+import { formatColumns } from '../output/columns.ts';
 
 /** What people look for first in an object of a kind: lines, then tables. */
 export interface Summary {

@@ -1,5 +1,5 @@
-import { compileJsonPath } from '../daemon/apimachinery/json-path.ts';
-import { UsageError } from './usage-error.ts';
+import { compileJsonPath } from '../../daemon/apimachinery/json-path.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 
 type Part =
   | { readonly kind: 'text'; readonly text: string }

@@ -1,7 +1,7 @@
 import { Metadata } from '@grpc/grpc-js';
-import type { StatusResponse } from '../proto/generated/balsa/control/v1/control.ts';
-import { call } from './call.ts';
-import { atHost, type ConnectionFlags, connect } from './connection.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../client/call.ts';
+import { atHost, type ConnectionFlags, connect } from '../client/connection.ts';
 
 /** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
 const answerTimeoutMs = 3000;

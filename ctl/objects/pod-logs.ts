@@ -1,6 +1,6 @@
-import type { Pod } from '../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient, LogsRequest, LogsResponse } from '../proto/generated/balsa/control/v1/control.ts';
-import { type Colour, colourNames, paint } from './colours.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient, LogsRequest, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { type Colour, colourNames, paint } from '../output/colours.ts';
 import { list, watch } from './objects.ts';
 
 /** Cuts what arrives into whole lines; what is left at the end is a line too. */

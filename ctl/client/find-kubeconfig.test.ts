@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { type KubeconfigContext, writeKubeconfig } from '../daemon/client/kubeconfig.ts';
+import { type KubeconfigContext, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { findKubeconfig } from './find-kubeconfig.ts';
 
 const ca = (letter: string) =>

@@ -1,5 +1,5 @@
-import type { Deployment, ReplicaSet } from '../daemon/apimachinery/types/apps-v1.ts';
-import { type ControlClient, PatchRequest_Type } from '../proto/generated/balsa/control/v1/control.ts';
+import type { Deployment, ReplicaSet } from '../../daemon/apimachinery/types/apps-v1.ts';
+import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, list, type ObjectReference, patch } from './objects.ts';
 import { isCurrent, type Revision, revisionsOf, undoTarget } from './rollout.ts';
 

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
-import { type KubeconfigContext, readKubeconfig } from '../daemon/client/kubeconfig.ts';
-import { hostOf, hostPort } from '../daemon/lib/host-port.ts';
-import { ControlClient } from '../proto/generated/balsa/control/v1/control.ts';
+import { type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { hostOf, hostPort } from '../../daemon/lib/host-port.ts';
+import { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { findKubeconfig } from './find-kubeconfig.ts';
 
 export interface ConnectionFlags {

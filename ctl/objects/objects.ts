@@ -1,5 +1,5 @@
-import { stringifyExact } from '../daemon/apimachinery/exact-json.ts';
-import { type KubernetesObject, type ObjectList, withItemTypes } from '../daemon/apimachinery/resource.ts';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import { type KubernetesObject, type ObjectList, withItemTypes } from '../../daemon/apimachinery/resource.ts';
 import {
   type ControlClient,
   type GetRequest,
@@ -8,8 +8,8 @@ import {
   type PatchRequest,
   type PatchResponse,
   type WatchResponse,
-} from '../proto/generated/balsa/control/v1/control.ts';
-import { UsageError } from './usage-error.ts';
+} from '../../proto/generated/balsa/control/v1/control.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 
 /** What a command line names: `deployment/web` or `deployment web`, in a namespace (empty: default). */
 export interface ObjectReference {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { applyMergePatch } from '../daemon/api/patch/merge-patch.ts';
+import { applyMergePatch } from '../../daemon/api/patch/merge-patch.ts';
 import { mergePatchBetween } from './merge-patch.ts';
 
 t.test('the patch makes one object of the other', async (t) => {

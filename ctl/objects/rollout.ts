@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../daemon/apimachinery/types/apps-v1.ts';
-import type { PodTemplateSpec } from '../daemon/apimachinery/types/core-v1.ts';
+import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
+import type { PodTemplateSpec } from '../../daemon/apimachinery/types/core-v1.ts';
 
 /** Where a rollout stands, in kubectl's words. */
 export interface Progress {

@@ -1,4 +1,4 @@
-import type { Table, TableRow } from '../daemon/apimachinery/table.ts';
+import type { Table, TableRow } from '../../daemon/apimachinery/table.ts';
 import { formatColumns } from './columns.ts';
 
 export interface TableStyle {

@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { KubernetesObject } from '../daemon/apimachinery/resource.ts';
-import type { Event } from '../daemon/apimachinery/types/core-v1.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
 import { describeObject } from './describe.ts';
 import { eventRow, inOrder } from './event-rows.ts';
 import { parseReference } from './objects.ts';

@@ -1,6 +1,6 @@
 import type { ServiceError } from '@grpc/grpc-js';
 import type { Command } from 'commander';
-import type { ControlClient } from '../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from './connection.ts';
 
 /** One answer of the control API: `await call<StatusResponse>((done) => client.status({}, done))`. */
