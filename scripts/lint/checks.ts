@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { installDebianPackages } from '../setup.mjs';
 import { layerProblems } from './layers.ts';
+import { mechanismProblems } from './mechanisms.ts';
 
 /** Returns what is wrong in the project at `root`. */
 type Check = (root: string) => string[];
@@ -65,6 +66,7 @@ export const checks: Readonly<Record<string, Check>> = {
   // Not in biome.json, where every check of one file would read the whole project. Imports of types do not count.
   cycles: (root) => run(root, biome, ['lint', '--only=suspicious/noImportCycles', '--error-on-warnings']),
   layers: (root) => layerProblems(root, projectFiles(root)),
+  mechanisms: (root) => mechanismProblems(root, projectFiles(root)),
   scripts: (root) =>
     newFiles(root)
       .filter((file) => /^scripts\/.*\.[cm]?js$/.test(file))

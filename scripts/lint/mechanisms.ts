@@ -1,0 +1,38 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** Something that the project builds once. */
+interface Mechanism {
+  /** Matches a line that starts another copy. */
+  readonly copy: RegExp;
+  /** What to use instead. */
+  readonly use: string;
+  /** How the paths begin that may have such a line: the mechanism's home, and exceptions with their reason. */
+  readonly allowed: readonly string[];
+  /** The files to check. Default: the product's source. */
+  readonly files?: RegExp;
+}
+
+const productSource = /^(?!.*(\/testing\/|\.test\.ts$))(daemon|ctl|sdk)\/.*\.ts$/;
+
+const mechanisms: readonly Mechanism[] = [
+  // Processes and files
+  // The network
+  // Time and logs
+  // Tests
+];
+
+/** Returns the lines of `files` that build a mechanism again. `files` are relative to `root`. */
+export function mechanismProblems(root: string, files: readonly string[]): string[] {
+  return files.flatMap((file) => {
+    const rules = mechanisms.filter(
+      (rule) => (rule.files ?? productSource).test(file) && !rule.allowed.some((path) => file.startsWith(path)),
+    );
+    if (rules.length === 0) return [];
+    return readFileSync(join(root, file), 'utf8')
+      .split('\n')
+      .flatMap((line, index) =>
+        rules.filter(({ copy }) => copy.test(line)).map(({ use }) => `${file}:${index + 1}: use ${use}`),
+      );
+  });
+}
