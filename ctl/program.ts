@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { version } from '../daemon/lib/version.ts';
+import { buildVersion } from '../daemon/lib/version.ts';
 import { addApply } from './commands/apply.ts';
 import { addCa } from './commands/ca.ts';
 import { addCompletion } from './commands/completion.ts';
@@ -38,7 +38,7 @@ import { addWhy } from './commands/why.ts';
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')
   .description('Inspects and manages a Balsa cluster through its control API.')
-  .version(version)
+  .version(buildVersion)
   .option(
     '--kubeconfig <file>',
     "kubeconfig with the client certificate to use (default: $KUBECONFIG, ~/.kube/config, the server's own)",

@@ -13,7 +13,7 @@ import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
 import { catchUncaught, onUncaught } from './lib/uncaught-errors.ts';
-import { version } from './lib/version.ts';
+import { buildVersion } from './lib/version.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
 import { releaseIdleMemory } from './node/idle-memory.ts';
@@ -38,7 +38,7 @@ const command = addCleanOptions(addConfigOptions(new Command('balsad')))
     ).conflicts(['clean', 'clusterReset']),
   )
   .description('Runs one node of a Balsa cluster in the foreground.')
-  .version(version)
+  .version(buildVersion)
   .helpCommand(false)
   .exitOverride()
   .action(() => {

@@ -49,7 +49,8 @@ const descriptions = 'descriptions.generated.json';
 async function bundles() {
   // esbuild is there once the packages are.
   const { bundle, bundleAsScript, bundleConsolePage } = await import('./bundle.mjs');
-  await bundle(
+  const define = { __sourceCommit: JSON.stringify(readFileSync(join(root, 'dist/commit.json'), 'utf8')) };
+  const inputs = await bundle(
     {
       balsad: 'daemon/main.ts',
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
@@ -62,20 +63,31 @@ async function bundles() {
       'test-cluster': 'sdk/test-cluster/process/cached-main.ts',
     },
     'dist',
+    define,
   );
-  await bundleConsolePage('dist');
+  inputs.push(...(await bundleConsolePage('dist')));
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
-  await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js');
+  inputs.push(...(await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js', define)));
+  (await importTypeScript('bundled-licences.ts')).writeBundledLicences(root, inputs);
   // The first test cluster writes V8's code cache for the next ones. Should it fail, as without loopback, they start more slowly.
   const first = "import('./dist/testing.js').then((m) => m.startCluster()).then((cluster) => cluster.stop())";
   spawnSync(process.execPath, ['-e', first], { cwd: root, stdio: 'ignore', timeout: 60_000 });
 }
 
-async function declarations() {
+async function importTypeScript(script) {
   const { transform } = await import('esbuild');
-  const { code } = await transform(readFileSync(join(root, 'scripts/declarations.ts'), 'utf8'), { loader: 'ts' });
-  const { buildDeclarations } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
-  buildDeclarations(root);
+  const { code } = await transform(readFileSync(join(root, 'scripts', script), 'utf8'), { loader: 'ts' });
+  return import(`data:text/javascript,${encodeURIComponent(code)}`);
+}
+
+async function recordCommit() {
+  const commit = (await importTypeScript('source-commit.ts')).findSourceCommit(root);
+  mkdirSync(join(root, 'dist'), { recursive: true });
+  writeFileSync(join(root, 'dist/commit.json'), JSON.stringify(commit));
+}
+
+async function declarations() {
+  (await importTypeScript('declarations.ts')).buildDeclarations(root);
 }
 
 await step(
@@ -91,6 +103,7 @@ await step(
   ['proto/generated', 'daemon/apimachinery/types'],
   () => node('generate.mjs'),
 );
+await recordCommit();
 await step(
   'bundle',
   [
@@ -101,10 +114,12 @@ await step(
     'proto',
     'scripts/build.mjs',
     'scripts/bundle.mjs',
+    'scripts/bundled-licences.ts',
+    'dist/commit.json',
     'package.json',
     'package-lock.json',
   ],
-  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js'],
+  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js', 'dist/licences'],
   bundles,
 );
 const declaredSources = filesBelow('dist/types').map((file) => file.replace(/^dist\/types\/(.*)\.d\.ts$/, '$1.ts'));

@@ -12,9 +12,12 @@ import { build } from 'esbuild';
 const escapeNonAscii = (code) =>
   code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
+const inputsOf = ({ outputs }) =>
+  Object.values(outputs).flatMap(({ inputs }) => Object.keys(inputs).filter((file) => inputs[file].bytesInOutput > 0));
+
 /** `entryPoints`: the sources by the name of their bundle in `outdir`. */
-export async function bundle(entryPoints, outdir) {
-  const { outputFiles } = await build({
+export async function bundle(entryPoints, outdir, define = {}) {
+  const { outputFiles, metafile } = await build({
     absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
     entryPoints,
     outdir,
@@ -24,6 +27,8 @@ export async function bundle(entryPoints, outdir) {
     format: 'esm',
     minifySyntax: true,
     sourcemap: 'linked',
+    metafile: true,
+    define,
     // CommonJS packages inside an ES module bundle still ask for require.
     banner: {
       js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
@@ -37,11 +42,12 @@ export async function bundle(entryPoints, outdir) {
       mode: text.startsWith('#!') ? 0o777 : 0o666,
     });
   }
+  return inputsOf(metafile);
 }
 
 /** For `vm.Script`, which takes a code cache: an expression that is a function of `require` and the bundle's URL, then its hash. */
-export async function bundleAsScript(entryPoint, outfile) {
-  const { outputFiles } = await build({
+export async function bundleAsScript(entryPoint, outfile, define) {
+  const { outputFiles, metafile } = await build({
     absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
     entryPoints: [entryPoint],
     outfile,
@@ -51,7 +57,8 @@ export async function bundleAsScript(entryPoint, outfile) {
     format: 'cjs',
     minifySyntax: true,
     supported: { 'dynamic-import': false },
-    define: { 'import.meta.url': '__bundleUrl', 'import.meta.resolve': 'undefined' },
+    metafile: true,
+    define: { ...define, 'import.meta.url': '__bundleUrl', 'import.meta.resolve': 'undefined' },
     banner: { js: '(function (require, __bundleUrl) {' },
     footer: { js: '})' },
     logLevel: 'warning',
@@ -59,11 +66,12 @@ export async function bundleAsScript(entryPoint, outfile) {
   });
   const [{ path, text }] = outputFiles;
   writeFileSync(path, `${escapeNonAscii(text)}// ${createHash('sha256').update(text).digest('hex')}`);
+  return inputsOf(metafile);
 }
 
-/** The page of `balsactl console`, as console-page.js and console-page.css. The archive finds its licences through the source map. */
+/** The page of `balsactl console`, as console-page.js and console-page.css. */
 export async function bundleConsolePage(outdir) {
-  await build({
+  const { metafile } = await build({
     absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
     entryPoints: { 'console-page': 'console/main.tsx' },
     outdir,
@@ -74,6 +82,8 @@ export async function bundleConsolePage(outdir) {
     jsxImportSource: 'preact',
     minify: true,
     sourcemap: 'external',
+    metafile: true,
     logLevel: 'warning',
   });
+  return inputsOf(metafile);
 }

@@ -8,6 +8,8 @@ t.test('nodes may differ as far as an upgrade needs it', async (t) => {
     ['server', '1.3.0', '1.4.0'],
     ['server', '1.5.0', '1.4.0'],
     ['agent', '', '0.1.0'],
+    ['agent', '0.1.0', '0.2.0'],
+    ['server', '0.1.0', '0.2.0'],
   ] as const;
   for (const [role, theirs, ours] of allowed) t.equal(skewProblem(role, theirs, ours), undefined, `${theirs} ${ours}`);
   const refused = [

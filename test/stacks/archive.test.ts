@@ -224,7 +224,7 @@ await t.test('run again it upgrades: pods run on and options are kept', { timeou
     const earlier = await kept();
     t.match(earlier, /\/comm$/);
     await host.sh(upgrade);
-    t.equal(await host.sh('balsad --version'), '99.0.0');
+    t.match(await host.sh('balsad --version'), /^99\.0\.0\+[0-9a-f]{12}/);
     t.equal(await kept(), earlier, 'the same options and the same processes in pods');
     const release = await host.sh('realpath /opt/balsa/release-*');
     t.equal(await host.sh('readlink /proc/$(systemctl show -P MainPID balsad)/exe'), `${release}/libexec/node`);

@@ -1,10 +1,11 @@
 import { Gauge } from 'prom-client';
 import { metrics } from '../../lib/metrics/metrics.ts';
+import { commit } from '../../lib/version.ts';
 import { servedVersion } from './discovery.ts';
 
 const { major, minor } = servedVersion();
 
-/** `/version`: the Kubernetes version whose API this is. */
+/** `/version`: the Kubernetes version whose API this is, and Balsa's commit. */
 export const versionInfo = {
   major,
   minor,
@@ -13,8 +14,8 @@ export const versionInfo = {
   minCompatibilityMajor: major,
   minCompatibilityMinor: String(Number(minor) - 1),
   gitVersion: `v${major}.${minor}.0+balsa`,
-  gitCommit: '',
-  gitTreeState: 'clean',
+  gitCommit: commit.hash,
+  gitTreeState: commit.isDirty ? 'dirty' : 'clean',
   buildDate: '1970-01-01T00:00:00Z',
   goVersion: process.version,
   compiler: 'v8',

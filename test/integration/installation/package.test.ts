@@ -108,7 +108,7 @@ await t.test('dpkg installs, upgrades, removes and purges it', async (t) => {
     dpkg -P balsa; test ! -e /etc/default/balsad; test ! -e /usr/lib/balsa; echo done`);
   t.match(said, /then start it with: systemctl enable --now balsad/);
   t.match(said, /upgraded from \d+\.\d+\.\d+; finish with: systemctl restart balsad/);
-  t.match(said, /^(\d+\.\d+\.\d+)\n\1$/m);
+  t.match(said, /^(\d+\.\d+\.\d+\+[0-9a-f]{12}(?:\.dirty)?)\n\1$/m);
   t.match(said, /done\n$/);
 });
 
