@@ -2,7 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { certifiedAddress } from '../../daemon/cluster/pki/certified-address.ts';
-import { authorityRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
+import { caRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
 import { defaultNodeIp } from '../../daemon/config/host-facts.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
@@ -27,7 +27,7 @@ export interface NodeFacts {
 }
 
 function readCas(dataDir: string): CaFact[] {
-  return authorityRows.flatMap(({ name, commonName }) => {
+  return caRows.flatMap(({ name, commonName }) => {
     const file = join(dataDir, 'pki', `${name}.crt`);
     if (!existsSync(file)) return [];
     const [ca] = certificatesOf(readFileSync(file, 'utf8'));

@@ -9,12 +9,12 @@ import t from 'tap';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { parseAuthenticationConfig } from './authentication/authentication-config.ts';
 import { parseAuthorizationConfig } from './authorization/authorization-config.ts';
-import { newAuthority, servingCertificate } from './testing/certificates.ts';
+import { newCa, servingCertificate } from './testing/certificates.ts';
 import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
 
 const directory = t.testdir();
-const ca = newAuthority('issuers');
+const ca = newCa('issuers');
 const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const reviews = [];
 let isWebhookDown = false;

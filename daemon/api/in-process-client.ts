@@ -18,7 +18,7 @@ import type {
   WatchOptions,
   WriteOptions,
 } from '../client/api-client.ts';
-import { inTurns } from '../lib/time-slices.ts';
+import { inTimeSlices } from '../lib/time-slices.ts';
 import { StoreError } from '../store/store.ts';
 import { type AuthorizedResource, selecting } from './authorization/authorizer.ts';
 import { decodeBody } from './codec/decode-body.ts';
@@ -28,7 +28,7 @@ import { storeFailure } from './registry/object-store.ts';
 import { selectionOf } from './registry/selection.ts';
 import type { WriteRequest } from './registry/write-request.ts';
 import type { ResourceApi } from './resource-api.ts';
-import type { ResourceRow } from './resources/resource-row.ts';
+import type { ResourceDescriptor } from './resources/resource-descriptor.ts';
 import { noSuchResource } from './status-errors.ts';
 import { objectOverheadBytes } from './watchcache/cache-usage.ts';
 import { costOf } from './watchcache/resource-cache.ts';
@@ -89,7 +89,7 @@ export class InProcessClient implements ApiClient {
     const bytes = page.items.reduce((sum, stored) => sum + (isWhole ? costOf(stored) : objectOverheadBytes), 0);
     this.#api.registry.limit.checkDecodedList(row, bytes);
     const { usage } = this.#api.registry.hub;
-    await inTurns(page.items, (stored) => {
+    await inTimeSlices(page.items, (stored) => {
       // There is room again: all informers share one decoded object.
       if (!usage.isOverloaded) stored.unpack();
       items.push((isWhole ? stored.object : metadataOf(stored.peek())) as T);
@@ -308,7 +308,7 @@ export class InProcessClient implements ApiClient {
     return read({ name: name ?? '', namespace: namespace ?? '', labelSelector, fieldSelector });
   }
 
-  #row(resource: Resource): ResourceRow {
+  #row(resource: Resource): ResourceDescriptor {
     const row = this.#api.registry.row(resource.group, resource.version, resource.resource);
     if (row === undefined) throw noSuchResource();
     return row;

@@ -1,5 +1,5 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { shapeOfDefinition } from '../apimachinery/codec/value-shape.ts';
+import { shapeOfSchemaName } from '../apimachinery/codec/value-shape.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import { apiVersionOf, type KubernetesObject } from '../apimachinery/resource.ts';
 import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';
@@ -20,13 +20,13 @@ import { nameMismatch, setNamespace } from './registry/object-metadata.ts';
 import type { Registry } from './registry/registry.ts';
 import type { StoredObject } from './registry/stored-object.ts';
 import type { UpdateTarget, WriteRequest } from './registry/write-request.ts';
-import type { Column, ResourceRow } from './resources/resource-row.ts';
+import type { Column, ResourceDescriptor } from './resources/resource-descriptor.ts';
 import { badRequest, conflict } from './status-errors.ts';
 import { ScaleApi } from './subresources/scale.ts';
 
 export interface SubresourceCreate {
   readonly api: ResourceApi;
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly namespace: string;
   readonly name: string;
   readonly body: KubernetesObject;
@@ -70,7 +70,7 @@ export interface ResourceApiTables {
   readonly subresources: ReadonlyMap<string, CreatedSubresource>;
   /** By `authorization.k8s.io/v1/subjectaccessreviews`. */
   readonly virtual: ReadonlyMap<string, VirtualResource>;
-  readonly connect: (context: HandlerContext, row: ResourceRow) => Promise<void>;
+  readonly connect: (context: HandlerContext, row: ResourceDescriptor) => Promise<void>;
   /** A client of the aggregated API server behind a group version, if there is one. */
   readonly extensionClient: (groupVersion: string, identity: Identity) => ApiClient | undefined;
 }
@@ -187,7 +187,7 @@ export class ResourceApi {
     const { handle } = row;
     refuseOtherType(patch, handle);
     const sent = patch as KubernetesObject;
-    refuseMistyped(sent, shapeOfDefinition(handle.definition));
+    refuseMistyped(sent, shapeOfSchemaName(handle.definition));
     // Types are the configuration's own: checked before it is merged with anything. Fields that there are not are refused there.
     const checked = decodeBody<KubernetesObject>(handle, { value: patch }, 'Ignore', write.warn);
     const given = checked.metadata?.name ?? '';

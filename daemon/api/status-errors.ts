@@ -2,7 +2,7 @@ import { ApiError, apiError } from '../apimachinery/api-error.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { Status, StatusDetails } from '../apimachinery/types/meta-v1.ts';
 import { errorMessage } from '../lib/errors.ts';
-import type { FieldError } from './resources/resource-row.ts';
+import type { FieldError } from './resources/resource-descriptor.ts';
 
 /**
  * The failures of the API server, with the messages and details that Kubernetes' `api/errors` package gives them:

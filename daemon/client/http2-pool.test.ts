@@ -41,7 +41,7 @@ t.test('a server behind a link that is cut is left for the next, and nothing bre
   const ask = async (path: string): Promise<string> => {
     const { stream } = await pool.request({ method: 'GET', path, headers: {} });
     let text = '';
-    for await (const piece of stream) text += piece;
+    for await (const chunk of stream) text += chunk;
     return text;
   };
   t.equal(await ask('/'), 'far');

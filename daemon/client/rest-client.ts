@@ -205,8 +205,8 @@ export function statusError(code: number, body: string): ApiError | undefined {
 export async function textOf(stream: AsyncIterable<string>): Promise<string> {
   let text = '';
   try {
-    for await (const piece of stream) {
-      text += piece;
+    for await (const chunk of stream) {
+      text += chunk;
     }
   } catch (error) {
     throw apiError('ServiceUnavailable', `the connection was lost: ${errorMessage(error)}`);
@@ -216,8 +216,8 @@ export async function textOf(stream: AsyncIterable<string>): Promise<string> {
 
 async function* lines(stream: AsyncIterable<string>): AsyncGenerator<string> {
   let rest = '';
-  for await (const piece of stream) {
-    const parts = (rest + piece).split('\n');
+  for await (const chunk of stream) {
+    const parts = (rest + chunk).split('\n');
     rest = parts.pop() ?? '';
     for (const line of parts) {
       if (line !== '') {

@@ -5,7 +5,7 @@ import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { inTurnsIfLong } from '../lib/time-slices.ts';
+import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from './informer.ts';
@@ -225,7 +225,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   /** Brings the cache to what a list says, telling handlers only of what differs. */
   async #replace(items: readonly T[]): Promise<void> {
     const keys = new Set<string>();
-    await inTurnsIfLong(items, (item) => {
+    await inTimeSlicesIfLong(items, (item) => {
       keys.add(keyOf(item));
       this.#set(item);
     });

@@ -10,7 +10,7 @@ import { bracketHost, httpsUrl } from '../lib/host-port.ts';
 import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
 import { markRemoved } from './left-cluster.ts';
-import { readAuthority, readPair } from './pki/pki.ts';
+import { readCa, readPair } from './pki/pki.ts';
 import { holderOf } from './run-dir.ts';
 
 const drainSeconds = 120;
@@ -80,7 +80,7 @@ export async function leave(config: Config, say: (text: string) => void): Promis
   const asking = administrator ?? readPair(directory, 'kube-proxy');
   if (pair === undefined || asking === undefined || !existsSync(join(directory, 'ca.crt')))
     throw new Error(`${config.dataDir} holds no node of a cluster`);
-  const ca = readAuthority(directory, 'ca');
+  const ca = readCa(directory, 'ca');
   const servers = await otherServers(config, { ca, ...asking });
   if (servers.length === 0)
     throw new Error(

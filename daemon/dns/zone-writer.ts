@@ -2,7 +2,7 @@ import type { Namespace, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, namespaces, services } from '../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
-import { inTurns } from '../lib/time-slices.ts';
+import { inTimeSlices } from '../lib/time-slices.ts';
 import { apexRecords, clusterIpsOf, endpointsOf, reverseRecords, serviceKeyOf, serviceRecords } from './records.ts';
 import type { ZoneDirectory } from './zone-directory.ts';
 import {
@@ -86,14 +86,14 @@ export class ZoneWriter {
     };
     try {
       if (isFull) directory.create();
-      await inTurns([...changes.namespaces], (name) =>
+      await inTimeSlices([...changes.namespaces], (name) =>
         write(name, this.#namespaces.lister.get(name) === undefined ? undefined : Buffer.alloc(0)),
       );
-      await inTurns([...changes.services], (key) => {
+      await inTimeSlices([...changes.services], (key) => {
         const [namespace = '', name = ''] = key.split('/');
         write(serviceFile(namespace, name), this.#serviceFile(key));
       });
-      await inTurns([...byReverseFile(changes.ips)], ([file, ips]) =>
+      await inTimeSlices([...byReverseFile(changes.ips)], ([file, ips]) =>
         write(file, this.#reverseFile(isFull ? undefined : directory.read(file), ips)),
       );
       this.#serial = Math.max(this.#serial + 1, Math.floor(Date.now() / 1000));

@@ -8,7 +8,7 @@ import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { createAuthority, issue } from '../transport/tls/certificate.ts';
+import { createCa, issue } from '../transport/tls/certificate.ts';
 import { ExternalNames } from './external-names.ts';
 import { Haproxy, type HaproxyOptions, NotInstalled } from './haproxy.ts';
 import { onChange, ReferencedObjects, type References } from './referenced-objects.ts';
@@ -58,7 +58,7 @@ const listenError = (port: number, host?: string): Promise<string | undefined> =
 async function selfSignedCertificate(): Promise<string> {
   const now = new Date();
   const { cert, key } = await issue(
-    await createAuthority('Balsa ingress', now),
+    await createCa('Balsa ingress', now),
     { commonName: 'Balsa ingress default certificate', names: ['ingress.local'], usages: ['server'], days: 3650 },
     now,
   );

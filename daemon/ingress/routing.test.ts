@@ -5,7 +5,7 @@ import type { Secret, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { HTTPIngressPath, Ingress, IngressSpec } from '../apimachinery/types/networking-v1.ts';
 import type { Routing } from '../haproxy/routing.ts';
-import { createAuthority } from '../transport/tls/certificate.ts';
+import { createCa } from '../transport/tls/certificate.ts';
 import { honouredAnnotations } from './annotations.ts';
 import { hostOwners, readHostRecord } from './host-owners.ts';
 import { ingressRouting } from './routing.ts';
@@ -141,7 +141,7 @@ t.test('what cannot be resolved is reported and answers 503', async (t) => {
 
 t.test('a certificate whose key is another one is refused', async (t) => {
   const now = new Date();
-  const [one, other] = [await createAuthority('one', now), await createAuthority('other', now)];
+  const [one, other] = [await createCa('one', now), await createCa('other', now)];
   const secret = (cert: string, key: string): Secret => ({
     metadata: {},
     data: { 'tls.crt': Buffer.from(cert).toString('base64'), 'tls.key': Buffer.from(key).toString('base64') },

@@ -28,14 +28,14 @@ t.test('what is done is forgotten without a collection of the whole heap', async
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
   const requests = new InFlight<number, Buffer>();
-  const underWay = 40;
+  const inFlight = 40;
   requests.set(0, Buffer.alloc(0));
   // Its table is an old one from here on, and so is each that follows it.
   collect();
   const before = process.memoryUsage().arrayBuffers;
   for (let n = 1; n < 5000; n++) {
     requests.set(n, Buffer.allocUnsafeSlow(10_000));
-    requests.take(n - underWay);
+    requests.take(n - inFlight);
     if (n % 500 === 0) for (let i = 0; i < 3; i++) collect({ type: 'minor' });
   }
   t.ok(process.memoryUsage().arrayBuffers - before < 1e7, 'of 50 MB');

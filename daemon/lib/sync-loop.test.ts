@@ -32,13 +32,13 @@ function rounds() {
 
 t.test('requests during a round become one more round, never two at once', async (t) => {
   const state = rounds();
-  let underWay = 0;
+  let inFlight = 0;
   let most = 0;
   const sync = async () => {
-    underWay++;
-    most = Math.max(most, underWay);
+    inFlight++;
+    most = Math.max(most, inFlight);
     await state.sync();
-    underWay--;
+    inFlight--;
   };
   const loop = new SyncLoop({ sync, minInterval: 1, maxInterval: 60_000, logger });
   loop.request();

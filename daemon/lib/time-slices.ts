@@ -8,7 +8,7 @@ const glanceEvery = 16;
 export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** The share of the thread that one long piece of work has: all that is left over, and about a seventh of a busy one. */
-export class Turns {
+export class TimeSlices {
   #until = performance.now() + turnMs;
   #items = 0;
 
@@ -18,7 +18,7 @@ export class Turns {
   }
 
   /** Lets turns pass until one had little to do, or the others have had their share. */
-  async giveWay(): Promise<void> {
+  async yield(): Promise<void> {
     const began = performance.now();
     let now = began;
     let before: number;
@@ -32,19 +32,19 @@ export class Turns {
 }
 
 /** Visits all items, however many they are, while others are served in between. A few are visited at once. */
-export async function inTurns<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
-  const turns = new Turns();
+export async function inTimeSlices<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
+  const slices = new TimeSlices();
   for (const item of items) {
-    if (turns.isOver()) await turns.giveWay();
+    if (slices.isOver()) await slices.yield();
     visit(item);
   }
 }
 
 const longList = 1000;
 
-/** As `inTurns` for a long list. A shorter one is visited at once, however long that takes. */
-export async function inTurnsIfLong<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
-  if (items.length > longList) await inTurns(items, visit);
+/** As `inTimeSlices` for a long list. A shorter one is visited at once, however long that takes. */
+export async function inTimeSlicesIfLong<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
+  if (items.length > longList) await inTimeSlices(items, visit);
   else for (const item of items) visit(item);
 }
 
@@ -64,7 +64,7 @@ async function workOff(): Promise<void> {
       await nextTurn();
       const tasks = waiting;
       waiting = [];
-      await inTurns(tasks, (task) => task());
+      await inTimeSlices(tasks, (task) => task());
     }
   } finally {
     isWorking = false;

@@ -2,7 +2,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
 import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
 import { openAgentPki } from '../cluster/join/agent-pki.ts';
-import { learnSecondFamily } from '../cluster/join/dual-stack.ts';
+import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
@@ -61,7 +61,7 @@ export function localAccess(
       'balsa-network': api.clientFor(serviceAccount('balsa-network')),
       'balsa-ingress': api.clientFor(serviceAccount('balsa-ingress')),
     },
-    serving: servingWith(config, pki.leaves.kubelet, () => pki.authorities.ca.cert, pki.renewals),
+    serving: servingWith(config, pki.leaves.kubelet, () => pki.cas.ca.cert, pki.renewals),
     renewals: pki.renewals,
   };
 }
@@ -122,7 +122,7 @@ export function checkAgentMembership(
       logger.info({ servers }, 'the API servers have changed');
     },
     onRemoved: () => endRemoved(dataDir),
-    onRanges: (ranges) => learnSecondFamily(dataDir, ranges, logger),
+    onRanges: (ranges) => learnDualStackAddress(dataDir, ranges, logger),
     logger,
   });
 }
@@ -165,7 +165,7 @@ export function followServersRemotely(
     client: access.clients['kube-proxy'],
     servers,
     onChange: (apiServers) => changeMembership(config.dataDir, { apiServers }),
-    onAuthorityStep: (step) => pki.takeStep(step),
+    onCaStep: (step) => pki.takeStep(step),
     logger,
   });
 }

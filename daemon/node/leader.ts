@@ -139,10 +139,10 @@ export function startLeaderControllers(
   { config, logger, restart, onStop }: NodeContext,
 ): Promise<Stoppable> {
   // They publish and sign with the CA as it is now.
-  const rootCa = pki.authorities.ca.cert;
+  const rootCa = pki.cas.ca.cert;
   onStop(
     pki.renewals(() => {
-      if (pki.authorities.ca.cert !== rootCa) restart();
+      if (pki.cas.ca.cert !== rootCa) restart();
     }),
   );
   return startControllers({
@@ -150,7 +150,7 @@ export function startLeaderControllers(
     informers,
     background: backgroundWork,
     rootCa,
-    signingCa: pki.authorities.ca,
+    signingCa: pki.cas.ca,
     signToken: api.signToken,
     localPathDirectory: join(config.dataDir, 'local-path'),
     withoutLocalPath: isDisabled(config, 'local-path'),

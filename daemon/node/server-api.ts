@@ -25,7 +25,7 @@ import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 
 export const clientTlsOf = (pki: LivePki, pair: KeyPair): { cert: string; key: string; ca: string } =>
-  live({ cert: () => pair.cert, key: () => pair.key, ca: () => pki.authorities.ca.cert });
+  live({ cert: () => pair.cert, key: () => pair.key, ca: () => pki.cas.ca.cert });
 
 export const adminKubeconfigPath = (config: Config): string => join(config.dataDir, 'admin.kubeconfig');
 
@@ -36,7 +36,7 @@ export async function startApi(
   const { pki, removedNodes, lastAddress } = needs.certificates;
   const { running, isOnlyServer } = needs.store;
   const { renewals } = pki;
-  const { ca } = pki.authorities;
+  const { ca } = pki.cas;
   const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
   const api = await startApiServer({
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
@@ -46,7 +46,7 @@ export async function startApi(
       cert: () => pki.leaves.apiserver.cert,
       key: () => pki.leaves.apiserver.key,
       clientCa: () => ca.cert,
-      requestHeaderCa: () => pki.authorities['front-proxy-ca'].cert,
+      requestHeaderCa: () => pki.cas['front-proxy-ca'].cert,
       renewals: () => renewals,
       isRevoked: () => removedNodes.isRevoked,
     }),
@@ -129,7 +129,7 @@ export function followServerList(
   const writeAdminKubeconfig = (): void => {
     const each = [...new Set([server, ...servers])];
     const all = each.length > 1 || shared !== undefined ? { servers: each } : {};
-    const context = { server: shared ?? server, ...all, ca: pki.authorities.ca.cert, ...pki.leaves.admin };
+    const context = { server: shared ?? server, ...all, ca: pki.cas.ca.cert, ...pki.leaves.admin };
     try {
       writeSecretFile(adminKubeconfigPath(config), writeKubeconfig('balsa', 'kubernetes-admin', context));
     } catch (err) {

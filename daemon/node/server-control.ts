@@ -45,7 +45,7 @@ export function startEarlyControl(
     tls: live<ControlServerOptions['tls']>({
       cert: () => pki.leaves.control.cert,
       key: () => pki.leaves.control.key,
-      clientCa: () => pki.authorities.ca.cert,
+      clientCa: () => pki.cas.ca.cert,
       renewals: () => pki.renewals,
     }),
     api: ownApi(config, pki),

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { keepAddressRanges } from '../cluster/address-ranges.ts';
 import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
 import { ExternalEtcd } from '../cluster/external-etcd/external-etcd.ts';
-import { learnSecondFamily } from '../cluster/join/dual-stack.ts';
+import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { ownClusterError } from '../cluster/join/join-client.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
@@ -85,7 +85,7 @@ async function startEmbedded(
     live<StoreTls>({
       cert: () => pair.cert,
       key: () => pair.key,
-      ca: () => pki.authorities['etcd/ca'].cert,
+      ca: () => pki.cas['etcd/ca'].cert,
       revocations: () => removedNodes.revocations,
       renewals: () => (listener) => {
         const unfollow = [renewals(listener), removedNodes.changes(listener)];
@@ -125,7 +125,7 @@ export function checkServerMembership(
   { certificates: { pki }, store: { running } }: NodeNeeds<'certificates' | 'store'>,
   { config, logger }: NodeContext,
 ): ReturnType<typeof startMembershipCheck> {
-  const { ca } = pki.authorities;
+  const { ca } = pki.cas;
   return startMembershipCheck({
     pair: pki.leaves.kubelet,
     ca: () => ca.cert,
@@ -136,7 +136,7 @@ export function checkServerMembership(
     joinPort: config.joinPort,
     clusterId: running.clusterId,
     onRemoved: (why) => endRemoved(config.dataDir, why),
-    onRanges: (ranges) => learnSecondFamily(config.dataDir, ranges, logger),
+    onRanges: (ranges) => learnDualStackAddress(config.dataDir, ranges, logger),
     logger,
   });
 }

@@ -20,7 +20,7 @@ function follower(reads: 'quorum' | 'lease'): RaftNode {
 }
 
 /** Ticks until it stands for election. */
-function patience(node: RaftNode): number {
+function timeoutMs(node: RaftNode): number {
   for (let ticks = 1; ; ticks++) {
     node.tick();
     if (node.raft.role !== 'follower') return ticks;
@@ -39,7 +39,7 @@ t.test('who sees its leader end stands for election soon, and votes', async (t) 
   t.equal(node.raft.leader, 0);
   node.step(question);
   t.match(answers(), [{ to: 3, reject: false }]);
-  t.ok(patience(node) <= 5);
+  t.ok(timeoutMs(node) <= 5);
 });
 
 t.test('a leader that was taken for dead leads on with its next word', async (t) => {
@@ -47,14 +47,14 @@ t.test('a leader that was taken for dead leads on with its next word', async (t)
   node.reportGone(2);
   node.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
   t.equal(node.raft.leader, 2);
-  t.ok(patience(node) >= electionTicks);
+  t.ok(timeoutMs(node) >= electionTicks);
 });
 
 t.test('a promise to a leader with a lease is kept', async (t) => {
   const node = follower('lease');
   node.reportGone(2);
   t.equal(node.raft.leader, 2);
-  t.ok(patience(node) >= electionTicks);
+  t.ok(timeoutMs(node) >= electionTicks);
 });
 
 t.test(
@@ -65,12 +65,12 @@ t.test(
     for (let tick = 0; tick < electionTicks; tick++) node.tick();
     node.step(message({ type: 'preVote', from: 3, to: 1, term: 2 }));
     t.match(node.raft.outboxAfterSync.at(-1), { type: 'preVoteResponse', to: 3, reject: false });
-    t.ok(patience(node) >= 2 * electionTicks);
+    t.ok(timeoutMs(node) >= 2 * electionTicks);
 
     const another = follower('quorum');
     another.raft.electionStretch = 3;
     another.reportGone(2);
-    t.ok(patience(another) <= 5);
+    t.ok(timeoutMs(another) <= 5);
   },
 );
 

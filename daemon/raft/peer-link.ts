@@ -155,7 +155,7 @@ export class PeerLink {
   }
 
   /** Sends a snapshot message and the state, as fast as the peer takes it. */
-  async sendSnapshot(message: Message, pieces: AsyncIterable<Buffer>): Promise<void> {
+  async sendSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void> {
     this.#bulk ??= this.#newSession();
     const stream = this.#bulk.upload(`${transportPath}/Snapshot`);
     let over = false;
@@ -167,8 +167,8 @@ export class PeerLink {
         over = true;
       },
     );
-    const write = async (piece: SnapshotPiece) => {
-      if (stream.send(SnapshotPiece.encode(piece).finish())) return;
+    const write = async (chunk: SnapshotPiece) => {
+      if (stream.send(SnapshotPiece.encode(chunk).finish())) return;
       await Promise.race([
         ended,
         new Promise<void>((resolve) => {
@@ -178,7 +178,7 @@ export class PeerLink {
     };
     try {
       await write({ message: toWire(message), data: Buffer.alloc(0) });
-      for await (const data of pieces) {
+      for await (const data of chunks) {
         if (over) break;
         await write({ message: undefined, data });
       }

@@ -42,7 +42,7 @@ export interface StateReader {
 
 /** A state being received. */
 export interface StateWriter extends ReceivedSnapshot {
-  write(piece: Buffer): Promise<void>;
+  write(chunk: Buffer): Promise<void>;
 }
 
 export interface PeerOptions {
@@ -232,7 +232,7 @@ class GrpcPeerTransport implements PeerServer {
       // The state may have moved on since the message was made: what is sent is what there is now.
       const metadata = { index: snapshot.appliedIndex, term: snapshot.appliedTerm, config };
       logger.info({ peer: to, index: metadata.index }, 'sending a snapshot');
-      await link.sendSnapshot({ ...message, snapshot: { metadata, data: Buffer.alloc(0) } }, piecesOf(snapshot));
+      await link.sendSnapshot({ ...message, snapshot: { metadata, data: Buffer.alloc(0) } }, chunksOf(snapshot));
       delivered = true;
     } catch (error) {
       logger.warn({ peer: to, err: error }, 'a snapshot could not be sent');
@@ -331,14 +331,14 @@ class GrpcPeerTransport implements PeerServer {
     }
     this.#receivingSnapshot = true;
     const take = async (bytes: Buffer) => {
-      const piece = SnapshotPiece.decode(bytes);
-      if (piece.message !== undefined) {
-        message = fromWire(piece.message);
+      const chunk = SnapshotPiece.decode(bytes);
+      if (chunk.message !== undefined) {
+        message = fromWire(chunk.message);
         writer = this.#options.installSnapshot();
       }
-      if (piece.data.length === 0) return;
+      if (chunk.data.length === 0) return;
       if (writer === undefined) throw new GrpcError(grpcStatus.invalidArgument, 'a snapshot begins with its message');
-      await writer.write(piece.data);
+      await writer.write(chunk.data);
     };
     call.onMessage = (bytes) => {
       if (++waiting > 4) call.pause();
@@ -368,6 +368,6 @@ class GrpcPeerTransport implements PeerServer {
   }
 }
 
-async function* piecesOf(snapshot: StateReader): AsyncGenerator<Buffer> {
-  for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read()) yield piece;
+async function* chunksOf(snapshot: StateReader): AsyncGenerator<Buffer> {
+  for (let chunk = await snapshot.read(); chunk !== undefined; chunk = await snapshot.read()) yield chunk;
 }

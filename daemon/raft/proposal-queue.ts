@@ -1,7 +1,7 @@
 import type { RaftNode } from './raft-node.ts';
 
 /** Milliseconds a proposal or a read waits for a leader before it is given up: whoever asked has given up by then. */
-export const patience = 7_000;
+export const timeoutMs = 7_000;
 
 interface Waiting {
   readonly since: number;
@@ -27,7 +27,7 @@ export class ProposalQueue {
 
   /** Drops the commands whose callers have timed out. */
   expire(now: number): void {
-    this.#waiting = this.#waiting.filter(({ since }) => now - since <= patience);
+    this.#waiting = this.#waiting.filter(({ since }) => now - since <= timeoutMs);
   }
 
   /** Proposes all that waits. What nobody can take now waits for a leader for a while. */

@@ -1,4 +1,4 @@
-import { patience } from './proposal-queue.ts';
+import { timeoutMs } from './proposal-queue.ts';
 import type { RaftNode } from './raft-node.ts';
 import type { ReadState } from './read-index.ts';
 
@@ -52,8 +52,8 @@ export class ReadRounds {
       this.#rounds.delete(context);
       this.#waiting.push(...round.reads);
     }
-    if (this.#waiting.some(({ since }) => now - since > patience)) {
-      this.#waiting = this.#waiting.filter(({ since }) => now - since <= patience);
+    if (this.#waiting.some(({ since }) => now - since > timeoutMs)) {
+      this.#waiting = this.#waiting.filter(({ since }) => now - since <= timeoutMs);
     }
     this.#begin(now);
   }

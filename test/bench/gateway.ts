@@ -1,7 +1,7 @@
 // Requests through a Gateway beside Traefik, then 1,000 HTTPRoutes changed under load. wrk, the proxy and the upstream share the machine.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { installOnHost } from '../../scripts/lib/debian.ts';
 import { createTestNode, eventually } from '../harness/test-node.ts';
@@ -52,7 +52,7 @@ await withCleanUp(async (scope) => {
 
   const now = new Date();
   const pair = await issue(
-    await createAuthority('bench', now),
+    await createCa('bench', now),
     { commonName: 'bench', names: ['*.bench.test'], usages: ['server'], days: 1 },
     now,
   );

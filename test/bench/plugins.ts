@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { newAuthority, servingCertificate } from '../../daemon/api/testing/certificates.ts';
+import { newCa, servingCertificate } from '../../daemon/api/testing/certificates.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import {
   type ApiClient,
@@ -106,7 +106,7 @@ export default { admission: { ${admission} } };`;
 }
 
 async function startWithWebhooks(plane: ControlPlane): Promise<void> {
-  const ca = newAuthority('webhook-ca');
+  const ca = newCa('webhook-ca');
   const { cert, key } = servingCertificate(ca, 'IP:127.0.0.1');
   const listen = '127.0.0.1:8443';
   await plane.start(webhook, goFlags({ listen, cert: plane.file('hook.crt', cert), key: plane.file('hook.key', key) }));

@@ -10,7 +10,7 @@ import type { Fault } from './faults.ts';
 import type { LoadCommand, LoadTarget, Missing, Traffic } from './load.ts';
 
 /** Far more than anything takes: only whether it happens counts. */
-const patienceMs = 300_000;
+const timeoutMs = 300_000;
 
 /** What came of one fault. */
 export interface FaultReport extends Traffic {
@@ -58,14 +58,14 @@ spec:
 export async function startServers(servers: readonly TestNode[], address: string, apiAddress: string): Promise<void> {
   const [first, ...others] = servers as [TestNode, ...TestNode[]];
   first.configure(`--api-address=${apiAddress}`);
-  await first.start(patienceMs);
+  await first.start(timeoutMs);
   const made = await first.balsactl('token', 'create', '--role', 'server');
   if (made.code !== 0) throw new Error(`balsactl token create: ${made.stderr}`);
   const token = made.stdout.trim();
   for (const node of others)
-    await node.start(patienceMs, [`--join=${first.namespace.address}`, `--token=${token}`, '--role=server,agent']);
+    await node.start(timeoutMs, [`--join=${first.namespace.address}`, `--token=${token}`, '--role=server,agent']);
   await first.kubectl(['apply', '-f', '-'], { input: service(address, servers.length) });
-  await first.kubectl(['rollout', 'status', 'deployment/chaos', '--timeout=300s'], { timeout: patienceMs });
+  await first.kubectl(['rollout', 'status', 'deployment/chaos', '--timeout=300s'], { timeout: timeoutMs });
 }
 
 /** Clients on a host of their own, beside the cluster. */
@@ -186,11 +186,11 @@ async function whole(servers: readonly TestNode[], clientHost: Namespace, addres
           .split('\n');
         return states.length === servers.length && states.every((state) => state === 'True');
       },
-      patienceMs,
+      timeoutMs,
     );
   await eventually(
     'the Service answers',
     async () => (await clientHost.exec(['curl', '-sS', '--max-time', '2', `http://${address}/`])).length > 0,
-    patienceMs,
+    timeoutMs,
   );
 }

@@ -43,7 +43,7 @@ export type Missing = Readonly<Record<string, readonly string[]>>;
 const namespace = 'default';
 const writers = 4;
 const pauseMs = 25;
-const patienceMs = 1000;
+const timeoutMs = 1000;
 /** kubectl waits that long for a server that is slow to greet it. */
 const greetingMs = 10_000;
 
@@ -65,7 +65,7 @@ class Gap {
 const inTime = <T>(promise: Promise<T>): Promise<T> =>
   Promise.race([
     promise,
-    delay(patienceMs, undefined, { ref: false }).then(() => {
+    delay(timeoutMs, undefined, { ref: false }).then(() => {
       throw new Error('no answer in time');
     }),
   ]);
@@ -85,7 +85,7 @@ async function persistently(attempt: () => Promise<boolean>): Promise<void> {
 /** Resolves when the Service has answered with 200. */
 function ask(url: string, tls?: LoadTarget['credentials']): Promise<void> {
   return new Promise((resolve, reject) => {
-    const options = { agent: false, timeout: tls === undefined ? patienceMs : greetingMs, ...tls } as const;
+    const options = { agent: false, timeout: tls === undefined ? timeoutMs : greetingMs, ...tls } as const;
     const request = (tls === undefined ? get : getSecurely)(url, options, (response) => {
       response.resume();
       response.once('error', reject);

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { decodeProtobuf, openEnvelope } from '../../daemon/api/protobuf/decode.ts';
-import { encodeObject, protobufDefinition } from '../../daemon/api/protobuf/envelope.ts';
+import { encodeObject, protobufSchemaName } from '../../daemon/api/protobuf/envelope.ts';
 import { decodeObject } from '../../daemon/apimachinery/codec/decode.ts';
 
 interface Line {
@@ -41,7 +41,7 @@ const ours: string[] = [];
 for (const text of lines) {
   const line = JSON.parse(text) as Line;
   const { apiVersion, kind } = line;
-  const definition = protobufDefinition(apiVersion, kind);
+  const definition = protobufSchemaName(apiVersion, kind);
   if (definition === undefined || kind === unlike) continue;
   const message = decodeProtobuf(definition, openEnvelope(Buffer.from(line.protobuf, 'base64')).raw);
   const fromProtobuf = decodeObject(definition, { ...message, apiVersion, kind }).object;

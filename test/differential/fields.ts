@@ -1,5 +1,5 @@
 import type { Answer } from '../../daemon/api/testing/http.ts';
-import { definitionOfKind, resourceFacts } from '../../daemon/apimachinery/codec/schema.ts';
+import { resourceFacts, schemaNameOfKind } from '../../daemon/apimachinery/codec/schema.ts';
 import type { Both, Pair } from './pair.ts';
 import { type Sample, samples } from './samples.ts';
 import { titleOf, type Variant, Variants, withVariant } from './variants.ts';
@@ -68,7 +68,7 @@ async function atRest(pair: Pair, path: string): Promise<Both<Answer>> {
 async function compareSample(pair: Pair, variants: Variants, sample: Sample): Promise<void> {
   const { handle, collection, object, title, enters } = sample;
   const { group, version, kind, resource } = handle;
-  const definition = definitionOfKind(group, version, kind)!;
+  const definition = schemaNameOfKind(group, version, kind)!;
 
   const path = `${collection}/${object.metadata?.name}`;
   const through = (part: string, base: object) =>
@@ -115,7 +115,7 @@ export async function compareFields(pair: Pair, only: RegExp): Promise<void> {
   await pair.send({ method: 'POST', path, body: { metadata: { name: 'default' } } });
   for (const sample of samples()) {
     const { group, version, kind } = sample.handle;
-    if (only.test(sample.title) && definitionOfKind(group, version, kind)! in body.definitions)
+    if (only.test(sample.title) && schemaNameOfKind(group, version, kind)! in body.definitions)
       await compareSample(pair, variants, sample);
   }
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { writePair } from '../../daemon/cluster/pki/pki.ts';
-import { createAuthority, issue } from '../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { unpackPackages } from '../../scripts/lib/debian.ts';
 
 /** `BALSA_TEST_STORE=etcd` gives every test cluster an external etcd. */
@@ -42,7 +42,7 @@ export class TestEtcd {
   /** From the next start on it serves TLS, and demands a client certificate. */
   async secure(): Promise<void> {
     const now = new Date();
-    const ca = await createAuthority('external-etcd', now);
+    const ca = await createCa('external-etcd', now);
     const leaf = { commonName: 'etcd', names: [this.#host.address], usages: ['server', 'client'] as const, days: 1 };
     writePair(this.directory, 'ca', ca);
     writePair(this.directory, 'leaf', await issue(ca, leaf, now));

@@ -164,14 +164,14 @@ function probeOutput(subject: Subject, walk: Walk, kind: string): string[] {
 }
 
 const killingProbes = [
-  { id: 'StartupProbe', kind: 'startup', field: 'startupProbe', patience: 'raise its failureThreshold' },
-  { id: 'LivenessProbe', kind: 'liveness', field: 'livenessProbe', patience: 'add a startupProbe' },
+  { id: 'StartupProbe', kind: 'startup', field: 'startupProbe', timeoutMs: 'raise its failureThreshold' },
+  { id: 'LivenessProbe', kind: 'liveness', field: 'livenessProbe', timeoutMs: 'add a startupProbe' },
 ] as const;
 
 const killedByProbe: Check<Subject> = (subject, walk) => {
   const run = failedRun(subject, walk);
   if (run === undefined) return undefined;
-  for (const { id, kind, field, patience } of killingProbes) {
+  for (const { id, kind, field, timeoutMs } of killingProbes) {
     const killing = eventOf(subject, walk, 'Killing', new RegExp(`failed ${kind} probe`));
     if (killing === undefined) continue;
     // Repeated events are throttled, so a run that ended as killed ones do may have none of its own.
@@ -182,7 +182,7 @@ const killedByProbe: Check<Subject> = (subject, walk) => {
       severity: 'fault',
       summary: `${subject.title} is killed because its ${kind} probe fails${probeText(subject.spec[field])}`,
       evidence: [...probeOutput(subject, walk, kind), ...restarts(subject)],
-      next: `correct the probe or the program; if it only starts slowly, ${patience}`,
+      next: `correct the probe or the program; if it only starts slowly, ${timeoutMs}`,
       command: editTemplate(subject.pod, walk),
     };
   }

@@ -1,7 +1,7 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
 import { type AdmissionStep, type Timing, timingOf } from './metrics.ts';
 
@@ -26,7 +26,7 @@ export interface RequestNotes {
 /** One write on its way into the store. */
 export interface AdmissionRequest {
   readonly operation: AdmissionOperation;
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly namespace: string;
   readonly name: string;
   readonly subresource: string;
@@ -114,7 +114,7 @@ async function take({ timing, parts }: Step, request: AdmissionRequest): Promise
 /** The plug-ins in their order. */
 export class AdmissionChain {
   readonly #plugins: readonly AdmissionPlugin[];
-  readonly #selected = new WeakMap<ResourceRow, Map<string, Selected>>();
+  readonly #selected = new WeakMap<ResourceDescriptor, Map<string, Selected>>();
 
   constructor(plugins: readonly AdmissionPlugin[]) {
     this.#plugins = plugins;

@@ -3,7 +3,7 @@ import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
 import { isTrue, type RequestInfo } from '../filters/request-info.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import type { AdmissionRequest } from './admission.ts';
 
 const optionsOf: Readonly<Record<string, string>> = { exec: 'Exec', attach: 'Attach', portforward: 'PortForward' };
@@ -28,7 +28,7 @@ function connectionOptions(kind: string, subresource: string, { query, path }: R
 /** A connection (`pods/exec`, `services/proxy`) as admission sees it: guards of a cluster are asked about it too. */
 export function connectionRequest(
   { exchange, info, request, identity, warnings }: HandlerContext,
-  row: ResourceRow,
+  row: ResourceDescriptor,
 ): AdmissionRequest {
   const { subresource, namespace, name } = request;
   const object = connectionOptions(row.handle.kind, subresource, info);

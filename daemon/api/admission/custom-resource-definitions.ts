@@ -1,4 +1,4 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import type { CustomResources } from '../customresources/custom-resources.ts';
 import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';
@@ -9,7 +9,7 @@ export const refuseTerminating = (customResources: () => CustomResources | undef
   operations: ['CREATE'],
   admit({ row, name }) {
     const { group, resource, definition } = row.handle;
-    if (!isCustomDefinition(definition) || customResources()?.isTerminating(group, resource) !== true) return;
+    if (!isCustomSchema(definition) || customResources()?.isTerminating(group, resource) !== true) return;
     throw forbidden(row.handle, name, 'create not allowed while custom resource definition is terminating');
   },
 });

@@ -1,7 +1,7 @@
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { scaleKind, scaleOf } from '../subresources/scale-view.ts';
 import type { AdmissionRequest, ObjectKind } from './admission.ts';
 import { replaceObject } from './replace-object.ts';
@@ -18,14 +18,14 @@ const decoded = ({ definition }: ObjectKind, value: unknown): KubernetesObject =
   definition === undefined ? (value as KubernetesObject) : decodeObject<KubernetesObject>(definition, value).object;
 
 /** An object in the version of another row of the same storage. */
-function inVersionOf(row: ResourceRow, shown: ResourceRow, object: KubernetesObject): KubernetesObject {
+function inVersionOf(row: ResourceDescriptor, shown: ResourceDescriptor, object: KubernetesObject): KubernetesObject {
   const stored = row === shown ? object : (row.stored?.toStored(object) ?? object);
   const view = row === shown ? object : (shown.stored?.fromStored(stored) ?? stored);
   return { ...view, apiVersion: apiVersionOf(shown.handle), kind: shown.handle.kind };
 }
 
 /** `shown`: the row whose version was asked for. */
-export function objectView(request: AdmissionRequest, shown: ResourceRow): ObjectView {
+export function objectView(request: AdmissionRequest, shown: ResourceDescriptor): ObjectView {
   const { row, objectKind, subresource } = request;
   if (objectKind !== undefined) {
     const { kind } = objectKind;

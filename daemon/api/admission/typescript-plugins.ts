@@ -1,4 +1,4 @@
-import { customDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { customSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { JsonObject } from '../../apimachinery/json-value.ts';
 import type {
@@ -11,7 +11,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { selfIdentity } from '../bootstrap/bootstrap.ts';
 import type { Registry } from '../registry/registry.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { internalError } from '../status-errors.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 import { type ObjectView, objectView } from './object-view.ts';
@@ -35,16 +35,21 @@ function withoutManagedFields(object: KubernetesObject | undefined): KubernetesO
 }
 
 /** A write through `scale` is shown as the whole object, which is what the hook's type says. */
-const viewOf = (request: AdmissionRequest, shown: ResourceRow): ObjectView =>
+const viewOf = (request: AdmissionRequest, shown: ResourceDescriptor): ObjectView =>
   objectView(request.subresource === 'scale' ? { ...request, subresource: '' } : request, shown);
 
 /** Decodes only the changed fields if it can. Throws, and changes nothing, if one has a wrong type. */
-function applyChanges(request: AdmissionRequest, shown: ResourceRow, view: ObjectView, changes: JsonObject): void {
+function applyChanges(
+  request: AdmissionRequest,
+  shown: ResourceDescriptor,
+  view: ObjectView,
+  changes: JsonObject,
+): void {
   const { row } = request;
   const { definition } = row.handle;
   const object = request.object as JsonObject & KubernetesObject;
   const managedFields = object.metadata?.managedFields;
-  if (shown !== row || customDefinition(definition) !== undefined || Object.values(changes).includes(null)) {
+  if (shown !== row || customSchema(definition) !== undefined || Object.values(changes).includes(null)) {
     const fields = Object.entries({ ...view.show(object), ...changes });
     view.take(Object.fromEntries(fields.filter(([, value]) => value !== null)));
   } else {
@@ -103,7 +108,11 @@ async function ask(
 /** The admission hooks of `--plugin-dir`. */
 export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugins): AdmissionPlugin {
   /** Returns the version in which the plug-in wants to see the request, if it does. */
-  const match = (plugin: PluginHooks, hook: AdmissionHookName, request: AdmissionRequest): ResourceRow | undefined => {
+  const match = (
+    plugin: PluginHooks,
+    hook: AdmissionHookName,
+    request: AdmissionRequest,
+  ): ResourceDescriptor | undefined => {
     const { admission, identity } = plugin;
     if (admission?.[hook] !== true || identity.name === request.identity.name) return undefined;
     const shown = matchRequest(registry(), admission, request);
@@ -131,7 +140,7 @@ export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugin
     return isChanged;
   }
 
-  async function validateBy(plugin: PluginHooks, request: AdmissionRequest, shown: ResourceRow): Promise<void> {
+  async function validateBy(plugin: PluginHooks, request: AdmissionRequest, shown: ResourceDescriptor): Promise<void> {
     const reason = (await ask(plugin, 'validate', request, viewOf(request, shown)))?.refusal;
     if (reason !== undefined)
       throw refusal(request, `plug-in ${JSON.stringify(plugin.name)} denied the request: ${reason}`);

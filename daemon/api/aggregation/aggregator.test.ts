@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import t from 'tap';
-import { createAuthority, issue } from '../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
@@ -34,7 +34,7 @@ const openApi: Readonly<Record<string, object>> = {
 /** An extension server that says what it was asked, and by whom. */
 async function startExtension(clientCa: string) {
   const now = new Date();
-  const authority = await createAuthority('extension-ca', now);
+  const authority = await createCa('extension-ca', now);
   const names = ['extension.default.svc', 'localhost'];
   const pair = await issue(authority, { commonName: 'extension', names, usages: ['server'], days: 1 }, now);
   const seen: Seen[] = [];

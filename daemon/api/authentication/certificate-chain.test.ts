@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import t, { type Test } from 'tap';
-import { createAuthority, issue, type KeyPair } from '../../transport/tls/certificate.ts';
+import { createCa, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import type { Credentials } from './authenticator.ts';
 import { ClientCertificateAuthenticator } from './client-certificate.ts';
 import { RequestHeaderAuthenticator } from './request-header.ts';
@@ -12,9 +12,9 @@ const inDays = (days: number) => new Date(Date.now() + days * day);
 const sent: Record<string, string> = { 'x-remote-user': 'ann', 'x-remote-extra-example.com%2fteam': 'blue' };
 
 /** What each of the two authenticators makes of a connection whose certificate is good for a day, from so many days on. */
-async function connection(t: Test, authority: KeyPair, from: number) {
-  const pair = await issue(authority, { commonName: 'proxy', usages: ['client'], days: 1 }, inDays(from));
-  const server = createServer({ ...authority, requestCert: true, rejectUnauthorized: false });
+async function connection(t: Test, ca: KeyPair, from: number) {
+  const pair = await issue(ca, { commonName: 'proxy', usages: ['client'], days: 1 }, inDays(from));
+  const server = createServer({ ...ca, requestCert: true, rejectUnauthorized: false });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   connect({
     ...pair,
@@ -34,17 +34,17 @@ async function connection(t: Test, authority: KeyPair, from: number) {
     headerNames: () => Object.keys(sent),
   };
   const authenticators = [
-    new ClientCertificateAuthenticator({ clientCa: authority.cert }),
-    new RequestHeaderAuthenticator({ requestHeaderCa: authority.cert }, ['proxy']),
+    new ClientCertificateAuthenticator({ clientCa: ca.cert }),
+    new RequestHeaderAuthenticator({ requestHeaderCa: ca.cert }, ['proxy']),
   ];
   return () => authenticators.map((each) => each.authenticate(credentials));
 }
 
-const authority = await createAuthority('good', inDays(-9));
+const ca = await createCa('good', inDays(-9));
 const refused = ['invalid', undefined];
 
 t.test('a certificate counts while it lasts, however long its connection does', async (t) => {
-  const ask = await connection(t, authority, 0);
+  const ask = await connection(t, ca, 0);
   t.match(ask(), [{ name: 'proxy' }, { name: 'ann', extra: { 'example.com/team': ['blue'] } }]);
   const later = inDays(2).getTime();
   const clock = t.capture(Date, 'now', () => later);
@@ -54,8 +54,8 @@ t.test('a certificate counts while it lasts, however long its connection does', 
 });
 
 t.test('neither a user nor a front proxy is believed', async (t) => {
-  t.strictSame((await connection(t, authority, -2))(), refused, 'whose certificate has expired');
-  t.strictSame((await connection(t, authority, 2))(), refused, 'whose certificate is not valid yet');
-  const expired = await createAuthority('expired', inDays(-9), 1);
+  t.strictSame((await connection(t, ca, -2))(), refused, 'whose certificate has expired');
+  t.strictSame((await connection(t, ca, 2))(), refused, 'whose certificate is not valid yet');
+  const expired = await createCa('expired', inDays(-9), 1);
   t.strictSame((await connection(t, expired, 0))(), refused, 'whose authority has expired');
 });

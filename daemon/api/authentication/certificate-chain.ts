@@ -51,7 +51,7 @@ function validityOf(chain: readonly X509Certificate[]): Validity {
  */
 export function chainValidity(
   peer: DetailedPeerCertificate,
-  authorities: readonly X509Certificate[],
+  cas: readonly X509Certificate[],
   isAuthorized: boolean,
 ): Validity | undefined {
   const chain = [new X509Certificate(peer.raw)];
@@ -59,7 +59,7 @@ export function chainValidity(
     const last = chain.at(-1)!;
     if (!isForClients(last)) return undefined;
     // An authority that has been renewed with its key may be there twice.
-    const ways = authorities.filter((each) => hasIssued(each, last)).map((each) => validityOf([...chain, each]));
+    const ways = cas.filter((each) => hasIssued(each, last)).map((each) => validityOf([...chain, each]));
     // What OpenSSL has not passed is parsed here: slowly, so only when an authority has signed it.
     if (ways.length > 0 && !isAuthorized && !isUnderstood(peer.raw)) return undefined;
     if (ways.length > 0) return ways.sort((a, b) => b.to - a.to).find((way) => isWithin(way, Date.now())) ?? ways[0];

@@ -42,12 +42,12 @@ const uidAttribute = '1.3.6.1.4.1.57683.2';
 export class ClientCertificateAuthenticator implements Authenticator {
   readonly name = 'x509';
   readonly #trust: ClientTrust;
-  #authorities: { readonly pem: string; readonly certificates: readonly X509Certificate[] };
+  #cas: { readonly pem: string; readonly certificates: readonly X509Certificate[] };
   readonly #shown = new WeakMap<TLSSocket, ShownCertificate>();
 
   constructor(trust: ClientTrust) {
     this.#trust = trust;
-    this.#authorities = { pem: trust.clientCa, certificates: certificatesOf(trust.clientCa) };
+    this.#cas = { pem: trust.clientCa, certificates: certificatesOf(trust.clientCa) };
   }
 
   authenticate({ socket }: Credentials): Authenticated {
@@ -69,9 +69,8 @@ export class ClientCertificateAuthenticator implements Authenticator {
     if (peer === null || peer['raw'] === undefined) return { ...none, identity: undefined };
     const certificate = peer as DetailedPeerCertificate;
     const { clientCa } = this.#trust;
-    if (clientCa !== this.#authorities.pem)
-      this.#authorities = { pem: clientCa, certificates: certificatesOf(clientCa) };
-    const chain = chainValidity(certificate, this.#authorities.certificates, socket.authorized);
+    if (clientCa !== this.#cas.pem) this.#cas = { pem: clientCa, certificates: certificatesOf(clientCa) };
+    const chain = chainValidity(certificate, this.#cas.certificates, socket.authorized);
     if (chain === undefined) return { ...none, identity: 'invalid' };
     const name = commonNameOf(certificate.subject);
     const validFrom = Date.parse(certificate.valid_from);

@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
-import { newAuthority, servingCertificate } from '../testing/certificates.ts';
+import { newCa, servingCertificate } from '../testing/certificates.ts';
 import { IdTokenVerifier } from './id-token.ts';
 
 const claims = { aud: 'cluster', exp: Math.floor(Date.now() / 1000) + 3600 };
@@ -18,7 +18,7 @@ async function keyNamed(kid: string) {
 t.test('keys follow the issuer, and outlast its absence', async (t) => {
   const [first, second] = [await keyNamed('first'), await keyNamed('second')];
   let served: typeof first | undefined = first;
-  const authority = newAuthority('issuers');
+  const authority = newCa('issuers');
   const issuer = createServer(servingCertificate(authority, 'IP:127.0.0.1'), (_, response) => {
     response.statusCode = served === undefined ? 503 : 200;
     response.end(JSON.stringify({ issuer: issuerUrl, jwks_uri: issuerUrl, keys: served?.keys }));

@@ -1,4 +1,4 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import {
   countKeysInText,
@@ -6,11 +6,11 @@ import {
   mostStrictProblems,
   strictProblems,
 } from '../../apimachinery/codec/duplicate-keys.ts';
-import { definitionOfKind } from '../../apimachinery/codec/schema.ts';
+import { schemaNameOfKind } from '../../apimachinery/codec/schema.ts';
 import { goValue } from '../../apimachinery/go-value.ts';
 import { isObject, jsonKind } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
-import type { FieldError } from '../resources/resource-row.ts';
+import type { FieldError } from '../resources/resource-descriptor.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
@@ -138,7 +138,7 @@ function checkRegistered(
   const version = parts.at(-1) ?? '';
   // Of versions before the first stable one the original knows some that are served no more.
   const isKnown =
-    !/^v\d+$/.test(version) || definitionOfKind(parts.length === 1 ? '' : parts[0]!, version, name) !== undefined;
+    !/^v\d+$/.test(version) || schemaNameOfKind(parts.length === 1 ? '' : parts[0]!, version, name) !== undefined;
   // Definitions of custom resources are read by a part that knows no others.
   if (isKnown && (kind.group !== 'apiextensions.k8s.io' || parts[0] === kind.group)) return;
   const why = `no kind "${name}" is registered for version "${of}" in scheme "${schemeOf(kind.group)}"`;
@@ -163,7 +163,7 @@ export function decodeBody<T extends object>(
   );
   const expected = apiVersionOf(kind);
   const isWrittenOut = body.text !== undefined || body.bytes !== undefined;
-  if (isCustomDefinition(kind.definition)) {
+  if (isCustomSchema(kind.definition)) {
     checkCustomType(
       { kind, value, apiVersion, kindName, isPatched: refuse !== refuseBody },
       isWrittenOut ? body : undefined,

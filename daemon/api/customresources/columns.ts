@@ -7,7 +7,7 @@ import type {
   CustomResourceColumnDefinition,
   CustomResourceDefinitionVersion,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { nameColumn } from '../table/column.ts';
 
 const ageDefinition: CustomResourceColumnDefinition = {

@@ -1,7 +1,7 @@
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { createAuthority, issue } from '../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
@@ -21,7 +21,7 @@ function convert(object: Endpoint, apiVersion: string): Endpoint {
 
 async function startConverter() {
   const now = new Date();
-  const authority = await createAuthority('converter-ca', now);
+  const authority = await createCa('converter-ca', now);
   const pair = await issue(authority, { commonName: 'c', names: ['127.0.0.1'], usages: ['server'], days: 1 }, now);
   let failing = false;
   const server = createServer(pair, (request, response) => {

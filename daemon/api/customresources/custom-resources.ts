@@ -14,11 +14,11 @@ import type { Registry } from '../registry/registry.ts';
 import { selectionOf } from '../registry/selection.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
-import { cleanupFinalizer } from '../resources/definition-strategy.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import { cleanupFinalizer } from '../resources/crd-strategy.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { decideNames, type NameClaim, nameClaimOf } from './accepted-names.ts';
-import { customRows } from './custom-row.ts';
-import { approvalAnnotation, isProtectedGroup } from './definition-validation.ts';
+import { approvalAnnotation, isProtectedGroup } from './crd-validation.ts';
+import { customRows } from './custom-descriptor.ts';
 import { schemaOf } from './json-schema.ts';
 import { customOpenApi } from './openapi.ts';
 import { structuralErrors } from './structural.ts';
@@ -30,8 +30,8 @@ let scopes = 0;
 interface Installed {
   /** What the rows were made of: they are made anew when it changes. */
   readonly spec: CustomResourceDefinition['spec'];
-  readonly storage: ResourceRow;
-  readonly served: readonly ResourceRow[];
+  readonly storage: ResourceDescriptor;
+  readonly served: readonly ResourceDescriptor[];
   readonly isTerminating: boolean;
   readonly violation: FieldError | undefined;
 }
@@ -63,7 +63,7 @@ export class CustomResources {
   readonly #registry: Registry;
   readonly #openApi: OpenApi;
   readonly #client: WebhookClient;
-  readonly #onRows: (rows: readonly ResourceRow[]) => void;
+  readonly #onRows: (rows: readonly ResourceDescriptor[]) => void;
   readonly #log: LimitedLog;
   readonly #scope = String(++scopes);
   readonly #installed = new Map<string, Installed>();
@@ -83,7 +83,7 @@ export class CustomResources {
     registry: Registry,
     openApi: OpenApi,
     client: WebhookClient,
-    onRows: (rows: readonly ResourceRow[]) => void,
+    onRows: (rows: readonly ResourceDescriptor[]) => void,
     logger: Logger,
   ) {
     this.#client = client;
@@ -130,7 +130,7 @@ export class CustomResources {
     return isConditionTrue(this.#definition(`${resource}.${group}`)?.status?.conditions, 'Terminating');
   }
 
-  #row(): ResourceRow {
+  #row(): ResourceDescriptor {
     return this.#registry.require('apiextensions.k8s.io', 'v1', 'customresourcedefinitions');
   }
 

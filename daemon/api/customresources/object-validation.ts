@@ -1,7 +1,7 @@
 import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceSubresourceScale } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { FieldError, WriteContext } from '../resources/resource-row.ts';
+import type { FieldError, WriteContext } from '../resources/resource-descriptor.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { validateObjectMeta } from '../validation/object-meta.ts';
 import { Correlation } from './correlation.ts';

@@ -9,7 +9,7 @@ import { version as balsaVersion } from '../../lib/version.ts';
 import type { CustomGroupVersion } from '../openapi/openapi.ts';
 import type { Flavour, Json } from '../openapi/schemas.ts';
 import type { ServedKind } from '../openapi/served-kinds.ts';
-import { customVerbs } from './custom-row.ts';
+import { customVerbs } from './custom-descriptor.ts';
 import { type JsonSchema, schemaOf } from './json-schema.ts';
 
 const metaPackage = 'io.k8s.apimachinery.pkg.apis.meta.v1.';
@@ -161,7 +161,7 @@ export function customOpenApi(
     if (served === undefined) continue;
     const { names, scope } = spec;
     const definition = definitionName(group, version, names.kind);
-    const listDefinition = definitionName(group, version, names.listKind || `${names.kind}List`);
+    const listSchemaName = definitionName(group, version, names.listKind || `${names.kind}List`);
     const subresource = (kind: SubresourceFacts['kind']): SubresourceFacts => ({
       kind,
       verbs: ['get', 'patch', 'update'],
@@ -178,12 +178,12 @@ export function customOpenApi(
         ...(served.subresources?.scale === undefined ? {} : { scale: subresource(['autoscaling', 'v1', 'Scale']) }),
       },
       definition,
-      listDefinition,
+      listSchemaName,
       isCustom: true,
     });
     versions.push(served);
     builders.set(definition, (flavour) => resourceSchema(served, flavour, group, version, names.kind));
-    builders.set(listDefinition, (flavour) => listSchema(spec, served, flavour));
+    builders.set(listSchemaName, (flavour) => listSchema(spec, served, flavour));
   }
   let digest: string | undefined;
   return {

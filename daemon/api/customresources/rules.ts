@@ -5,7 +5,7 @@ import type { Program, Variables } from '../../apimachinery/cel/program.ts';
 import { Optional, type Value } from '../../apimachinery/cel/values.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import type { ValidationRule } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { FieldError } from '../resources/resource-row.ts';
+import type { FieldError } from '../resources/resource-descriptor.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { celValue } from './cel-value.ts';
 import { Correlation } from './correlation.ts';

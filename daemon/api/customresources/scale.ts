@@ -1,7 +1,7 @@
 import { goValue } from '../../apimachinery/go-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { CustomResourceSubresourceScale } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { ScalePaths } from '../resources/resource-row.ts';
+import type { ScalePaths } from '../resources/resource-descriptor.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
 import { isJsonObject, type JsonObject } from './json-schema.ts';
 

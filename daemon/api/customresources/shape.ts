@@ -1,4 +1,4 @@
-import { type Held, type Shape, type ShapeField, shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { type Held, type Shape, type ShapeField, shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
 import type { JsonSchema } from './json-schema.ts';
 
 const leaf: Shape = { kind: 'leaf' };
@@ -48,7 +48,7 @@ function listShape(schema: JsonSchema): Shape {
 
 /** The shape of whole objects: their metadata is that of every resource. */
 export function shapeOfResource(schema: JsonSchema, isEmbedded = false): Shape {
-  const plain = shapeOfDefinition('');
+  const plain = shapeOfSchemaName('');
   const metadata = plain.kind === 'struct' ? plain.fields.get('metadata') : undefined;
   const fields = new Map<string, ShapeField>();
   for (const name of ['apiVersion', 'kind']) fields.set(name, { element: `f:${name}`, shape: leaf, always: undefined });

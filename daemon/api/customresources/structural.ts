@@ -1,7 +1,7 @@
 import { patternProblem } from '../../apimachinery/cel/go-pattern.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
-import type { FieldError } from '../resources/resource-row.ts';
+import type { FieldError } from '../resources/resource-descriptor.ts';
 import { type Errors, forbidden, invalid, required } from '../validation/field-error.ts';
 import { type JsonSchema, schemasBelow } from './json-schema.ts';
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { apiFacts, resourceFacts, type SubresourceFacts } from '../../apimachinery/codec/schema.ts';
 import { compareVersions } from '../../apimachinery/version-order.ts';
 import type { VirtualResource } from '../resource-api.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { customPriorities, ownPriorities, type Priorities } from './priorities.ts';
 
 interface ApiResource {
@@ -57,18 +57,18 @@ export class Discovery {
   #versions: readonly GroupVersion[] = [];
   /** Groups in order, each with its versions, best first. */
   #groups: ReadonlyMap<string, readonly GroupVersion[]> = new Map();
-  #rows: readonly ResourceRow[] = [];
+  #rows: readonly ResourceDescriptor[] = [];
   #foreign: readonly ForeignVersion[] = [];
   /** Written when they are first asked for: they are large, and every client begins with them. */
   readonly #aggregated = new Map<string, TaggedDocument>();
 
-  constructor(rows: readonly ResourceRow[], virtual: Iterable<VirtualResource>) {
+  constructor(rows: readonly ResourceDescriptor[], virtual: Iterable<VirtualResource>) {
     this.#virtual = [...virtual];
     this.update(rows);
   }
 
   /** What is served from now on. */
-  update(rows: readonly ResourceRow[]): void {
+  update(rows: readonly ResourceDescriptor[]): void {
     this.#rows = rows;
     this.#aggregated.clear();
     const virtual = this.#virtual;
@@ -89,7 +89,7 @@ export class Discovery {
       add(
         group,
         version,
-        isCustomDefinition(definition) ? customPriorities : ownPriorities(group, version),
+        isCustomSchema(definition) ? customPriorities : ownPriorities(group, version),
         ...resourcesOf(row),
       );
     }
@@ -233,7 +233,7 @@ function byPriority(versions: GroupVersion[]): GroupVersion[] {
   );
 }
 
-function resourcesOf(row: ResourceRow): ApiResource[] {
+function resourcesOf(row: ResourceDescriptor): ApiResource[] {
   const { group, version, resource, kind, namespaced, verbs } = row.handle;
   const facts = resourceFacts(group, version, resource);
   const stored = row.stored?.handle ?? row.handle;
@@ -243,7 +243,7 @@ function resourcesOf(row: ResourceRow): ApiResource[] {
       singularName: row.singular,
       namespaced,
       kind,
-      verbs: isCustomDefinition(row.handle.definition)
+      verbs: isCustomSchema(row.handle.definition)
         ? customVerbs.filter((verb) => verb === 'watch' || verbs.includes(verb))
         : servedVerbs(verbs),
       ...(row.shortNames === undefined ? {} : { shortNames: row.shortNames }),
@@ -271,7 +271,7 @@ function resourcesOf(row: ResourceRow): ApiResource[] {
 }
 
 /** Of a custom resource: `status` is the object itself. */
-function customSubresources({ handle }: ResourceRow): Record<string, SubresourceFacts> {
+function customSubresources({ handle }: ResourceDescriptor): Record<string, SubresourceFacts> {
   const { group, version, kind, subresources } = handle;
   const verbs = ['get', 'patch', 'update'];
   return Object.fromEntries(

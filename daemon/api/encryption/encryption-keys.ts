@@ -1,12 +1,12 @@
 import type { Logger } from '../../lib/logger.ts';
 import type { Keyring } from '../../store/encryption/transformer.ts';
 import { FollowedFile } from '../config-files/followed-file.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { type KeyringFor, parseEncryptionConfiguration } from './configuration.ts';
 
 const root = '/registry/';
 
-type Rows = readonly Pick<ResourceRow, 'handle' | 'storage'>[];
+type Rows = readonly Pick<ResourceDescriptor, 'handle' | 'storage'>[];
 
 interface Keyrings {
   /** Of the built-in resources. */

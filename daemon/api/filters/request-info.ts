@@ -110,8 +110,8 @@ function parseResource(path: string): ResourceRequest | undefined | null {
   let rest = '';
   if (subresource === 'proxy') {
     // As it came: what is behind the proxy may tell an escaped slash from a plain one.
-    const pieces = path.split(new RegExp(`(${separator.source})`, 'i')).slice(2 * restAt);
-    rest = pieces.length > 0 ? `/${pieces.join('')}` : '';
+    const chunks = path.split(new RegExp(`(${separator.source})`, 'i')).slice(2 * restAt);
+    rest = chunks.length > 0 ? `/${chunks.join('')}` : '';
   } else if (raw.length > restAt) {
     subresource = parts.slice(restAt - 1).join('/');
   }

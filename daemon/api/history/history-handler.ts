@@ -10,7 +10,7 @@ import { namespaceOf } from '../http/resource-paths.ts';
 import { commonHeaders, sendBytes } from '../http/response.ts';
 import type { Registry } from '../registry/registry.ts';
 import { cacheKey, viewOf } from '../registry/stored-object.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, forbidden } from '../status-errors.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
 import { decodeKeyValue, registryPrefix } from '../watchcache/watch-caches.ts';
@@ -47,7 +47,7 @@ export class HistoryHandler {
     this.#parts = parts;
   }
 
-  async serve(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async serve(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request, identity } = context;
     if (unrecordedStorages.has(row.storage))
       throw badRequest(`${request.resource} have no history: they change too often to be recorded`);
@@ -64,7 +64,12 @@ export class HistoryHandler {
     sendBytes(exchange, 200, commonHeaders(exchange, context.warnings), 'application/json', Buffer.from(text));
   }
 
-  async #page(context: HandlerContext, row: ResourceRow, key: string, asked: number | undefined): Promise<string> {
+  async #page(
+    context: HandlerContext,
+    row: ResourceDescriptor,
+    key: string,
+    asked: number | undefined,
+  ): Promise<string> {
     const { store, recorder, peers, authorizer } = this.#parts;
     const { info, request, identity } = context;
     const { kvs, revision } = await store.range({ key: storeKeyOf(key) });
@@ -118,7 +123,7 @@ export class HistoryHandler {
     return kvs[0]?.createRevision ?? Number.POSITIVE_INFINITY;
   }
 
-  async #decode(row: ResourceRow, entry: Entry): Promise<DecodedEntry> {
+  async #decode(row: ResourceDescriptor, entry: Entry): Promise<DecodedEntry> {
     const { revision, createRevision, version } = entry;
     if (version === 0) return { entry, state: { revision } };
     const key = storeKeyOf(entry.key);

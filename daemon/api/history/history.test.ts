@@ -4,12 +4,12 @@ import t from 'tap';
 import { until } from '../../lib/testing/eventually.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
-import { newAuthority, servingCertificate } from '../testing/certificates.ts';
+import { newCa, servingCertificate } from '../testing/certificates.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 import { Journal } from './journal.ts';
 
-const authority = newAuthority('history');
+const authority = newCa('history');
 const serving = servingCertificate(authority, 'IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3');
 const maps = '/api/v1/namespaces/default/configmaps';
 const secrets = '/api/v1/namespaces/default/secrets';

@@ -1,4 +1,4 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { parseExact } from '../../apimachinery/exact-json.ts';
 import { maxDepth } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
@@ -40,7 +40,7 @@ export async function readObjectBody(
   kind: BodyKind,
   defaults?: (object: KubernetesObject) => void,
 ): Promise<RequestBody> {
-  requireBodyType(exchange, isCustomDefinition(kind.definition) ? customBodyTypes : bodyTypes);
+  requireBodyType(exchange, isCustomSchema(kind.definition) ? customBodyTypes : bodyTypes);
   const bytes = await exchange.readBody(maxBodyBytes);
   const body = await parseBody(exchange, bytes, kind, (why, sent) => unreadableBody(kind.kind, why, sent));
   noteBody(exchange, body.value, () => {
@@ -89,7 +89,7 @@ function parseBody(
       text,
       (why) => fail(`couldn't get version/kind; json parse error: ${why}`, text),
       // What has no type is read whole, and so refused for what no field would ever hold.
-      isCustomDefinition(body.definition) ? (number) => refuseBody(tooLarge(number), labelOf(body)) : undefined,
+      isCustomSchema(body.definition) ? (number) => refuseBody(tooLarge(number), labelOf(body)) : undefined,
     ),
     text,
   };

@@ -1,5 +1,5 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { apiVersionOf, type KubernetesObject, listKindOf } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, joinBytes } from '../codec/byte-text.ts';
 import { memoryBudget } from '../memory-budget.ts';
@@ -8,7 +8,7 @@ import { EncodedObjects } from '../protobuf/encoded-objects.ts';
 import { encodeObject, encodeWatchFrame, envelopeOf, fillPartial, payload } from '../protobuf/envelope.ts';
 import type { ListPage } from '../registry/reads.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { bookmarkTable, type IncludeObject, toTable } from '../table/table.ts';
 import type { WatchBatch, WatchFrames } from '../watchcache/watch-groups.ts';
 import type { Representation } from './negotiate.ts';
@@ -42,7 +42,7 @@ export function ownListMeta(page: ListPage) {
 
 /** Custom resources say in lists, too, what they are; for all others the list says it. */
 export function saysItemTypes(page: ListPage): boolean {
-  return isCustomDefinition(page.row.handle.definition);
+  return isCustomSchema(page.row.handle.definition);
 }
 
 function withoutType({ kind: _kind, apiVersion: _apiVersion, ...rest }: KubernetesObject): object {
@@ -79,7 +79,7 @@ export function listTable(page: ListPage, includeObject: IncludeObject): object 
 }
 
 export function objectTable(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   object: KubernetesObject,
   includeObject: IncludeObject,
   withColumns = true,
@@ -186,7 +186,7 @@ function singleFrame(type: string, object: object, format: Representation['forma
 }
 
 export function bookmarkFrame(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   object: KubernetesObject,
   form: ObjectForm,
   includeObject: IncludeObject,

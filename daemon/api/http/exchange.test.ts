@@ -7,12 +7,12 @@ import { buffer, text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { createAuthority, issue } from '../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { clientWentAway, type Exchange } from './exchange.ts';
 import { listen } from './tls-listener.ts';
 
 const now = new Date();
-const authority = await createAuthority('kubernetes', now);
+const authority = await createCa('kubernetes', now);
 const ca = authority.cert;
 const pair = await issue(authority, { commonName: 'x', names: ['127.0.0.1'], usages: ['server'], days: 1 }, now);
 const arrivals = new EventEmitter();
@@ -81,13 +81,13 @@ t.test('bodies of any length, many at a time, come back as they were sent', asyn
     initialWindowSize: fc.constantFrom(5000, 65_535, 1 << 24),
     headerTableSize: fc.constantFrom(0, 100, 65_536),
   });
-  const echo = async (exchange: Exchange, inPieces: boolean): Promise<void> => {
-    if (!inPieces) return exchange.respond(200, {}, await exchange.readBody(1 << 20));
+  const echo = async (exchange: Exchange, inChunks: boolean): Promise<void> => {
+    if (!inChunks) return exchange.respond(200, {}, await exchange.readBody(1 << 20));
     const response = exchange.stream(200, {});
-    for await (const piece of exchange.bodyStream) {
-      if (!response.write(piece)) await response.drained();
+    for await (const chunk of exchange.bodyStream) {
+      if (!response.write(chunk)) await response.drained();
       // Lists use their buffer again.
-      (piece as Buffer).fill(0);
+      (chunk as Buffer).fill(0);
     }
     response.end();
   };
@@ -101,12 +101,12 @@ t.test('bodies of any length, many at a time, come back as they were sent', asyn
         await once(session, 'connect');
         if (isWide) session.setLocalWindowSize(1 << 30);
         const checks: (() => Promise<void>)[] = [];
-        for (const [bytes, inPieces] of calls) {
+        for (const [bytes, inChunks] of calls) {
           const body = randomBytes(bytes);
           const { sent, exchange } = await ask(session, post);
           sent.end(body);
           checks.push(async () =>
-            assert(body.equals((await Promise.all([buffer(sent), echo(exchange, inPieces)]))[0])),
+            assert(body.equals((await Promise.all([buffer(sent), echo(exchange, inChunks)]))[0])),
           );
         }
         await Promise.all(checks.map((check) => check()));

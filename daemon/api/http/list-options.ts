@@ -1,6 +1,6 @@
 import type { ResourceRequest } from '../filters/request-info.ts';
 import { selectionOf } from '../registry/selection.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { invalid } from '../status-errors.ts';
 import { integerParameter } from './options.ts';
 
@@ -61,7 +61,7 @@ function refuse(errors: readonly FieldError[]): never {
   throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', errors);
 }
 
-export function selectionFrom(row: ResourceRow, request: ResourceRequest, query: URLSearchParams) {
+export function selectionFrom(row: ResourceDescriptor, request: ResourceRequest, query: URLSearchParams) {
   const fieldSelector = query.get('fieldSelector') ?? '';
   return selectionOf(row, {
     namespace: row.handle.namespaced ? request.namespace : '',

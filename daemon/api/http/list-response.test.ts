@@ -25,15 +25,15 @@ t.test('a long list, made in pieces, is the list as a whole', async (t) => {
     });
   }
   for (const accept of ['application/json', as('PartialObjectMetadataList'), as('Table')]) {
-    const pieces = await http.get(path, { accept });
+    const chunks = await http.get(path, { accept });
     const whole = await http.get(`${path}?pretty=true`, { accept });
-    t.equal(pieces.code, 200);
-    for (const { body } of [pieces, whole]) {
+    t.equal(chunks.code, 200);
+    for (const { body } of [chunks, whole]) {
       // The age may have changed in between.
       for (const row of body.rows ?? []) row.cells.pop();
     }
-    t.same(pieces.body, whole.body, accept);
-    t.equal((pieces.body.items ?? pieces.body.rows).length, 280);
+    t.same(chunks.body, whole.body, accept);
+    t.equal((chunks.body.items ?? chunks.body.rows).length, 280);
   }
 
   // Short lists are made at once, and a long one has their very text.

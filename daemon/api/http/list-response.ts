@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, listKindOf } from '../../apimachinery/resource.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
-import { inTurns } from '../../lib/time-slices.ts';
+import { inTimeSlices } from '../../lib/time-slices.ts';
 import { type ByteText, bytesOf, byteText, byteTextOf } from '../codec/byte-text.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
 import { listHead } from '../protobuf/envelope.ts';
@@ -11,7 +11,7 @@ import { type StoredObject, typeLength } from '../registry/stored-object.ts';
 import { columnDefinitions, type IncludeObject, needsWholeList, tableRow } from '../table/table.ts';
 import { listMeta, listObject, listTable, ownListMeta, partialList, protobufPayload, saysItemTypes } from './encode.ts';
 import type { Exchange, ResponseHeaders } from './exchange.ts';
-import { pieceBytes, writeInPieces } from './list-pieces.ts';
+import { chunkBytes, writeInChunks } from './list-chunks.ts';
 import type { Representation } from './negotiate.ts';
 import { inBeta } from './object-forms.ts';
 import { acceptsGzip, commonHeaders, openBody, sendBytes, sendValue } from './response.ts';
@@ -147,7 +147,7 @@ export async function sendList(
   const isKept = as === '' && !isRendered && items.length <= countedUpTo;
   const keptAs = isKept ? `${format} ${form.separator}` : undefined;
   // The page's array, a buffer, and what TLS makes of that.
-  const largest = items.reduce((most, { size }) => Math.max(most, size), pieceBytes);
+  const largest = items.reduce((most, { size }) => Math.max(most, size), chunkBytes);
   const bytes = 8 * items.length + 2 * largest + (acceptsGzip(exchange) ? gzipBytes : 0);
   await withResponseMemory(exchange, bytes, (claim) => streamList(exchange, headers, page, form, keptAs, claim));
 }
@@ -164,7 +164,7 @@ async function streamList(
   let itemBytes = form.knownLength;
   if (form.sized === true) {
     let sum = 0;
-    await inTurns(items, (item) => {
+    await inTimeSlices(items, (item) => {
       if (!isClosed()) sum += form.item(item).length;
       claim.progress();
     });
@@ -182,7 +182,7 @@ async function streamList(
   if (exchange.method !== 'HEAD') {
     await write(bytesOf(head));
     const textAt = (index: number) => form.item(items[index]!);
-    await writeInPieces({ write }, { objects: items, textAt, separator: form.separator, form: keptAs }, isClosed);
+    await writeInChunks({ write }, { objects: items, textAt, separator: form.separator, form: keptAs }, isClosed);
     if (isClosed()) return;
     await write(bytesOf(form.end));
   }

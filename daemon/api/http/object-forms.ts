@@ -1,27 +1,27 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { unexplained } from '../status-errors.ts';
 import type { Representation } from './negotiate.ts';
 
 /** The original's name of the type that it holds objects of a kind in; refusals print it. */
-function typeName({ handle }: Pick<ResourceRow, 'handle'>, isList: boolean): string {
+function typeName({ handle }: Pick<ResourceDescriptor, 'handle'>, isList: boolean): string {
   const suffix = isList ? 'List' : '';
-  if (isCustomDefinition(handle.definition)) return `*unstructured.Unstructured${suffix}`;
+  if (isCustomSchema(handle.definition)) return `*unstructured.Unstructured${suffix}`;
   const [first = ''] = handle.group.split('.');
   const holder = first === '' || first === 'events' ? 'core' : first;
   return `*${holder}.${handle.kind}${suffix}`;
 }
 
 /** Refuses the metadata of one object where there is a list, and the other way round. */
-export function checkForm({ as }: Representation, row: Pick<ResourceRow, 'handle'>, isList: boolean): void {
+export function checkForm({ as }: Representation, row: Pick<ResourceDescriptor, 'handle'>, isList: boolean): void {
   if (as === 'PartialObjectMetadata' && isList) {
     const type = typeName(row, true);
     throw apiError('NotAcceptable', `you requested ${as}, but the requested object is a list (${type})`);
   }
   if (as === 'PartialObjectMetadataList' && !isList) {
-    if (isCustomDefinition(row.handle.definition)) throw unexplained('content is not a list');
+    if (isCustomSchema(row.handle.definition)) throw unexplained('content is not a list');
     const type = typeName(row, false);
     throw apiError('NotAcceptable', `you requested ${as}, but the requested object is not a list (${type})`);
   }

@@ -1,7 +1,7 @@
 import { goQuoted } from '../../apimachinery/go-value.ts';
 import type { FieldValidation } from '../codec/decode-body.ts';
 import { isTrue } from '../filters/request-info.ts';
-import type { FieldError } from '../resources/resource-row.ts';
+import type { FieldError } from '../resources/resource-descriptor.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import type { IncludeObject } from './encode.ts';
 import type { Exchange } from './exchange.ts';

@@ -1,12 +1,12 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { countKeys } from '../../apimachinery/codec/duplicate-keys.ts';
 import { decodeUtf16 } from '../../apimachinery/text-file.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
 import type { PatchType } from '../../client/api-client.ts';
 import { noteBody } from '../audit/notes.ts';
 import { duplicateFields, type RequestBody } from '../codec/decode-body.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, invalid, unsupportedMediaType } from '../status-errors.ts';
 import { maxBodyBytes, mediaTypeOf, parseJson, parseYaml, tooLarge } from './body.ts';
 import type { Exchange } from './exchange.ts';
@@ -30,9 +30,9 @@ const undecodable: Readonly<Record<PatchType, string>> = {
  * The kind of patch that a request has. Fails with 415, or with 422 where its options are not for that kind. Strategic merge needs
  * Go types: custom resources cannot be patched by it.
  */
-export function patchTypeOf(exchange: Exchange, query: URLSearchParams, row: ResourceRow): PatchType {
+export function patchTypeOf(exchange: Exchange, query: URLSearchParams, row: ResourceDescriptor): PatchType {
   const type = patchTypes.get(mediaTypeOf(exchange));
-  const isCustom = isCustomDefinition(row.handle.definition);
+  const isCustom = isCustomSchema(row.handle.definition);
   if (type === undefined || (type === 'strategic' && isCustom)) {
     if (!isCustom) throw apiError('UnsupportedMediaType', '415: Unsupported Media Type', {});
     throw unsupportedMediaType([...patchTypes].filter(([, one]) => one !== 'strategic').map(([name]) => name));

@@ -1,4 +1,4 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { builtInGroups, resourceFacts } from '../../apimachinery/codec/schema.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
@@ -14,7 +14,7 @@ import type { ListPage } from '../registry/reads.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { ResourceApi } from '../resource-api.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, methodNotAllowed, methodNotSupported, noSuchResource, notFound } from '../status-errors.ts';
 import { scaleTable } from '../subresources/scale.ts';
 import { scaleKind } from '../subresources/scale-view.ts';
@@ -45,7 +45,7 @@ export interface HandlerContext {
 
 /** Answers with the history of an object. */
 export interface HistoryServer {
-  serve(context: HandlerContext, row: ResourceRow): Promise<void>;
+  serve(context: HandlerContext, row: ResourceDescriptor): Promise<void>;
 }
 
 /** Core resources that clients are told to leave, at every use of them. */
@@ -81,7 +81,7 @@ export class ResourceHandler {
       // Of groups of its own a server knows what there is not; any other path leads nowhere.
       return this.#ownGroups.has(group) ? this.#virtual(context) : sendText(context.exchange, 404, nothingHere);
     }
-    const isCustom = isCustomDefinition(row.handle.definition);
+    const isCustom = isCustomSchema(row.handle.definition);
     if (isCustom && !isInScope(row, request, info.verb)) return sendText(context.exchange, 404, nothingHere);
     if (row.deprecation !== undefined) warnOfDeprecation(context, row.deprecation);
     if (isBeyondItsNamespace(row.handle, request) || (request.legacyWatch && subresource !== ''))
@@ -132,7 +132,7 @@ export class ResourceHandler {
     }
   }
 
-  async #get(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async #get(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
     if (isTrue(info.query.get('export'))) {
@@ -143,7 +143,7 @@ export class ResourceHandler {
     this.#sendObject(context, 200, stored, representation);
   }
 
-  async #list(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async #list(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request } = context;
     const { query } = info;
     const representation = representationFor(exchange, row, true);
@@ -155,7 +155,7 @@ export class ResourceHandler {
     await this.#sendList(context, page, representation);
   }
 
-  async #create(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async #create(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, request } = context;
     const representation = representationFor(exchange, row);
     const write = this.#write(context, 'CreateOptions');
@@ -165,7 +165,7 @@ export class ResourceHandler {
     this.#sendObject(context, 201, stored, representation);
   }
 
-  async #update(context: HandlerContext, row: ResourceRow, subresource: string): Promise<void> {
+  async #update(context: HandlerContext, row: ResourceDescriptor, subresource: string): Promise<void> {
     const { exchange, request } = context;
     const representation = representationFor(exchange, row);
     const write = this.#write(context, 'UpdateOptions');
@@ -175,7 +175,7 @@ export class ResourceHandler {
     this.#sendObject(context, created ? 201 : 200, object, representation);
   }
 
-  async #patch(context: HandlerContext, row: ResourceRow, subresource: string): Promise<void> {
+  async #patch(context: HandlerContext, row: ResourceDescriptor, subresource: string): Promise<void> {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
     const type = patchTypeOf(exchange, info.query, row);
@@ -187,7 +187,7 @@ export class ResourceHandler {
     this.#sendObject(context, created ? 201 : 200, object, representation);
   }
 
-  async #delete(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async #delete(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
     const { options, dryRun } = await readDeleteOptions(exchange, info.query);
@@ -213,7 +213,7 @@ export class ResourceHandler {
     });
   }
 
-  async #deleteCollection(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async #deleteCollection(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
     checkListOptions(info.query, false);
@@ -224,7 +224,7 @@ export class ResourceHandler {
     await this.#sendList(context, page, representation);
   }
 
-  async #subresource(context: HandlerContext, row: ResourceRow, verbs: readonly string[]): Promise<void> {
+  async #subresource(context: HandlerContext, row: ResourceDescriptor, verbs: readonly string[]): Promise<void> {
     const { request, info, exchange } = context;
     const { subresource } = request;
     if (verbs.includes('connect')) return this.#api.connect(context, row);
@@ -249,13 +249,13 @@ export class ResourceHandler {
     throw methodNotAllowed();
   }
 
-  async #scale(context: HandlerContext, row: ResourceRow): Promise<void> {
+  async #scale(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request } = context;
     const namespace = namespaceOf(row, request);
     const { scale } = this.#api;
     const send = (found: Scale) => {
       const asTable = negotiate(exchange.headers.accept, true).as === 'Table';
-      this.#sendPlain(context, 200, asTable ? scaleTable(found, isCustomDefinition(row.handle.definition)) : found);
+      this.#sendPlain(context, 200, asTable ? scaleTable(found, isCustomSchema(row.handle.definition)) : found);
     };
     if (info.verb === 'get') {
       send(await scale.get(row, namespace, request.name));
@@ -308,7 +308,7 @@ export class ResourceHandler {
     this.#sendPlain(context, 201, result, representation);
   }
 
-  #requireNamespace(row: ResourceRow, request: ResourceRequest): string {
+  #requireNamespace(row: ResourceDescriptor, request: ResourceRequest): string {
     if (!row.handle.namespaced) return '';
     if (request.namespace === '') throw methodNotAllowed();
     return request.namespace;
@@ -394,7 +394,11 @@ function warnOfDeprecation({ exchange, request, warnings }: HandlerContext, text
 }
 
 /** Who does not say what becomes of the dependents may not know that they stay. */
-function warnOfOrphans({ warnings }: HandlerContext, { orphansByDefault }: ResourceRow, options: DeleteRequest): void {
+function warnOfOrphans(
+  { warnings }: HandlerContext,
+  { orphansByDefault }: ResourceDescriptor,
+  options: DeleteRequest,
+): void {
   if (options.propagationPolicy !== undefined || options.orphanDependents !== undefined) return;
   if (orphansByDefault?.warning !== undefined) warnings.push(orphansByDefault.warning);
 }

@@ -3,7 +3,7 @@
 import { goQuoted } from '../../apimachinery/go-value.ts';
 import { pathSegment } from '../../apimachinery/name-syntax.ts';
 import type { ResourceRequest } from '../filters/request-info.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, methodNotAllowed, noSuchResource } from '../status-errors.ts';
 
 /** Of built-in resources there is no HEAD, and no object whose name could not be a key. */
@@ -22,12 +22,12 @@ export function isBeyondItsNamespace(
 }
 
 /** Whether the path of a request has a namespace where the custom resource has one; lists and watches may span all. */
-export function isInScope({ handle }: ResourceRow, { namespace }: ResourceRequest, verb: string): boolean {
+export function isInScope({ handle }: ResourceDescriptor, { namespace }: ResourceRequest, verb: string): boolean {
   return handle.namespaced ? namespace !== '' || verb === 'list' || verb === 'watch' : namespace === '';
 }
 
 /** The namespace part of the object's key. */
-export function namespaceOf(row: ResourceRow, request: ResourceRequest): string {
+export function namespaceOf(row: ResourceDescriptor, request: ResourceRequest): string {
   if (!row.handle.namespaced) return '';
   if (request.namespace === '' && request.name !== '') throw noSuchResource();
   return request.namespace;

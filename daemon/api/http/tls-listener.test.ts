@@ -5,11 +5,11 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { createAuthority, issue } from '../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { type Listener, listen } from './tls-listener.ts';
 
 const now = new Date();
-const authority = await createAuthority('kubernetes', now);
+const authority = await createCa('kubernetes', now);
 const pair = await issue(authority, { commonName: 'x', names: ['127.0.0.1'], usages: ['server'], days: 1 }, now);
 const listenAnywhere = (): Promise<Listener> =>
   listen({

@@ -3,7 +3,7 @@ import { isTrue } from '../filters/request-info.ts';
 import { watchStarted } from '../filters/request-metrics.ts';
 import { protobufWatchType } from '../protobuf/envelope.ts';
 import type { ResourceApi } from '../resource-api.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { notAcceptable } from '../status-errors.ts';
 import type { WatchFrames } from '../watchcache/watch-groups.ts';
 import { bookmarkFrame, errorFrame, watchFrames } from './encode.ts';
@@ -36,7 +36,7 @@ function joined(frames: readonly Buffer[]): Buffer {
 }
 
 /** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. */
-export async function serveWatch(api: ResourceApi, context: HandlerContext, row: ResourceRow): Promise<void> {
+export async function serveWatch(api: ResourceApi, context: HandlerContext, row: ResourceDescriptor): Promise<void> {
   const { exchange, info, request } = context;
   const { query } = info;
   const form = representationFor(exchange, row, true);

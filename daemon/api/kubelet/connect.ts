@@ -8,9 +8,9 @@ import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { getText } from '../http/get-text.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import { commonHeaders } from '../http/response.ts';
-import { isWebSocketRequest, offeredProtocols, piecesAsMessages, respondInMessages } from '../http/websocket.ts';
+import { chunksAsMessages, isWebSocketRequest, offeredProtocols, respondInMessages } from '../http/websocket.ts';
 import type { Registry } from '../registry/registry.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, internalError, invalid, noSuchResource, serviceUnavailable } from '../status-errors.ts';
 import { passThrough, passUpgrade, type Upstream } from './pass-through.ts';
 import { tunnelPortForward, tunnelProtocol } from './port-forward-tunnel.ts';
@@ -61,7 +61,7 @@ export class Connector {
     return JSON.parse(text);
   }
 
-  connect(context: HandlerContext, row: ResourceRow): Promise<void> {
+  connect(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const handlers: Readonly<Record<string, () => Promise<void>>> = {
       'pods/log': () => this.#log(context),
       'pods/exec': () => this.#command(context, 'exec'),
@@ -106,7 +106,7 @@ export class Connector {
       const value = query.get(name);
       if (value !== null) passed.set(name, value);
     }
-    if (isWebSocketRequest(exchange)) respondInMessages(exchange, logProtocols, piecesAsMessages);
+    if (isWebSocketRequest(exchange)) respondInMessages(exchange, logProtocols, chunksAsMessages);
     const path = `/containerLogs/${pathOf(pod)}/${container}${passed.size > 0 ? `?${passed}` : ''}`;
     await passThrough(exchange, { ...upstream, path }, true);
   }

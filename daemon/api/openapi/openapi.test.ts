@@ -92,7 +92,7 @@ t.test('custom resources come and go', (t) => {
     namespaced: true,
     verbs: ['get'],
     definition,
-    listDefinition: `${definition}List`,
+    listSchemaName: `${definition}List`,
   };
   openApi.setCustom('example.com/v1', {
     kinds: [kind],

@@ -1,6 +1,6 @@
 // The operations of a resource, as Kubernetes publishes them. Generators make client libraries of these: ids become the names of methods.
 
-import { definitionOfKind, type SubresourceFacts } from '../../apimachinery/codec/schema.ts';
+import { type SubresourceFacts, schemaNameOfKind } from '../../apimachinery/codec/schema.ts';
 import {
   connectionParameters,
   deleteParameters,
@@ -83,7 +83,7 @@ const variants: Readonly<Record<string, (place: Place) => Variant>> = {
     isCollective: true,
     description: `${of.isCustom ? 'list' : 'list or watch'} objects of kind ${of.kind}`,
     parameters: listParameters,
-    result: of.listDefinition,
+    result: of.listSchemaName,
     produces: of.isCustom ? textTypes : watchTypes,
   }),
   create: (place) => ({
@@ -216,7 +216,7 @@ export function operationsOf(of: ServedKind): Operation[] {
       const place = {
         of,
         subresource,
-        definition: subresource === 'status' ? of.definition : (definitionOfKind(...kind) ?? ''),
+        definition: subresource === 'status' ? of.definition : (schemaNameOfKind(...kind) ?? ''),
       };
       const operations = variantsFor(place, verbs).map((variant) =>
         operationOf(place, of.isCustom ? own : kind, variant),

@@ -1,4 +1,4 @@
-import { apiFacts, definitionOfKind, type SubresourceFacts } from '../../apimachinery/codec/schema.ts';
+import { apiFacts, type SubresourceFacts, schemaNameOfKind } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from '../resources/table.ts';
 
 /** A resource as an OpenAPI document shows it. */
@@ -12,7 +12,7 @@ export interface ServedKind {
   readonly sub?: Readonly<Record<string, SubresourceFacts>>;
   /** Names of the schemas of its objects and of their lists. */
   readonly definition: string;
-  readonly listDefinition: string;
+  readonly listSchemaName: string;
   /** Of a custom resource: strategic merge and protobuf are not for it. */
   readonly isCustom?: boolean;
   /** A deletion is answered with the object. */
@@ -24,10 +24,10 @@ const stable = /^v\d+$/;
 /** The built-in resources of the stable versions. */
 export const builtinKinds: readonly ServedKind[] = Object.entries(apiFacts.resources).flatMap(([path, facts]) => {
   const [group = '', version = '', resource = ''] = path.split('/');
-  const definition = definitionOfKind(group, version, facts.kind);
+  const definition = schemaNameOfKind(group, version, facts.kind);
   const returnsDeleted = resourceRows.some((row) => row.returnsDeleted && row.handle.definition === definition);
   return stable.test(version) && definition !== undefined
-    ? [{ ...facts, group, version, resource, definition, returnsDeleted, listDefinition: `${definition}List` }]
+    ? [{ ...facts, group, version, resource, definition, returnsDeleted, listSchemaName: `${definition}List` }]
     : [];
 });
 

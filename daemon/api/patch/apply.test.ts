@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { ApiError } from '../../apimachinery/api-error.ts';
-import { shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Deployment } from '../../apimachinery/types/apps-v1.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
@@ -131,7 +131,7 @@ t.test('what another path writes is no conflict', async (t) => {
 
 t.test('some structs have one owner, others one for each field', (t) => {
   const at = (definition: string, field: string) => {
-    const shape = shapeOfDefinition(`io.k8s.api.${definition}`);
+    const shape = shapeOfSchemaName(`io.k8s.api.${definition}`);
     return shape.kind === 'struct' ? shape.fields.get(field)?.shape.kind : shape.kind;
   };
   t.equal(at('autoscaling.v1.HorizontalPodAutoscalerSpec', 'scaleTargetRef'), 'leaf');
@@ -308,9 +308,9 @@ t.test('what a new object adds is its difference from nothing', (t) => {
     metadata: { name: 'x', finalizers: ['f'], annotations: {} },
     spec: { replicas: 0, strategy: {}, template },
   };
-  const shape = shapeOfDefinition(deployments.definition);
+  const shape = shapeOfSchemaName(deployments.definition);
   t.same(addedFields(object, shape), compareObjects({}, object, shape).added);
-  t.same(addedFields({ metadata: {}, spec: { any: { a: [1], b: {} } } }, shapeOfDefinition('')), {
+  t.same(addedFields({ metadata: {}, spec: { any: { a: [1], b: {} } } }, shapeOfSchemaName('')), {
     'f:spec': { 'f:any': { '.': {}, 'f:a': {}, 'f:b': {} } },
   });
   t.end();

@@ -1,6 +1,6 @@
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
-import { type Shape, shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { type Shape, shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
 import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { mergeApplied, pruneUnowned } from './apply-merge.ts';
@@ -63,7 +63,7 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
   if ((request.config.metadata?.managedFields ?? null) !== null) {
     throw apiError('BadRequest', 'metadata.managedFields must be nil');
   }
-  const shape = shapeOfDefinition(definition);
+  const shape = shapeOfSchemaName(definition);
   const { config, fields } = typedPatch(request.config, request.sent ?? request.config, definition, shape);
   const managers = decodeManagers(live?.metadata?.managedFields);
   adoptUnmanaged(managers, request);
@@ -105,7 +105,7 @@ function adoptUnmanaged(
   { live, definition, subresource, reset, now }: ApplyRequest<KubernetesObject>,
 ): void {
   if (live === undefined || managers.size > 0) return;
-  const shape = shapeOfDefinition(definition);
+  const shape = shapeOfSchemaName(definition);
   const { added } = compareObjects({}, live as JsonObject, shape);
   const fields = withoutReset(difference(added, unmanagedFields), reset);
   if (isEmptySet(fields)) return;

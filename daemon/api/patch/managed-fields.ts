@@ -1,10 +1,10 @@
-import { shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
 import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { difference, emptySet, type FieldSet, intersection, isEmptySet, union } from './field-set.ts';
 import {
   capUpdaters,
@@ -55,7 +55,7 @@ export interface TrackedWrite {
 export function trackUpdate(
   object: KubernetesObject,
   old: KubernetesObject | undefined,
-  row: Pick<ResourceRow, 'handle' | 'resetFields' | 'scale'>,
+  row: Pick<ResourceDescriptor, 'handle' | 'resetFields' | 'scale'>,
   write: TrackedWrite,
 ): void {
   if (write.operation === 'Apply') {
@@ -77,7 +77,7 @@ export function trackUpdate(
     delete metadata.managedFields;
     return;
   }
-  const shape = shapeOfDefinition(row.handle.definition);
+  const shape = shapeOfSchemaName(row.handle.definition);
   if (old === undefined && source === undefined) {
     trackCreate(object, row, write);
     return;
@@ -120,7 +120,7 @@ export function trackUnstored(
   manager: string,
   subresource = '',
 ): void {
-  const fields = addedFields({ spec: (object as JsonObject)['spec'] }, shapeOfDefinition(kind.definition));
+  const fields = addedFields({ spec: (object as JsonObject)['spec'] }, shapeOfSchemaName(kind.definition));
   if (isEmptySet(fields)) return;
   const entry = encodeEntry({
     name: manager,
@@ -159,11 +159,11 @@ function isReadable({ fieldsType, fieldsV1 }: ManagedFieldsEntry): boolean {
 /** Nearly every create: one writer, who owns all there is. */
 function trackCreate(
   object: KubernetesObject,
-  row: Pick<ResourceRow, 'handle' | 'resetFields'>,
+  row: Pick<ResourceDescriptor, 'handle' | 'resetFields'>,
   write: TrackedWrite,
 ): void {
   const written = writtenPart(object, resetFieldsOf(row, write.subresource));
-  const fields = difference(addedFields(written, shapeOfDefinition(row.handle.definition)), unmanagedFields);
+  const fields = difference(addedFields(written, shapeOfSchemaName(row.handle.definition)), unmanagedFields);
   if (isEmptySet(fields)) {
     delete object.metadata!.managedFields;
     return;

@@ -1,4 +1,4 @@
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { type FieldSet, isMember, makeNode } from './field-set.ts';
 
 /** Paths of field sets, such as `['f:metadata', 'f:labels']`. */
@@ -8,7 +8,10 @@ const status: ResetFields = [['f:status']];
 const spec: ResetFields = [['f:spec']];
 
 /** What a write through a path cannot change, whatever it says: its writer does not come to own that, nor takes it from others. */
-export function resetFieldsOf(row: Pick<ResourceRow, 'handle' | 'resetFields'>, subresource: string): ResetFields {
+export function resetFieldsOf(
+  row: Pick<ResourceDescriptor, 'handle' | 'resetFields'>,
+  subresource: string,
+): ResetFields {
   const named = row.resetFields?.[subresource];
   if (named !== undefined) return named.map((path) => path.split('.').map((name) => `f:${name}`));
   if (subresource === 'status') return spec;

@@ -1,5 +1,5 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
-import { definitionOfKind } from '../../apimachinery/codec/schema.ts';
+import { schemaNameOfKind } from '../../apimachinery/codec/schema.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { writeMessage } from '../../lib/protobuf-writer.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from './decode.ts';
@@ -19,9 +19,9 @@ export const isEnvelope = (bytes: Buffer): boolean =>
  * The definition of an `apiVersion` and `kind`; undefined for custom resources, which have no protobuf form. The oldest
  * discovery documents have no `apiVersion`.
  */
-export function protobufDefinition(apiVersion: string, kind: string): string | undefined {
+export function protobufSchemaName(apiVersion: string, kind: string): string | undefined {
   const [group = '', version] = apiVersion.includes('/') ? apiVersion.split('/') : ['', apiVersion || 'v1'];
-  return definitionOfKind(group, version ?? '', kind);
+  return schemaNameOfKind(group, version ?? '', kind);
 }
 
 /** How an envelope begins: the magic `k8s\0` and `runtime.Unknown` up to its message, which follows as a `payload`. */
@@ -76,7 +76,7 @@ export function fillPartial(
 export function encodeObject(object: KubernetesObject, definition?: string): Buffer {
   const { apiVersion = '', kind = '' } = object;
   if (apiVersion === partialVersion) return sealEnvelope(apiVersion, kind, (writer) => fillPartial(object, writer));
-  const name = definition ?? protobufDefinition(apiVersion, kind);
+  const name = definition ?? protobufSchemaName(apiVersion, kind);
   if (name === undefined) throw new ProtobufError(`${apiVersion}, Kind=${kind} has no protobuf form`);
   return sealEnvelope(apiVersion, kind, (writer) => fillMessage(name, object, writer));
 }
@@ -84,7 +84,7 @@ export function encodeObject(object: KubernetesObject, definition?: string): Buf
 /** The object in a body that was sent in this form. Throws ProtobufError. */
 export function decodeObject(body: Buffer): KubernetesObject {
   const { apiVersion, kind, raw } = openEnvelope(body);
-  const definition = protobufDefinition(apiVersion, kind);
+  const definition = protobufSchemaName(apiVersion, kind);
   if (definition === undefined) throw new ProtobufError(`${apiVersion}, Kind=${kind} has no protobuf form`);
   return { ...decodeProtobuf(definition, raw), apiVersion, kind };
 }

@@ -1,8 +1,8 @@
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { timeout } from '../status-errors.ts';
 
 /** For so long kube-apiserver tries a write again that others keep getting ahead of. */
-const patienceMs = 34_000;
+const timeoutMs = 34_000;
 /** Who takes longer lets the next one begin: it may be waiting for a webhook, and the webhook for a write of the same object. */
 export const longestTurnMs = 250;
 
@@ -38,7 +38,7 @@ export class Contender {
       };
     });
     this.#leave = leave;
-    this.#until = performance.now() + patienceMs;
+    this.#until = performance.now() + timeoutMs;
     this.#lines.set(this.#id, mine);
     await before;
     timer = setTimeout(leave, longestTurnMs).unref();
@@ -65,7 +65,7 @@ export class Contention {
   /** By object: resolves when the last in line has had its turn. */
   readonly #lines = new Map<string, Promise<void>>();
 
-  enter(row: ResourceRow, key: string): Contender {
+  enter(row: ResourceDescriptor, key: string): Contender {
     return new Contender(this.#lines, `${row.storage}/${key}`);
   }
 }

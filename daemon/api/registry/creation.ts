@@ -3,7 +3,7 @@ import { ApiError, isApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import { cloneWithFractions } from '../customresources/fractions.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { alreadyExists, generatedNameTaken, unexplained } from '../status-errors.ts';
 import { generatedName } from './generated-name.ts';
 import { dropRepeatedOwners, nameMismatch, setNamespace } from './object-metadata.ts';
@@ -32,7 +32,7 @@ export class Creation {
 
   /** Creates `object`, which becomes the registry's own. */
   async create(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     object: KubernetesObject,
     write: WriteRequest,
@@ -81,14 +81,14 @@ export class Creation {
   }
 
   /** A name that is taken may be free soon: the original says so. */
-  async #whetherDeleted(row: ResourceRow, key: string, error: ApiError): Promise<ApiError> {
+  async #whetherDeleted(row: ResourceDescriptor, key: string, error: ApiError): Promise<ApiError> {
     const current = await this.#parts.objects.current(row, key);
     if (current?.object.metadata?.deletionTimestamp === undefined) return error;
     return new ApiError({ ...error.status, message: `object is being deleted: ${error.message}` });
   }
 
   async #createNamed(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     object: KubernetesObject,
     write: WriteRequest,

@@ -1,7 +1,7 @@
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime, parseTime } from '../../apimachinery/time.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import type { DeleteRequest } from './deletion.ts';
 
 const orphanFinalizer = 'orphan';
@@ -12,7 +12,7 @@ const foregroundFinalizer = 'foregroundDeletion';
  * later than asked, so that there is nothing to ask admission about.
  */
 export function planDeletion(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   object: KubernetesObject,
   options: DeleteRequest,
 ): KubernetesObject | 'remove' | 'unchanged' | 'pending' {
@@ -64,7 +64,7 @@ function atLeastOne(seconds: number): number {
 }
 
 /** Finalizers after the caller's wish for the dependents. */
-function finalizersFor(row: ResourceRow, current: readonly string[], options: DeleteRequest): string[] {
+function finalizersFor(row: ResourceDescriptor, current: readonly string[], options: DeleteRequest): string[] {
   if (row.hasNoDependents === true) return [...current];
   const orphan =
     options.orphanDependents ??

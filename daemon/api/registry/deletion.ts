@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { conflict, invalid, modified, notFound, successStatus } from '../status-errors.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
 import type { Contender, Contention } from './contention.ts';
@@ -33,7 +33,7 @@ export class Deletion {
   }
 
   async delete(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     name: string,
     options: DeleteRequest,
@@ -50,7 +50,7 @@ export class Deletion {
   }
 
   async #untilDeleted(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     name: string,
     options: DeleteRequest,
@@ -117,7 +117,7 @@ export class Deletion {
 
   /** At once, without finalizers or a grace period: they cannot be read. Nor can a precondition be checked. */
   async #deleteUnreadable(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     unreadable: UnreadableObject,
     options: DeleteRequest,
     write: WriteRequest,
@@ -138,7 +138,7 @@ export class Deletion {
     return { status: successStatus(row.handle, name, undefined) };
   }
 
-  #gone(row: ResourceRow, object: StoredObject, revision?: number): Deleted {
+  #gone(row: ResourceDescriptor, object: StoredObject, revision?: number): Deleted {
     if (row.returnsDeleted)
       return { object: revision === undefined ? object : object.withRevision(revision), gone: true };
     return { status: successStatus(row.handle, object.name, object.object.metadata?.uid) };
@@ -168,7 +168,7 @@ export function deleteProblems(options: DeleteRequest): FieldError[] {
 }
 
 function checkPreconditions(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   name: string,
   object: KubernetesObject,
   preconditions: DeleteRequest['preconditions'],

@@ -1,5 +1,5 @@
 import type { Store } from '../../store/store.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 
 const eventTtlSeconds = 3600;
 /** One lease serves the events of this long, so each event lives between one and one and a bit times the TTL. */
@@ -18,7 +18,7 @@ export class EventLeases {
   }
 
   /** The lease for an object of `row`, undefined for all but events. */
-  leaseFor(row: ResourceRow): Promise<bigint> | undefined {
+  leaseFor(row: ResourceDescriptor): Promise<bigint> | undefined {
     if (row.storage !== 'events') return undefined;
     const now = performance.now();
     if (this.#lease === undefined || now > this.#until || this.#objects >= maxObjects) {

@@ -1,6 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { OwnerReference } from '../../apimachinery/types/meta-v1.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest } from '../status-errors.ts';
 import { type Errors, immutableMessage, invalid } from '../validation/field-error.ts';
 
@@ -26,7 +26,7 @@ export function dropRepeatedOwners(object: KubernetesObject, warn: (text: string
 }
 
 /** The namespace of the request holds; an object that names another is refused. */
-export function setNamespace(row: ResourceRow, object: KubernetesObject, namespace: string): void {
+export function setNamespace(row: ResourceDescriptor, object: KubernetesObject, namespace: string): void {
   const metadata = object.metadata!;
   if (!row.handle.namespaced) {
     delete metadata.namespace;

@@ -1,6 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { type KeyValue, type Store, StoreError, type TxnRequest, type TxnResult } from '../../store/store.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { alreadyExists, entityTooLarge, internalError, serviceUnavailable, timeout } from '../status-errors.ts';
 import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
 import type { OwnWrite } from '../watchcache/own-writes.ts';
@@ -37,28 +37,28 @@ export class ObjectStore {
   }
 
   /** The cached object, which may be a moment behind the store. */
-  cached(row: ResourceRow, key: string): StoredObject | undefined {
+  cached(row: ResourceDescriptor, key: string): StoredObject | undefined {
     return this.#hub.cacheOf(row).get(key);
   }
 
   /** The object as the store has it now. Fails with 500 when it cannot be read. */
-  async current(row: ResourceRow, key: string): Promise<StoredObject | undefined> {
+  async current(row: ResourceDescriptor, key: string): Promise<StoredObject | undefined> {
     return readable(await this.find(row, key));
   }
 
   /** Fails with 403 when not even the smallest such object would fit: before admission is asked, and charges a quota. */
-  requireRoom(row: ResourceRow, key: string, object: KubernetesObject, { identity }: Writer): void {
+  requireRoom(row: ResourceDescriptor, key: string, object: KubernetesObject, { identity }: Writer): void {
     const growth = { row, object, identity, isCreate: true, bytes: objectOverheadBytes };
     if (!this.#exists(row, key)) this.#limit.check(growth);
   }
 
-  #exists(row: ResourceRow, key: string): boolean {
+  #exists(row: ResourceDescriptor, key: string): boolean {
     const cache = this.#hub.cacheOf(row);
     return (cache.get(key) ?? cache.unreadableAt(key)) !== undefined;
   }
 
   /** As `current`, but returns what cannot be read, too. */
-  async find(row: ResourceRow, key: string): Promise<StoredObject | UnreadableObject | undefined> {
+  async find(row: ResourceDescriptor, key: string): Promise<StoredObject | UnreadableObject | undefined> {
     const stored = this.#hub.cacheOf(row).row;
     const result = await this.#call(() => this.#store.range({ key: storeKey(stored, key) }));
     const kv = result.kvs[0];
@@ -66,14 +66,14 @@ export class ObjectStore {
   }
 
   /** The cache nearly always has the revision that the store returns, and has decoded it. */
-  #decoded(row: ResourceRow, key: string, kv: KeyValue): StoredObject | UnreadableObject {
+  #decoded(row: ResourceDescriptor, key: string, kv: KeyValue): StoredObject | UnreadableObject {
     const cached = this.cached(row, key);
     return cached?.revision === kv.modRevision && cached.row === row ? cached : decodeKeyValue(row, key, kv);
   }
 
   /** Stores a new object (of `row`'s version). Fails with `AlreadyExists`. */
   async create(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     key: string,
     name: string,
     object: KubernetesObject,
@@ -101,7 +101,7 @@ export class ObjectStore {
 
   /** Replaces `current`. Yields the newer object instead when it has been replaced since, undefined when it is gone. */
   async replace(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     current: StoredObject,
     object: KubernetesObject,
     lease: bigint | undefined,
@@ -147,7 +147,7 @@ export class ObjectStore {
   }
 
   /** Makes the text to store, of the version that is stored. */
-  #begin(row: ResourceRow, key: string, object: KubernetesObject): OwnWrite | Promise<OwnWrite> {
+  #begin(row: ResourceDescriptor, key: string, object: KubernetesObject): OwnWrite | Promise<OwnWrite> {
     const stored = this.#hub.cacheOf(row).row;
     if (row.stored === undefined) return this.#encode(stored, key, object);
     const encode = (converted: KubernetesObject): OwnWrite => {
@@ -159,7 +159,7 @@ export class ObjectStore {
     return stored.convert([object]).then(([converted]) => encode(converted!));
   }
 
-  #encode(stored: ResourceRow, key: string, decoded: KubernetesObject): OwnWrite {
+  #encode(stored: ResourceDescriptor, key: string, decoded: KubernetesObject): OwnWrite {
     const text = encodeForStore(stored, decoded);
     if (text.length > maxObjectBytes) throw entityTooLarge(maxObjectBytes);
     return this.#hub.ownWrites.begin(stored, key, text, decoded);
@@ -181,7 +181,7 @@ export class ObjectStore {
     }
   }
 
-  #newer(row: ResourceRow, key: string, response: unknown): StoredObject | undefined {
+  #newer(row: ResourceDescriptor, key: string, response: unknown): StoredObject | undefined {
     const kv = (response as { range: { kvs: readonly KeyValue[] } }).range.kvs[0];
     return kv === undefined ? undefined : readable(decodeKeyValue(row, key, kv));
   }

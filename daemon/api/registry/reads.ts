@@ -1,8 +1,8 @@
 import { Mutex } from '../../lib/mutex.ts';
-import { inTurns } from '../../lib/time-slices.ts';
+import { inTimeSlices } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, expired, notFound, timeout, tooLargeResourceVersion, unexplained } from '../status-errors.ts';
 import type { ReadBarrier } from '../watchcache/read-barrier.ts';
 import type { ResourceCache } from '../watchcache/resource-cache.ts';
@@ -24,7 +24,7 @@ export interface ListQuery {
 }
 
 export interface ListPage {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly items: readonly StoredObject[];
   readonly revision: number;
   readonly continue?: string;
@@ -50,7 +50,7 @@ export class Reads {
     this.#barrier = barrier;
   }
 
-  async get(row: ResourceRow, namespace: string, name: string, resourceVersion?: string): Promise<StoredObject> {
+  async get(row: ResourceDescriptor, namespace: string, name: string, resourceVersion?: string): Promise<StoredObject> {
     const key = cacheKey(namespace, name);
     if (resourceVersion) await this.reach(resourceVersion);
     else {
@@ -116,7 +116,7 @@ export class Reads {
   }
 
   /** Whether the cache has the object as it was at `revision`, or newer. On a busy server it is always behind with other objects. */
-  async #isCached(row: ResourceRow, key: string, revision: number): Promise<boolean> {
+  async #isCached(row: ResourceDescriptor, key: string, revision: number): Promise<boolean> {
     const request = { key: storeKey(this.#hub.cacheOf(row).row, key), keysOnly: true, serializable: true };
     const { kvs, revision: readAt } = await this.#store.range(request);
     const cached = this.#hub.cacheOf(row).get(key);
@@ -134,7 +134,7 @@ export class Reads {
     if (selection.labels === undefined && selection.fields === undefined) return all;
     if (looksAtConverted(selection)) await viewsOf(all, selection.row);
     const selected: StoredObject[] = [];
-    await inTurns(all, (stored) => {
+    await inTimeSlices(all, (stored) => {
       if (selects(selection, stored)) selected.push(stored);
     });
     return selected;

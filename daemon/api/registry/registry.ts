@@ -4,7 +4,7 @@ import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import { joinRequestBatch } from '../filters/request-batch.ts';
 import { memoryBudget } from '../memory-budget.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { CacheUsage } from '../watchcache/cache-usage.ts';
 import { ReadBarrier } from '../watchcache/read-barrier.ts';
 import { WatchCaches } from '../watchcache/watch-caches.ts';
@@ -23,7 +23,7 @@ const deleteWorkers = 8;
 
 /** All resources over the store: reads and watches from the caches, writes through admission. Knows nothing of HTTP. */
 export class Registry {
-  #rows: readonly ResourceRow[];
+  #rows: readonly ResourceDescriptor[];
   readonly store: Store;
   readonly hub: WatchCaches;
   readonly limit: StorageLimit;
@@ -35,11 +35,11 @@ export class Registry {
   readonly deletion: Deletion;
   readonly admission: AdmissionChain;
   /** By the name of their resource alone: a key made of three parts costs more to make than the few rows to look through. */
-  #index: ReadonlyMap<string, readonly ResourceRow[]>;
+  #index: ReadonlyMap<string, readonly ResourceDescriptor[]>;
 
   constructor(options: {
     readonly store: Store;
-    readonly rows: readonly ResourceRow[];
+    readonly rows: readonly ResourceDescriptor[];
     readonly admission: AdmissionChain;
     readonly track?: TrackFields;
     readonly maxStoredBytes: number;
@@ -75,7 +75,7 @@ export class Registry {
   }
 
   /** Every row that is served now. */
-  get rows(): readonly ResourceRow[] {
+  get rows(): readonly ResourceDescriptor[] {
     return this.#rows;
   }
 
@@ -83,7 +83,7 @@ export class Registry {
    * Serves a custom resource from now on, in place of the rows its storage had: `storage` is the row that is stored,
    * `served` those that requests may name.
    */
-  async install(storage: ResourceRow, served: readonly ResourceRow[]): Promise<void> {
+  async install(storage: ResourceDescriptor, served: readonly ResourceDescriptor[]): Promise<void> {
     await this.hub.addRow(storage, () => this.#replaceRows(storage.storage, served));
   }
 
@@ -93,17 +93,17 @@ export class Registry {
     this.hub.removeRow(storage);
   }
 
-  #replaceRows(storage: string, served: readonly ResourceRow[]): void {
+  #replaceRows(storage: string, served: readonly ResourceDescriptor[]): void {
     this.#rows = [...this.#rows.filter((row) => row.storage !== storage), ...served];
     this.#index = byResource(this.#rows);
   }
 
-  row(group: string, version: string, resource: string): ResourceRow | undefined {
+  row(group: string, version: string, resource: string): ResourceDescriptor | undefined {
     return this.#index.get(resource)?.find(({ handle }) => handle.group === group && handle.version === version);
   }
 
   /** The row of a resource that must be there. */
-  require(group: string, version: string, resource: string): ResourceRow {
+  require(group: string, version: string, resource: string): ResourceDescriptor {
     const row = this.row(group, version, resource);
     if (row === undefined) throw new Error(`the resource table has no ${group}/${version}/${resource}`);
     return row;
@@ -138,8 +138,8 @@ export class Registry {
   }
 }
 
-function byResource(rows: readonly ResourceRow[]): Map<string, ResourceRow[]> {
-  const index = new Map<string, ResourceRow[]>();
+function byResource(rows: readonly ResourceDescriptor[]): Map<string, ResourceDescriptor[]> {
+  const index = new Map<string, ResourceDescriptor[]>();
   for (const row of rows) index.set(row.handle.resource, [...(index.get(row.handle.resource) ?? []), row]);
   return index;
 }

@@ -1,5 +1,5 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { FieldError, ResourceRow } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import type { StoredObject } from './stored-object.ts';
 
 /** What a write holds until it is done. */
@@ -10,7 +10,7 @@ export interface Reservation {
 
 /** Takes what an object needs and no other may have, before it is validated and stored. */
 export type Reserve = (
-  row: ResourceRow,
+  row: ResourceDescriptor,
   object: KubernetesObject,
   old: KubernetesObject | undefined,
 ) => Reservation | undefined;

@@ -1,14 +1,14 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { type FieldMatcher, FieldSelectorError, parseFieldSelector } from '../../apimachinery/field-selector.ts';
 import { type LabelMatcher, parseLabelSelector, SelectorError } from '../../apimachinery/label-selector.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest } from '../status-errors.ts';
 import type { CacheEvent } from '../watchcache/resource-cache.ts';
 import type { StoredObject } from './stored-object.ts';
 
 /** Which objects of a resource a list or watch is about. */
 export interface Selection {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   /** Empty: all namespaces. */
   readonly namespace: string;
   readonly labels: LabelMatcher | undefined;
@@ -19,9 +19,9 @@ export interface Selection {
   readonly id: string;
 }
 
-const supportedFields = new WeakMap<ResourceRow, ReadonlySet<string>>();
+const supportedFields = new WeakMap<ResourceDescriptor, ReadonlySet<string>>();
 
-function fieldsOf(row: ResourceRow): ReadonlySet<string> {
+function fieldsOf(row: ResourceDescriptor): ReadonlySet<string> {
   let fields = supportedFields.get(row);
   if (fields === undefined) {
     // Which fields there are does not depend on the object: an empty one of the kind names them all.
@@ -34,7 +34,7 @@ function fieldsOf(row: ResourceRow): ReadonlySet<string> {
 
 /** Parses the selectors of a list or watch. Fails with 400 in Kubernetes' words. */
 export function selectionOf(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   options: { readonly namespace?: string; readonly labelSelector?: string; readonly fieldSelector?: string },
 ): Selection {
   const namespace = options.namespace ?? '';
@@ -52,7 +52,7 @@ export function selectionOf(
   for (const requirement of fields?.requirements ?? []) {
     if (!fieldsOf(row).has(requirement.field)) {
       throw badRequest(
-        row.selectableFields === undefined && !isCustomDefinition(row.handle.definition)
+        row.selectableFields === undefined && !isCustomSchema(row.handle.definition)
           ? `"${requirement.field}" is not a known field selector: only "metadata.name", "metadata.namespace"`
           : row.storage === 'jobs'
             ? `field label "${requirement.field}" not supported for Job`

@@ -5,7 +5,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { storageLimitCause } from '../../apimachinery/storage-limit-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
 import type { WatchCaches } from '../watchcache/watch-caches.ts';
 
@@ -34,7 +34,7 @@ const warnEveryMs = 60_000;
 
 /** A write as the limit sees it. */
 export interface Growth {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly object: KubernetesObject;
   readonly identity: Identity;
   readonly isCreate: boolean;
@@ -109,7 +109,7 @@ export class StorageLimit {
   }
 
   /** Fails with 429 when a component of this process could not hold so many bytes of objects decoded. */
-  checkDecodedList(row: ResourceRow, bytes: number): void {
+  checkDecodedList(row: ResourceDescriptor, bytes: number): void {
     const { isOverloaded, overloadBytes } = this.#hub.usage;
     if (!isOverloaded || bytes <= shortListBytes) return;
     throw apiError(

@@ -5,7 +5,7 @@ import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { registryPrefix } from '../watchcache/watch-caches.ts';
 import type { Registry } from './registry.ts';
 
@@ -116,7 +116,7 @@ function operationOf({ success, compare: [condition] }: TxnRequest): { operation
 }
 
 /** The same store, with what it takes measured. `rows`: the built-in resources. */
-export function measuredStore(store: Store, rows: readonly ResourceRow[]): Store {
+export function measuredStore(store: Store, rows: readonly ResourceDescriptor[]): Store {
   const durationsOf = (operation: string, storage: string): Buckets => {
     const name = `${operation} ${storage}`;
     let found = series.get(name);

@@ -1,24 +1,24 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { inPresentForm } from '../../apimachinery/codec/present-form.ts';
 import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, byteTextOf, readByteText } from '../codec/byte-text.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { shareWithSiblings } from './shared-parts.ts';
 
 /**
  * The bytes an object is stored as are the bytes a client gets, but for the resource version, which only the store
  * knows: it is spliced in at the start of `metadata`. For that, stored text always begins with this prefix.
  */
-export function textPrefix(row: ResourceRow): string {
+export function textPrefix(row: ResourceDescriptor): string {
   return `{"kind":${JSON.stringify(row.handle.kind)},"apiVersion":${JSON.stringify(apiVersionOf(row.handle))},"metadata":{`;
 }
 
-const prefixes = new WeakMap<ResourceRow, ByteText>();
+const prefixes = new WeakMap<ResourceDescriptor, ByteText>();
 
-function prefixOf(row: ResourceRow): ByteText {
+function prefixOf(row: ResourceDescriptor): ByteText {
   let prefix = prefixes.get(row);
   if (prefix === undefined) {
     prefix = byteText(textPrefix(row));
@@ -28,7 +28,7 @@ function prefixOf(row: ResourceRow): ByteText {
 }
 
 /** How much of a client's text of an object says its type: all up to `"metadata"`, with the bracket that opens it. */
-export function typeLength(row: ResourceRow): number {
+export function typeLength(row: ResourceDescriptor): number {
   return prefixOf(row).length - '"metadata":{'.length;
 }
 
@@ -53,7 +53,7 @@ function endOfObject(json: ByteText, from: number): number {
 }
 
 /** The JSON text under which `object` is stored: type and metadata first, without its resource version. */
-export function encodeForStore(row: ResourceRow, object: KubernetesObject): ByteText {
+export function encodeForStore(row: ResourceDescriptor, object: KubernetesObject): ByteText {
   const ordered = typeFirst(row, object);
   if (ordered.metadata?.resourceVersion !== undefined)
     ordered.metadata = { ...ordered.metadata, resourceVersion: undefined };
@@ -76,7 +76,7 @@ interface Selectable {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-function selectableOf(row: ResourceRow, object: KubernetesObject): Selectable {
+function selectableOf(row: ResourceDescriptor, object: KubernetesObject): Selectable {
   const { name = '', namespace = '', labels } = object.metadata ?? {};
   return {
     labels,
@@ -89,7 +89,7 @@ function selectableOf(row: ResourceRow, object: KubernetesObject): Selectable {
  * same time, however many readers and watchers there are. Nothing that it hands out may be changed.
  */
 export class StoredObject<T extends KubernetesObject = KubernetesObject> {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly key: string;
   readonly revision: number;
   /** About how long its text is. */
@@ -107,10 +107,10 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   /** This process has made the text. */
   readonly #isOwn: boolean;
   #selectable: Selectable | undefined;
-  #views: Map<ResourceRow, StoredObject> | undefined;
+  #views: Map<ResourceDescriptor, StoredObject> | undefined;
 
   /** `text`: as stored. */
-  constructor(row: ResourceRow, key: string, revision: number, text: ByteText, object?: T) {
+  constructor(row: ResourceDescriptor, key: string, revision: number, text: ByteText, object?: T) {
     this.row = row;
     this.key = key;
     this.revision = revision;
@@ -188,7 +188,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   }
 
   /** What selectors of `row` look at. Remembered: a list may ask it of every object there is. */
-  selectableBy(row: ResourceRow): Selectable {
+  selectableBy(row: ResourceDescriptor): Selectable {
     if (row !== this.row) return selectableOf(row, this.peek());
     this.#selectable ??= selectableOf(row, this.peek());
     return this.#selectable;
@@ -203,7 +203,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
 
   #parse(): T {
     // Only custom resources have numbers that long.
-    const parse = isCustomDefinition(this.row.handle.definition) ? parseExact : JSON.parse;
+    const parse = isCustomSchema(this.row.handle.definition) ? parseExact : JSON.parse;
     return parse(readByteText(this.#text)) as T;
   }
 
@@ -252,14 +252,14 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   }
 
   /** What a conversion elsewhere has made of this object for `row`. */
-  keepView(row: ResourceRow, object: KubernetesObject): void {
+  keepView(row: ResourceDescriptor, object: KubernetesObject): void {
     object.metadata = { ...object.metadata, resourceVersion: String(this.revision) };
     this.#views ??= new Map();
     this.#views.set(row, new StoredObject(row, this.key, this.revision, encodeForStore(row, object), object));
   }
 
   /** This object in another served version of its kind. */
-  viewAs(row: ResourceRow): StoredObject {
+  viewAs(row: ResourceDescriptor): StoredObject {
     // Not converted yet: who shows it to a client has to use `viewsOf`.
     if (row.convert !== undefined) return this.#views?.get(row) ?? this;
     if (row === this.row || row.stored === undefined) return this;
@@ -276,7 +276,10 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
 }
 
 /** As `viewAs` of each, where the conversion may take a call to another program. */
-export async function viewsOf(objects: readonly StoredObject[], row: ResourceRow): Promise<readonly StoredObject[]> {
+export async function viewsOf(
+  objects: readonly StoredObject[],
+  row: ResourceDescriptor,
+): Promise<readonly StoredObject[]> {
   if (row.convert === undefined) {
     return row.stored === undefined ? objects : objects.map((stored) => stored.viewAs(row));
   }
@@ -294,11 +297,11 @@ export async function viewsOf(objects: readonly StoredObject[], row: ResourceRow
   return objects.map((stored) => stored.viewAs(row));
 }
 
-export function viewOf(stored: StoredObject, row: ResourceRow): StoredObject | Promise<StoredObject> {
+export function viewOf(stored: StoredObject, row: ResourceDescriptor): StoredObject | Promise<StoredObject> {
   return row.convert === undefined ? stored.viewAs(row) : viewsOf([stored], row).then(([view]) => view!);
 }
 
-function typeFirst({ handle }: ResourceRow, object: KubernetesObject): KubernetesObject {
+function typeFirst({ handle }: ResourceDescriptor, object: KubernetesObject): KubernetesObject {
   const ordered: JsonObject = { kind: handle.kind, apiVersion: apiVersionOf(handle), metadata: object.metadata ?? {} };
   for (const name in object) {
     if (name !== 'kind' && name !== 'apiVersion' && name !== 'metadata') ordered[name] = (object as JsonObject)[name];

@@ -1,22 +1,22 @@
 // What the store holds under an object's key: JSON, or what kube-apiserver has written there, protobuf or a line of JSON.
 
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, byteText, byteTextOf } from '../codec/byte-text.ts';
-import { fromStoredDefinition } from '../customresources/stored-definition.ts';
+import { fromStoredCrd } from '../customresources/stored-crd.ts';
 import { decodeProtobuf, openEnvelope } from '../protobuf/decode.ts';
 import { isEnvelope } from '../protobuf/envelope.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 
 const [open, close] = [0x7b, 0x7d];
 
 /** The JSON of a value; undefined when it is no object. */
-export function textOfValue(row: ResourceRow, value: Buffer): ByteText | undefined {
+export function textOfValue(row: ResourceDescriptor, value: Buffer): ByteText | undefined {
   try {
     // Custom resources say in which version they are stored, and get their defaults as they are read.
-    const isAsServed = value[0] === open && (value.at(-1) === close || isCustomDefinition(row.handle.definition));
+    const isAsServed = value[0] === open && (value.at(-1) === close || isCustomSchema(row.handle.definition));
     const text = isAsServed ? byteTextOf(value).trimEnd() : byteText(stringifyExact(adopted(row, value)));
     const { metadata } = JSON.parse(text) as KubernetesObject;
     return typeof metadata === 'object' && metadata !== null ? text : undefined;
@@ -26,10 +26,10 @@ export function textOfValue(row: ResourceRow, value: Buffer): ByteText | undefin
 }
 
 /** As kube-apiserver reads it: with defaults. */
-function adopted({ handle, defaults }: ResourceRow, value: Buffer): KubernetesObject {
+function adopted({ handle, defaults }: ResourceDescriptor, value: Buffer): KubernetesObject {
   const { definition, kind } = handle;
   const read = isEnvelope(value) ? decodeProtobuf(definition, openEnvelope(value).raw) : JSON.parse(value.toString());
-  const present = read.apiVersion === 'apiextensions.k8s.io/v1beta1' ? fromStoredDefinition(read) : read;
+  const present = read.apiVersion === 'apiextensions.k8s.io/v1beta1' ? fromStoredCrd(read) : read;
   const { object } = decodeObject<KubernetesObject>(definition, present);
   defaults?.(object);
   return { ...object, kind, apiVersion: apiVersionOf(handle) };

@@ -1,8 +1,8 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ResourceRow, UpdateStrategy } from '../resources/resource-row.ts';
+import type { ResourceDescriptor, UpdateStrategy } from '../resources/resource-descriptor.ts';
 
 /** What a write to the object (empty) or to a subresource may change. */
-export function strategyOf(row: ResourceRow, subresource: string): UpdateStrategy<KubernetesObject> {
+export function strategyOf(row: ResourceDescriptor, subresource: string): UpdateStrategy<KubernetesObject> {
   if (subresource === '') return row;
   if (subresource === 'status' && row.statusStrategy !== undefined) return row.statusStrategy;
   return row.subresourceStrategies?.[subresource] ?? (subresource === 'status' ? defaultStatusStrategy : row);

@@ -2,7 +2,7 @@ import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { AdmissionRequest } from '../admission/admission.ts';
 import { keepTimesIfUnchanged } from '../patch/managed-fields.ts';
-import type { FieldError, WriteContext } from '../resources/resource-row.ts';
+import type { FieldError, WriteContext } from '../resources/resource-descriptor.ts';
 import { invalid, modified, notFound, unexplained } from '../status-errors.ts';
 import type { Contender } from './contention.ts';
 import {

@@ -2,7 +2,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import type { AdmissionChain, AdmissionOperation, AdmissionRequest, RequestNotes } from '../admission/admission.ts';
 import type { FieldValidation } from '../codec/decode-body.ts';
-import type { FieldError, ResourceRow, WriteContext } from '../resources/resource-row.ts';
+import type { FieldError, ResourceDescriptor, WriteContext } from '../resources/resource-descriptor.ts';
 import { invalid } from '../status-errors.ts';
 import type { Contention } from './contention.ts';
 import type { EventLeases } from './event-leases.ts';
@@ -34,7 +34,7 @@ export interface WriteRequest {
 }
 
 export interface UpdateTarget {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly namespace: string;
   readonly name: string;
   /** Empty: the object itself. */
@@ -48,7 +48,7 @@ export type ComputeUpdate = (current: KubernetesObject) => KubernetesObject | Pr
 export type TrackFields = (
   object: KubernetesObject,
   old: KubernetesObject | undefined,
-  row: ResourceRow,
+  row: ResourceDescriptor,
   write: {
     readonly manager: string;
     readonly subresource: string;
@@ -78,7 +78,7 @@ export interface WriteParts {
   readonly track: TrackFields | undefined;
 }
 
-export function refuseInvalid(row: ResourceRow, name: string, errors: readonly FieldError[]): void {
+export function refuseInvalid(row: ResourceDescriptor, name: string, errors: readonly FieldError[]): void {
   if (errors.length > 0) throw invalid(row.stored?.handle ?? row.handle, name, errors);
 }
 
@@ -107,7 +107,12 @@ export function admissionOf(
 }
 
 /** An answer that looks stored and is not. `revision` 0: without a resource version. */
-export function dryRunResult(row: ResourceRow, key: string, revision: number, object: KubernetesObject): StoredObject {
+export function dryRunResult(
+  row: ResourceDescriptor,
+  key: string,
+  revision: number,
+  object: KubernetesObject,
+): StoredObject {
   object.apiVersion = apiVersionOf(row.handle);
   object.kind = row.handle.kind;
   if (revision > 0) object.metadata!.resourceVersion = String(revision);

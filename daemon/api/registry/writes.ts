@@ -5,7 +5,7 @@ import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
 import { decodeBody, type FieldValidation, invalidPatch, type RequestBody } from '../codec/decode-body.ts';
 import { inFieldOrder } from '../codec/field-order.ts';
 import { withManagedFields } from '../patch/managers.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { conflict } from '../status-errors.ts';
 import { registryPrefix } from '../watchcache/watch-caches.ts';
 import { Creation } from './creation.ts';
@@ -22,7 +22,7 @@ interface Patched extends RequestBody {
   readonly managedFields?: ManagedFieldsEntry[] | undefined;
 }
 
-function patchedText({ handle }: ResourceRow, { value, managedFields }: Patched): string {
+function patchedText({ handle }: ResourceDescriptor, { value, managedFields }: Patched): string {
   const whole = managedFields === undefined ? value : withManagedFields(value as KubernetesObject, managedFields);
   return stringifyWritten(inFieldOrder(handle.definition, whole));
 }
@@ -38,7 +38,7 @@ export class Writes {
   }
 
   /** Creates `object`, which becomes the registry's own. */
-  createObject(row: ResourceRow, namespace: string, object: KubernetesObject, write: WriteRequest, name = '') {
+  createObject(row: ResourceDescriptor, namespace: string, object: KubernetesObject, write: WriteRequest, name = '') {
     return this.#creation.create(row, namespace, object, write, name);
   }
 
@@ -49,7 +49,7 @@ export class Writes {
 
   /** Decodes `body` and creates it. `name`: only for a create through PUT or apply, else empty. */
   async create(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     body: RequestBody,
     write: WriteRequest,
@@ -135,7 +135,7 @@ export class Writes {
 
 /** Whoever replaces an object may say which one: another of the same name is left alone. */
 export function checkPrecondition(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   key: string,
   wanted: string | undefined,
   found: string | undefined,

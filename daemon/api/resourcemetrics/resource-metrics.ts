@@ -6,7 +6,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Registry } from '../registry/registry.ts';
 import { selectionOf, selects } from '../registry/selection.ts';
 import type { VirtualRead, VirtualResource } from '../resource-api.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { notFound } from '../status-errors.ts';
 import type { Measurement, NodeUsage } from './usage.ts';
 

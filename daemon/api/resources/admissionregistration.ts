@@ -13,22 +13,22 @@ import {
   defaultValidatingPolicy,
   defaultValidatingWebhooks,
 } from './defaults/admissionregistration.ts';
-import { defineRow } from './define-row.ts';
-import type { ResourceRow } from './resource-row.ts';
+import { defineResource } from './define-resource.ts';
+import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { separateStatus } from './status-separation.ts';
 
 const extension = { categories: ['api-extensions'], hasGeneration: true, allowUnconditionalUpdate: false };
 
 /** The group admissionregistration.k8s.io, v1. */
-export const admissionregistrationRows: readonly ResourceRow[] = [
-  defineRow(mutatingadmissionpolicies, { ...extension, defaults: defaultAdmissionPolicy }),
-  defineRow(mutatingadmissionpolicybindings, { ...extension, defaults: defaultPolicyBinding }),
-  defineRow(mutatingwebhookconfigurations, { ...extension, defaults: defaultMutatingWebhooks }),
-  defineRow(validatingadmissionpolicies, {
+export const admissionregistrationRows: readonly ResourceDescriptor[] = [
+  defineResource(mutatingadmissionpolicies, { ...extension, defaults: defaultAdmissionPolicy }),
+  defineResource(mutatingadmissionpolicybindings, { ...extension, defaults: defaultPolicyBinding }),
+  defineResource(mutatingwebhookconfigurations, { ...extension, defaults: defaultMutatingWebhooks }),
+  defineResource(validatingadmissionpolicies, {
     ...extension,
     defaults: defaultValidatingPolicy,
     ...separateStatus({ initialStatus: () => ({}), statusKeeps: 'metadata' }),
   }),
-  defineRow(validatingadmissionpolicybindings, { ...extension, defaults: defaultPolicyBinding }),
-  defineRow(validatingwebhookconfigurations, { ...extension, defaults: defaultValidatingWebhooks }),
+  defineResource(validatingadmissionpolicybindings, { ...extension, defaults: defaultPolicyBinding }),
+  defineResource(validatingwebhookconfigurations, { ...extension, defaults: defaultValidatingWebhooks }),
 ];

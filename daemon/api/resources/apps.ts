@@ -13,8 +13,8 @@ import {
   defaultReplicaSet,
   defaultStatefulSet,
 } from './defaults/workloads.ts';
-import { defineRow } from './define-row.ts';
-import type { ResourceRow } from './resource-row.ts';
+import { defineResource } from './define-resource.ts';
+import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { workloadScale } from './scale-paths.ts';
 import { replicaFields } from './selectable-fields.ts';
 import { keepSpec, keepStatus, separateStatus } from './status-separation.ts';
@@ -22,9 +22,9 @@ import { keepSpec, keepStatus, separateStatus } from './status-separation.ts';
 const workload = { categories: ['all'], hasGeneration: true };
 
 /** The group apps, v1. */
-export const appsRows: readonly ResourceRow[] = [
-  defineRow(controllerrevisions, { defaults: defaultControllerRevision }),
-  defineRow(daemonsets, {
+export const appsRows: readonly ResourceDescriptor[] = [
+  defineResource(controllerrevisions, { defaults: defaultControllerRevision }),
+  defineResource(daemonsets, {
     ...workload,
     shortNames: ['ds'],
     defaults: defaultDaemonSet,
@@ -48,7 +48,7 @@ export const appsRows: readonly ResourceRow[] = [
       },
     },
   }),
-  defineRow(deployments, {
+  defineResource(deployments, {
     ...workload,
     shortNames: ['deploy'],
     generationCounts: 'annotations',
@@ -56,7 +56,7 @@ export const appsRows: readonly ResourceRow[] = [
     scale: workloadScale,
     ...separateStatus({ initialStatus: () => ({}), statusKeeps: 'labels' }),
   }),
-  defineRow(replicasets, {
+  defineResource(replicasets, {
     ...workload,
     shortNames: ['rs'],
     defaults: defaultReplicaSet,
@@ -64,7 +64,7 @@ export const appsRows: readonly ResourceRow[] = [
     scale: workloadScale,
     ...separateStatus({ initialStatus: () => ({ replicas: 0 }) }),
   }),
-  defineRow(statefulsets, {
+  defineResource(statefulsets, {
     ...workload,
     shortNames: ['sts'],
     defaults: defaultStatefulSet,

@@ -14,7 +14,7 @@ import {
   metricsAnnotation,
 } from './autoscaler-annotations.ts';
 import { defaultAutoscaler } from './defaults/autoscaling.ts';
-import type { StoredAs } from './resource-row.ts';
+import type { StoredAs } from './resource-descriptor.ts';
 
 function isCpuUtilization(metric: MetricSpec): boolean {
   return metric.type === 'Resource' && metric.resource?.name === 'cpu' && metric.resource.target.type === 'Utilization';

@@ -1,21 +1,21 @@
 import { cronjobs, jobs } from '../../apimachinery/types/resources.ts';
 import { defaultCronJob, defaultJob } from './defaults/workloads.ts';
-import { defineRow } from './define-row.ts';
+import { defineResource } from './define-resource.ts';
 import { generateJobSelector } from './job-strategy.ts';
-import type { ResourceRow } from './resource-row.ts';
+import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { jobFields } from './selectable-fields.ts';
 import { keepSpec, keepStatus, separateStatus } from './status-separation.ts';
 
 /** The group batch, v1. */
-export const batchRows: readonly ResourceRow[] = [
-  defineRow(cronjobs, {
+export const batchRows: readonly ResourceDescriptor[] = [
+  defineResource(cronjobs, {
     shortNames: ['cj'],
     categories: ['all'],
     hasGeneration: true,
     defaults: defaultCronJob,
     ...separateStatus({ initialStatus: () => ({}) }),
   }),
-  defineRow(jobs, {
+  defineResource(jobs, {
     categories: ['all'],
     hasGeneration: true,
     orphansByDefault: {

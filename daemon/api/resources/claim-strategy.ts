@@ -1,6 +1,6 @@
 import { formatTime } from '../../apimachinery/time.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import type { WriteContext } from './resource-row.ts';
+import type { WriteContext } from './resource-descriptor.ts';
 import { setOrDelete } from './status-separation.ts';
 
 const snapshotGroup = 'snapshot.storage.k8s.io';

@@ -2,7 +2,7 @@ import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { defaultPod } from './defaults/pod-spec.ts';
-import { validationOf } from './validation-of-row.ts';
+import { validationOf } from './resource-validation.ts';
 
 /** Reads a parsed manifest as the API would: types checked, nulls dropped, quantities as text. Throws when a type is wrong. */
 export function decodePod(value: unknown): { readonly object: Pod; readonly unknownFields: readonly string[] } {

@@ -29,10 +29,10 @@ import {
 } from './defaults/core.ts';
 import { defaultEndpoints } from './defaults/service.ts';
 import { defaultPodTemplateObject, defaultReplicationController } from './defaults/workloads.ts';
-import { defineRow } from './define-row.ts';
+import { defineResource } from './define-resource.ts';
 import { markNamespaceDeleted, prepareNamespaceForCreate, prepareNamespaceForUpdate } from './namespace-strategy.ts';
 import { podRow } from './pod.ts';
-import type { ResourceRow } from './resource-row.ts';
+import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { controllerScale } from './scale-paths.ts';
 import { coreEventFields, namespaceFields, nodeFields, replicaFields, secretFields } from './selectable-fields.ts';
 import { serviceRow } from './service.ts';
@@ -44,24 +44,24 @@ function keepSecretNames(account: ServiceAccount): void {
 }
 
 /** The core group, v1. */
-export const coreRows: readonly ResourceRow[] = [
+export const coreRows: readonly ResourceDescriptor[] = [
   podRow,
   serviceRow,
-  defineRow(configmaps, { shortNames: ['cm'] }),
-  defineRow(endpoints, {
+  defineResource(configmaps, { shortNames: ['cm'] }),
+  defineResource(endpoints, {
     shortNames: ['ep'],
     storage: 'services/endpoints',
     allowCreateOnUpdate: true,
     defaults: defaultEndpoints,
   }),
-  defineRow(events, {
+  defineResource(events, {
     shortNames: ['ev'],
     allowCreateOnUpdate: true,
     defaults: defaultEvent,
     selectableFields: coreEventFields,
     hasNoDependents: true,
   }),
-  defineRow(limitranges, {
+  defineResource(limitranges, {
     shortNames: ['limits'],
     allowCreateOnUpdate: true,
     defaults: defaultLimitRange,
@@ -69,7 +69,7 @@ export const coreRows: readonly ResourceRow[] = [
       metadata.name ||= randomUUID();
     },
   }),
-  defineRow(namespaces, {
+  defineResource(namespaces, {
     shortNames: ['ns'],
     defaults: defaultNamespace,
     selectableFields: namespaceFields,
@@ -80,7 +80,7 @@ export const coreRows: readonly ResourceRow[] = [
     markDeleted: markNamespaceDeleted,
     isHeld: ({ spec }) => (spec.finalizers?.length ?? 0) > 0,
   }),
-  defineRow(nodes, {
+  defineResource(nodes, {
     shortNames: ['no'],
     storage: 'minions',
     defaults: defaultNode,
@@ -101,7 +101,7 @@ export const coreRows: readonly ResourceRow[] = [
       },
     },
   }),
-  defineRow(persistentvolumeclaims, {
+  defineResource(persistentvolumeclaims, {
     returnsDeleted: true,
     shortNames: ['pvc'],
     defaults: defaultPersistentVolumeClaim,
@@ -117,7 +117,7 @@ export const coreRows: readonly ResourceRow[] = [
       normalizeDataSources(claim);
     },
   }),
-  defineRow(persistentvolumes, {
+  defineResource(persistentvolumes, {
     returnsDeleted: true,
     shortNames: ['pv'],
     defaults: defaultPersistentVolume,
@@ -132,8 +132,8 @@ export const coreRows: readonly ResourceRow[] = [
       },
     },
   }),
-  defineRow(podtemplates, { returnsDeleted: true, hasGeneration: true, defaults: defaultPodTemplateObject }),
-  defineRow(replicationcontrollers, {
+  defineResource(podtemplates, { returnsDeleted: true, hasGeneration: true, defaults: defaultPodTemplateObject }),
+  defineResource(replicationcontrollers, {
     shortNames: ['rc'],
     categories: ['all'],
     storage: 'controllers',
@@ -144,14 +144,14 @@ export const coreRows: readonly ResourceRow[] = [
     scale: controllerScale,
     ...separateStatus({ initialStatus: () => ({ replicas: 0 }) }),
   }),
-  defineRow(resourcequotas, {
+  defineResource(resourcequotas, {
     returnsDeleted: true,
     shortNames: ['quota'],
     defaults: defaultResourceQuota,
     ...separateStatus({ initialStatus: () => ({}) }),
   }),
-  defineRow(secrets, { defaults: defaultSecret, selectableFields: secretFields }),
-  defineRow(serviceaccounts, {
+  defineResource(secrets, { defaults: defaultSecret, selectableFields: secretFields }),
+  defineResource(serviceaccounts, {
     returnsDeleted: true,
     shortNames: ['sa'],
     prepareForCreate: keepSecretNames,

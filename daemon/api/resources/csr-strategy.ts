@@ -1,6 +1,6 @@
 import { formatTime } from '../../apimachinery/time.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
-import type { WriteContext } from './resource-row.ts';
+import type { WriteContext } from './resource-descriptor.ts';
 import { keepSpec, keepStatus, setOrDelete } from './status-separation.ts';
 
 /** Who asks is the server's to write. */

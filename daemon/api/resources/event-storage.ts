@@ -1,7 +1,7 @@
 import type { Event as CoreEvent } from '../../apimachinery/types/core-v1.ts';
 import type { Event } from '../../apimachinery/types/events-v1.ts';
 import { events } from '../../apimachinery/types/resources.ts';
-import type { StoredAs } from './resource-row.ts';
+import type { StoredAs } from './resource-descriptor.ts';
 
 /** Names of events.k8s.io/v1 and of core/v1 for one field. */
 const renamed = [

@@ -11,23 +11,23 @@ import {
   defaultNetworkPolicy,
   defaultServiceCidr,
 } from './defaults/networking.ts';
-import { defineRow } from './define-row.ts';
-import type { ResourceRow } from './resource-row.ts';
+import { defineResource } from './define-resource.ts';
+import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { separateStatus } from './status-separation.ts';
 
 /** The group networking.k8s.io, v1. */
-export const networkingRows: readonly ResourceRow[] = [
-  defineRow(ingressclasses, { hasGeneration: true, defaults: defaultIngressClass }),
-  defineRow(ingresses, {
+export const networkingRows: readonly ResourceDescriptor[] = [
+  defineResource(ingressclasses, { hasGeneration: true, defaults: defaultIngressClass }),
+  defineResource(ingresses, {
     shortNames: ['ing'],
     storage: 'ingress',
     hasGeneration: true,
     defaults: defaultIngress,
     ...separateStatus({ initialStatus: () => ({ loadBalancer: {} }) }),
   }),
-  defineRow(ipaddresses, { shortNames: ['ip'] }),
-  defineRow(networkpolicies, { shortNames: ['netpol'], hasGeneration: true, defaults: defaultNetworkPolicy }),
-  defineRow(servicecidrs, {
+  defineResource(ipaddresses, { shortNames: ['ip'] }),
+  defineResource(networkpolicies, { shortNames: ['netpol'], hasGeneration: true, defaults: defaultNetworkPolicy }),
+  defineResource(servicecidrs, {
     defaults: defaultServiceCidr,
     ...separateStatus({ initialStatus: () => ({}), statusKeeps: 'metadata' }),
   }),

@@ -4,7 +4,7 @@ import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { adoptAppArmorAnnotations } from './app-armor.ts';
 import { podQosClass } from './pod-qos.ts';
-import type { WriteContext } from './resource-row.ts';
+import type { WriteContext } from './resource-descriptor.ts';
 import { keepMetadata, keepSpec, keepStatus, setOrDelete } from './status-separation.ts';
 
 export function preparePodForCreate(pod: Pod, { now, warn }: WriteContext): void {

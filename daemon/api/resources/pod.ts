@@ -1,6 +1,6 @@
 import { pods } from '../../apimachinery/types/resources.ts';
 import { defaultPod } from './defaults/pod-spec.ts';
-import { defineRow } from './define-row.ts';
+import { defineResource } from './define-resource.ts';
 import {
   podGracePeriod,
   preparePodEphemeralContainers,
@@ -11,7 +11,7 @@ import {
 } from './pod-strategy.ts';
 import { podFields } from './selectable-fields.ts';
 
-export const podRow = defineRow(pods, {
+export const podRow = defineResource(pods, {
   returnsDeleted: true,
   shortNames: ['po'],
   categories: ['all'],

@@ -1,7 +1,7 @@
 import { labelSelectorMatcher, matchLabels } from '../../apimachinery/label-selector.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
-import type { ScalePaths } from './resource-row.ts';
+import type { ScalePaths } from './resource-descriptor.ts';
 
 interface Scalable extends KubernetesObject {
   spec: { replicas?: number; selector?: LabelSelector };

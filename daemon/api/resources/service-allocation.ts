@@ -2,7 +2,7 @@ import type { Service } from '../../apimachinery/types/core-v1.ts';
 import { canonicalIp, parseIp } from '../../lib/ip.ts';
 import { validateServiceFamilies } from '../validation/core/service.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
-import type { FieldError } from './resource-row.ts';
+import type { FieldError } from './resource-descriptor.ts';
 import { chooseFamilies, type IpFamily } from './service-families.ts';
 import { ServiceIpPool } from './service-ip-pool.ts';
 import { PortPool } from './service-port-pool.ts';

@@ -1,11 +1,11 @@
 import { services } from '../../apimachinery/types/resources.ts';
 import { defaultService } from './defaults/service.ts';
-import { defineRow } from './define-row.ts';
+import { defineResource } from './define-resource.ts';
 import { serviceFields } from './selectable-fields.ts';
 import { prepareServiceForCreate, prepareServiceForUpdate } from './service-strategy.ts';
 import { keepSpec } from './status-separation.ts';
 
-export const serviceRow = defineRow(services, {
+export const serviceRow = defineResource(services, {
   returnsDeleted: true,
   shortNames: ['svc'],
   categories: ['all'],

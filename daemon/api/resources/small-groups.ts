@@ -16,6 +16,7 @@ import {
   runtimeclasses,
 } from '../../apimachinery/types/resources.ts';
 import { decodeNestedSchemas } from '../customresources/nested-schemas.ts';
+import { markCrdDeleted, prepareCrdForUpdate } from './crd-strategy.ts';
 import {
   prepareRequestApproval,
   prepareRequestForCreate,
@@ -31,25 +32,24 @@ import { defaultDisruptionBudget } from './defaults/policy.ts';
 import { defaultResourceClaim, defaultResourceClaimTemplate, defaultResourceSlice } from './defaults/resource.ts';
 import { defaultPriorityClass } from './defaults/scheduling.ts';
 import { defaultEndpointSlice } from './defaults/service.ts';
-import { defineRow } from './define-row.ts';
-import { markDefinitionDeleted, prepareDefinitionForUpdate } from './definition-strategy.ts';
+import { defineResource } from './define-resource.ts';
 import { eventsStoredAsCore } from './event-storage.ts';
-import type { ResourceRow } from './resource-row.ts';
+import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { eventFields, requestFields, sliceFields } from './selectable-fields.ts';
 import { separateStatus } from './status-separation.ts';
 
 const emptyStatus = { initialStatus: () => ({}), statusKeeps: 'metadata' } as const;
 
 /** The groups that serve only a kind or two each. */
-export const smallGroupRows: readonly ResourceRow[] = [
-  defineRow(apiservices, {
+export const smallGroupRows: readonly ResourceDescriptor[] = [
+  defineResource(apiservices, {
     categories: ['api-extensions'],
     storage: 'apiregistration.k8s.io/apiservices',
     allowUnconditionalUpdate: false,
     defaults: defaultApiService,
     ...separateStatus({ ...emptyStatus, statusKeeps: 'written metadata' }),
   }),
-  defineRow(certificatesigningrequests, {
+  defineResource(certificatesigningrequests, {
     shortNames: ['csr'],
     defaults: defaultCertificateSigningRequest,
     selectableFields: requestFields,
@@ -63,7 +63,7 @@ export const smallGroupRows: readonly ResourceRow[] = [
     statusStrategy: { prepareForUpdate: prepareRequestStatus },
     subresourceStrategies: { approval: { prepareForUpdate: prepareRequestApproval } },
   }),
-  defineRow(customresourcedefinitions, {
+  defineResource(customresourcedefinitions, {
     shortNames: ['crd', 'crds'],
     categories: ['api-extensions'],
     storage: 'apiextensions.k8s.io/customresourcedefinitions',
@@ -80,18 +80,18 @@ export const smallGroupRows: readonly ResourceRow[] = [
         storedVersions: (spec?.versions ?? []).filter(({ storage }) => storage).map(({ name }) => name),
       }),
     }),
-    prepareForUpdate: prepareDefinitionForUpdate,
-    markDeleted: markDefinitionDeleted,
+    prepareForUpdate: prepareCrdForUpdate,
+    markDeleted: markCrdDeleted,
   }),
-  defineRow(endpointslices, { hasGeneration: true, generationCounts: 'labels', defaults: defaultEndpointSlice }),
-  defineRow(eventsGroupevents, {
+  defineResource(endpointslices, { hasGeneration: true, generationCounts: 'labels', defaults: defaultEndpointSlice }),
+  defineResource(eventsGroupevents, {
     shortNames: ['ev'],
     allowCreateOnUpdate: true,
     stored: eventsStoredAsCore,
     selectableFields: eventFields,
     hasNoDependents: true,
   }),
-  defineRow(flowschemas, {
+  defineResource(flowschemas, {
     hasGeneration: true,
     defaults: defaultFlowSchema,
     // As requests are matched: by precedence, then by name.
@@ -100,13 +100,13 @@ export const smallGroupRows: readonly ResourceRow[] = [
       ((left.name ?? '') < (right.name ?? '') ? -1 : 1),
     ...separateStatus({ ...emptyStatus, statusKeeps: 'all metadata' }),
   }),
-  defineRow(prioritylevelconfigurations, {
+  defineResource(prioritylevelconfigurations, {
     hasGeneration: true,
     defaults: defaultPriorityLevel,
     ...separateStatus({ ...emptyStatus, statusKeeps: 'all metadata' }),
   }),
-  defineRow(leases, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false, defaults: defaultLease }),
-  defineRow(poddisruptionbudgets, {
+  defineResource(leases, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false, defaults: defaultLease }),
+  defineResource(poddisruptionbudgets, {
     shortNames: ['pdb'],
     hasGeneration: true,
     allowUnconditionalUpdate: false,
@@ -115,20 +115,24 @@ export const smallGroupRows: readonly ResourceRow[] = [
       initialStatus: () => ({ currentHealthy: 0, desiredHealthy: 0, disruptionsAllowed: 0, expectedPods: 0 }),
     }),
   }),
-  defineRow(priorityclasses, {
+  defineResource(priorityclasses, {
     shortNames: ['pc'],
     hasGeneration: true,
     generationIgnores: new Set(['metadata', 'description', 'globalDefault']),
     defaults: defaultPriorityClass,
   }),
-  defineRow(deviceclasses, { returnsDeleted: true, hasGeneration: true }),
-  defineRow(resourceclaims, { returnsDeleted: true, defaults: defaultResourceClaim, ...separateStatus(emptyStatus) }),
-  defineRow(resourceclaimtemplates, { returnsDeleted: true, defaults: defaultResourceClaimTemplate }),
-  defineRow(resourceslices, {
+  defineResource(deviceclasses, { returnsDeleted: true, hasGeneration: true }),
+  defineResource(resourceclaims, {
+    returnsDeleted: true,
+    defaults: defaultResourceClaim,
+    ...separateStatus(emptyStatus),
+  }),
+  defineResource(resourceclaimtemplates, { returnsDeleted: true, defaults: defaultResourceClaimTemplate }),
+  defineResource(resourceslices, {
     returnsDeleted: true,
     hasGeneration: true,
     defaults: defaultResourceSlice,
     selectableFields: sliceFields,
   }),
-  defineRow(runtimeclasses, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false }),
+  defineResource(runtimeclasses, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false }),
 ];

@@ -1,5 +1,5 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ResourceRow, UpdateStrategy, WriteContext } from './resource-row.ts';
+import type { ResourceDescriptor, UpdateStrategy, WriteContext } from './resource-descriptor.ts';
 
 interface WithStatus extends KubernetesObject {
   spec?: unknown;
@@ -27,7 +27,7 @@ interface SeparatedStrategies<T> {
   readonly prepareForCreate: (object: T, context: WriteContext) => void;
   readonly prepareForUpdate: (object: T, old: T, context: WriteContext) => void;
   readonly statusStrategy: UpdateStrategy<T>;
-  readonly resetFields?: ResourceRow['resetFields'];
+  readonly resetFields?: ResourceDescriptor['resetFields'];
 }
 
 /**

@@ -4,7 +4,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { podQosClass } from './pod-qos.ts';
 import { podGracePeriod } from './pod-strategy.ts';
-import type { WriteContext } from './resource-row.ts';
+import type { WriteContext } from './resource-descriptor.ts';
 import { resourceRows } from './table.ts';
 
 type Anything = KubernetesObject & { spec?: Record<string, unknown>; status?: Record<string, unknown> };

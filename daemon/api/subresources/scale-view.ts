@@ -1,6 +1,6 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { noSuchResource } from '../status-errors.ts';
 
 export const scaleKind = {
@@ -14,7 +14,7 @@ export const scaleKind = {
 export const noReplicas = -(2 ** 31);
 
 /** An object as its `scale` subresource shows it. */
-export function scaleOf(row: ResourceRow, object: KubernetesObject): Scale {
+export function scaleOf(row: ResourceDescriptor, object: KubernetesObject): Scale {
   const { scale } = row;
   if (scale === undefined) throw noSuchResource();
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata ?? {};

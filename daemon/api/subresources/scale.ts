@@ -1,5 +1,5 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
-import { shapeOfDefinition } from '../../apimachinery/codec/value-shape.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
+import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Table } from '../../apimachinery/table.ts';
@@ -15,7 +15,7 @@ import type { Registry } from '../registry/registry.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import { checkPrecondition } from '../registry/writes.ts';
-import type { Column, ResourceRow } from '../resources/resource-row.ts';
+import type { Column, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, internalError, invalid, modified, noSuchResource } from '../status-errors.ts';
 import { scaleColumns } from '../table/autoscaler-columns.ts';
 import { toTable } from '../table/table.ts';
@@ -30,7 +30,7 @@ export class ScaleApi {
     this.#registry = registry;
   }
 
-  async get(row: ResourceRow, namespace: string, name: string): Promise<Scale> {
+  async get(row: ResourceDescriptor, namespace: string, name: string): Promise<Scale> {
     const stored = await this.#registry.reads.get(row, namespace, name);
     const scale = scaleOf(row, stored.object);
     if (scale.spec?.replicas === noReplicas)
@@ -38,7 +38,13 @@ export class ScaleApi {
     return scale;
   }
 
-  update(row: ResourceRow, namespace: string, name: string, body: RequestBody, write: WriteRequest): Promise<Scale> {
+  update(
+    row: ResourceDescriptor,
+    namespace: string,
+    name: string,
+    body: RequestBody,
+    write: WriteRequest,
+  ): Promise<Scale> {
     const wanted = decodeBody<Scale>(scaleKind, body, write.fieldValidation, write.warn);
     if (wanted.metadata?.name !== name) {
       throw nameMismatch(wanted.metadata?.name ?? '', name);
@@ -47,7 +53,7 @@ export class ScaleApi {
   }
 
   patch(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     name: string,
     type: PatchType,
@@ -75,7 +81,7 @@ export class ScaleApi {
 
   /** Server-side apply: who owns the replicas of the object owns those of its scale, and the other way round. */
   async #apply(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     name: string,
     patch: unknown,
@@ -83,7 +89,7 @@ export class ScaleApi {
     force: boolean,
   ): Promise<Scale> {
     refuseOtherType(patch, scaleKind);
-    refuseMistyped(patch as Scale, shapeOfDefinition(scaleKind.definition));
+    refuseMistyped(patch as Scale, shapeOfSchemaName(scaleKind.definition));
     const config = decodeBody<Scale>(scaleKind, { value: patch }, 'Ignore', write.warn);
     const given = config.metadata?.name ?? '';
     if (given !== '' && given !== name) throw nameMismatch(given, name);
@@ -103,7 +109,7 @@ export class ScaleApi {
   }
 
   async #write(
-    row: ResourceRow,
+    row: ResourceDescriptor,
     namespace: string,
     name: string,
     next: (scale: Scale, current: KubernetesObject) => Scale,
@@ -119,7 +125,7 @@ export class ScaleApi {
         const replicas = wanted.spec?.replicas ?? 0;
         if (replicas === noReplicas) throw badRequest(`the spec replicas field "${pathOf(row)}" cannot be empty`);
         // Those of a custom resource are validated with it.
-        if (replicas < 0 && !isCustomDefinition(row.handle.definition)) {
+        if (replicas < 0 && !isCustomSchema(row.handle.definition)) {
           throw invalid({ group: 'autoscaling', kind: 'Scale' }, name, [
             {
               type: 'FieldValueInvalid',
@@ -146,7 +152,7 @@ export class ScaleApi {
 }
 
 /** Where the replicas of an object are: `.spec.replicas`. */
-function pathOf({ scale }: ResourceRow): string {
+function pathOf({ scale }: ResourceDescriptor): string {
   return `.${scale?.path.join('.')}`;
 }
 

@@ -10,7 +10,7 @@ import type {
   MetricValueStatus,
 } from '../../apimachinery/types/autoscaling-v2.ts';
 import { autoscalersStoredAsV2 } from '../resources/autoscaler-storage.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, integer, nameColumn, text } from './column.ts';
 
 /** Targets show this many metrics. */

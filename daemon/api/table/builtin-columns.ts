@@ -1,5 +1,5 @@
 import type { Resource } from '../../apimachinery/resource.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import {
   mutatingPolicyColumns,
   policyBindingColumns,

@@ -1,6 +1,6 @@
 import { humanDuration } from '../../apimachinery/duration.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, nameColumn, orNone, text } from './column.ts';
 
 /** `Approved,Issued`; a decision wins over `Pending`. */

@@ -1,7 +1,7 @@
 import { humanDuration } from '../../apimachinery/duration.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { parseTime } from '../../apimachinery/time.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 
 /** The building blocks of kubectl's columns. */
 

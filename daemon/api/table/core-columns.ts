@@ -12,7 +12,7 @@ import type {
   ServiceAccount,
 } from '../../apimachinery/types/core-v1.ts';
 import type { Event as GroupEvent } from '../../apimachinery/types/events-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, createdAtColumn, nameColumn, orNone, since, text } from './column.ts';
 
 const count = (map: object | undefined) => (map === undefined ? 0 : Object.keys(map).length);

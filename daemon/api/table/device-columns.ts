@@ -1,5 +1,5 @@
 import type { ResourceClaim, ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, nameColumn, text } from './column.ts';
 
 function claimState({ metadata, status }: ResourceClaim): string {

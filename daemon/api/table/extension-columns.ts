@@ -1,6 +1,6 @@
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, createdAtColumn, nameColumn, text } from './column.ts';
 
 export const customResourceDefinitionColumns: readonly Column<CustomResourceDefinition>[] = [

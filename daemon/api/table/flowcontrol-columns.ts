@@ -1,5 +1,5 @@
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, nameColumn, orNone, text } from './column.ts';
 
 export const flowSchemaColumns: readonly Column<FlowSchema>[] = [

@@ -9,7 +9,7 @@ import type {
   ServiceCIDR,
 } from '../../apimachinery/types/networking-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, labelText, listWithMore, nameColumn, orNone, text } from './column.ts';
 
 /** Lists of addresses and ports show this many. */

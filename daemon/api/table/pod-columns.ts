@@ -1,5 +1,5 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, nameColumn, orNone, since, text } from './column.ts';
 import { type PodSummary, summarizePod } from './pod-status.ts';
 

@@ -1,5 +1,5 @@
 import type { ClusterRole, ClusterRoleBinding, Role, RoleBinding, Subject } from '../../apimachinery/types/rbac-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, createdAtColumn, nameColumn, text } from './column.ts';
 
 export const roleColumns: readonly Column<Role | ClusterRole>[] = [nameColumn, createdAtColumn];

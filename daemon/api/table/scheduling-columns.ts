@@ -1,6 +1,6 @@
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, integer, nameColumn, text } from './column.ts';
 
 export const priorityClassColumns: readonly Column<PriorityClass>[] = [

@@ -7,7 +7,7 @@ import type {
   VolumeAttachment,
   VolumeAttributesClass,
 } from '../../apimachinery/types/storage-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, createdAtColumn, integer, nameColumn, text } from './column.ts';
 
 const defaultAnnotations = [

@@ -1,11 +1,11 @@
-import { isCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { emptyObject } from '../../apimachinery/codec/zero-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Table, TableColumnDefinition, TableRow } from '../../apimachinery/table.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ListMeta } from '../../apimachinery/types/meta-v1.ts';
 import { own } from '../../lib/own-keys.ts';
-import type { Column, ResourceRow } from '../resources/resource-row.ts';
+import type { Column, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { defaultColumns } from './builtin-columns.ts';
 import { createdAtColumn } from './column.ts';
 import { columnDescription } from './column-descriptions.ts';
@@ -26,16 +26,16 @@ export interface TableOptions {
 }
 
 /** Columns of a row that only says what it shows; a row of a custom resource brings its own. */
-function columnsOf(row: Pick<ResourceRow, 'columns'>): readonly Column<KubernetesObject>[] {
+function columnsOf(row: Pick<ResourceDescriptor, 'columns'>): readonly Column<KubernetesObject>[] {
   return row.columns ?? defaultColumns;
 }
 
 /** Whether the rows depend on each other: on their order, or on what else is shown. */
-export function needsWholeList(row: Pick<ResourceRow, 'columns' | 'tableOrder'>): boolean {
+export function needsWholeList(row: Pick<ResourceDescriptor, 'columns' | 'tableOrder'>): boolean {
   return row.tableOrder !== undefined || columnsOf(row).some(({ needsList }) => needsList === true);
 }
 
-export function columnDefinitions(row: Pick<ResourceRow, 'columns'>): TableColumnDefinition[] {
+export function columnDefinitions(row: Pick<ResourceDescriptor, 'columns'>): TableColumnDefinition[] {
   return columnsOf(row).map(({ name, type, format = '', priority, description }) => ({
     name,
     type,
@@ -46,7 +46,7 @@ export function columnDefinitions(row: Pick<ResourceRow, 'columns'>): TableColum
 }
 
 export function tableRow(
-  row: Pick<ResourceRow, 'columns'>,
+  row: Pick<ResourceDescriptor, 'columns'>,
   object: KubernetesObject,
   now: Date,
   includeObject: IncludeObject = 'Metadata',
@@ -74,7 +74,7 @@ function completion({ status }: Pod): TableRow['conditions'] {
 
 /** The `meta.k8s.io/v1 Table` that kubectl asks for in place of a list, an object or a watch event's object. */
 export function toTable(
-  row: Pick<ResourceRow, 'columns' | 'tableOrder'>,
+  row: Pick<ResourceDescriptor, 'columns' | 'tableOrder'>,
   objects: readonly KubernetesObject[],
   { now, includeObject = 'Metadata', metadata = {}, withColumns = true, isList = true }: TableOptions,
 ): Table {
@@ -97,7 +97,7 @@ export function toTable(
  * it as one in which nothing is set; those of custom resources find nothing.
  */
 export function bookmarkTable(
-  row: ResourceRow,
+  row: ResourceDescriptor,
   bookmark: KubernetesObject,
   options: { readonly includeObject: IncludeObject; readonly withColumns: boolean },
 ): Table {
@@ -108,7 +108,7 @@ export function bookmarkTable(
   const included = metadata.annotations === undefined || options.includeObject !== 'None';
   const { object } = tableRow({ columns: [] }, bookmark, now, included ? options.includeObject : 'Metadata');
   const { definition } = row.handle;
-  const cells = isCustomDefinition(definition)
+  const cells = isCustomSchema(definition)
     ? columnsOf(row).map(({ format }) => (format === 'name' ? '' : null))
     : tableRow(row, { ...emptyObject(definition), ...bookmark }, now).cells;
   return { ...toTable(row, [], { ...options, now, metadata: { resourceVersion } }), rows: [{ cells, object }] };

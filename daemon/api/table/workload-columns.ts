@@ -11,7 +11,7 @@ import type {
 import type { CronJob, Job } from '../../apimachinery/types/batch-v1.ts';
 import type { PodTemplate, PodTemplateSpec, ReplicationController } from '../../apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
-import type { Column } from '../resources/resource-row.ts';
+import type { Column } from '../resources/resource-descriptor.ts';
 import { ageColumn, integer, labelText, nameColumn, orNone, since, text } from './column.ts';
 
 const names = (template: PodTemplateSpec | undefined) =>

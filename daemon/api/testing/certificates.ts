@@ -36,8 +36,7 @@ export function certificate(subject: string, extensions: readonly string[], issu
   }
 }
 
-export const newAuthority = (name: string): TestingPair =>
-  certificate(`/CN=${name}`, ['basicConstraints=critical,CA:TRUE']);
+export const newCa = (name: string): TestingPair => certificate(`/CN=${name}`, ['basicConstraints=critical,CA:TRUE']);
 
 export const clientCertificate = (issuer: TestingPair, name: string, groups: readonly string[] = []): TestingPair =>
   certificate(`${groups.map((group) => `/O=${group}`).join('')}/CN=${name}`, ['extendedKeyUsage=clientAuth'], issuer);

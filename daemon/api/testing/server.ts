@@ -5,7 +5,7 @@ import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store } from '../../store/store.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../api-server.ts';
-import { clientCertificate, newAuthority, newKey, servingCertificate, type TestingPair } from './certificates.ts';
+import { clientCertificate, newCa, newKey, servingCertificate, type TestingPair } from './certificates.ts';
 
 /** An API server over a store in memory with throwaway certificates, for tests and benches. */
 export interface TestingServer {
@@ -33,7 +33,7 @@ export async function startTestingServer(
   } = {},
 ): Promise<TestingServer> {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-api-'));
-  const { authority = newAuthority('balsa-test-ca') } = options;
+  const { authority = newCa('balsa-test-ca') } = options;
   const serving = servingCertificate(authority, 'IP:127.0.0.1,DNS:localhost');
   const admin = clientCertificate(authority, 'admin', ['system:masters']);
   const ca = authority.cert;

@@ -5,9 +5,9 @@ import { ipErrors } from './addresses.ts';
 import * as policies from './admissionregistration/admission-policies.ts';
 import * as webhooks from './admissionregistration/webhooks.ts';
 import {
+  validateCrdStatus,
   validateCustomResourceDefinition,
   validateCustomResourceDefinitionUpdate,
-  validateDefinitionStatus,
 } from './apiextensions/crds.ts';
 import { validateApiService, validateApiServiceStatus } from './apiregistration/api-services.ts';
 import { validateStatefulSet, validateStatefulSetUpdate } from './apps/stateful-sets.ts';
@@ -132,7 +132,7 @@ const rules: Readonly<Record<string, KindRules>> = {
   'apiextensions.k8s.io/customresourcedefinitions': {
     validate: validateCustomResourceDefinition,
     validateUpdate: validateCustomResourceDefinitionUpdate,
-    validateStatusUpdate: validateDefinitionStatus,
+    validateStatusUpdate: validateCrdStatus,
   },
   'apiregistration.k8s.io/apiservices': {
     name: pathSegment,

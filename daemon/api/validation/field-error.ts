@@ -1,5 +1,5 @@
 import { goJson, goQuoted } from '../../apimachinery/go-value.ts';
-import type { FieldError } from '../resources/resource-row.ts';
+import type { FieldError } from '../resources/resource-descriptor.ts';
 import { longestRefusal } from '../status-errors.ts';
 
 /**

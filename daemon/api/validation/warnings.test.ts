@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { createAuthority } from '../../transport/tls/certificate.ts';
+import { createCa } from '../../transport/tls/certificate.ts';
 import { resourceRows } from '../resources/table.ts';
 
 function warnings(resource: string, object: object, group = ''): string[] {
@@ -93,8 +93,8 @@ t.test('certificates and keys that no server could use', async (t) => {
   t.match(pair(block('CERTIFICATE'), block('CERTIFICATE')), [/^tls: found a certificate rather than a key/]);
   t.same(pair(block('CERTIFICATE'), block('PRIVATE KEY')), ['x509: malformed certificate']);
   t.same(warnings('secrets', { type: 'Opaque', data: {} }), []);
-  const authority = await createAuthority('a', new Date());
-  const other = await createAuthority('b', new Date());
+  const authority = await createCa('a', new Date());
+  const other = await createCa('b', new Date());
   t.same(pair(authority.cert, authority.key), []);
   t.same(pair(authority.cert, other.key), ['tls: private key does not match public key']);
 });

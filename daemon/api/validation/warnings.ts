@@ -17,7 +17,7 @@ import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { warnOfAddress, warnOfRange } from './address-warnings.ts';
 import { keyPairProblem } from './core/key-pair-warnings.ts';
 import { warnOfLabel, warnOfLabels, warnOfTerm } from './core/node-label-warnings.ts';
@@ -220,6 +220,6 @@ export function customFinalizerWarnings(object: KubernetesObject, old: Kubernete
 }
 
 /** What a client is told of an object that is accepted. */
-export function warningsOf({ group, resource }: Resource): NonNullable<ResourceRow['warnings']> {
-  return (byResource[`${group}/${resource}`] as ResourceRow['warnings']) ?? (() => []);
+export function warningsOf({ group, resource }: Resource): NonNullable<ResourceDescriptor['warnings']> {
+  return (byResource[`${group}/${resource}`] as ResourceDescriptor['warnings']) ?? (() => []);
 }

@@ -2,10 +2,10 @@ import t from 'tap';
 import { configmaps } from '../../apimachinery/types/resources.ts';
 import { bytesOf } from '../codec/byte-text.ts';
 import { encodeForStore } from '../registry/stored-object.ts';
-import { defineRow } from '../resources/define-row.ts';
+import { defineResource } from '../resources/define-resource.ts';
 import { OwnWrites } from './own-writes.ts';
 
-const row = defineRow(configmaps);
+const row = defineResource(configmaps);
 const key = 'n/one';
 const object = (data: string) => ({ metadata: { name: 'one', namespace: 'n' }, data: { data } });
 const reported = (value: Buffer, modRevision: number) => ({

@@ -3,18 +3,18 @@ import { InFlight } from '../../lib/in-flight.ts';
 import type { KeyValue } from '../../store/store.ts';
 import { type ByteText, bytesOf } from '../codec/byte-text.ts';
 import { StoredObject } from '../registry/stored-object.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 
 /** An object on its way into the store. */
 export class OwnWrite {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly key: string;
   readonly value: Buffer;
   readonly #text: ByteText;
   readonly #object: KubernetesObject;
   #stored: StoredObject | undefined;
 
-  constructor(row: ResourceRow, key: string, text: ByteText, object: KubernetesObject) {
+  constructor(row: ResourceDescriptor, key: string, text: ByteText, object: KubernetesObject) {
     this.row = row;
     this.key = key;
     this.value = bytesOf(text);
@@ -45,7 +45,7 @@ export class OwnWrites {
   #writes = new InFlight<string, OwnWrite>();
 
   /** Until the store has reported it; `withdraw` it when it was refused. */
-  begin(row: ResourceRow, key: string, text: ByteText, object: KubernetesObject): OwnWrite {
+  begin(row: ResourceDescriptor, key: string, text: ByteText, object: KubernetesObject): OwnWrite {
     const write = new OwnWrite(row, key, text, object);
     this.#writes.set(idOf(row, key), write);
     return write;
@@ -57,7 +57,7 @@ export class OwnWrites {
   }
 
   /** The object that the store reports, if it is one of these. */
-  reported(row: ResourceRow, key: string, kv: KeyValue): StoredObject | undefined {
+  reported(row: ResourceDescriptor, key: string, kv: KeyValue): StoredObject | undefined {
     const write = this.#writes.get(idOf(row, key));
     if (write === undefined || write.row !== row || !write.isWhat(kv)) return undefined;
     this.withdraw(write);
@@ -69,4 +69,4 @@ export class OwnWrites {
   }
 }
 
-const idOf = (row: ResourceRow, key: string): string => `${row.storage}/${key}`;
+const idOf = (row: ResourceDescriptor, key: string): string => `${row.storage}/${key}`;

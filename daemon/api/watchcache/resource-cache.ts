@@ -1,5 +1,5 @@
 import type { StoredObject } from '../registry/stored-object.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
 import { SortedObjects } from './sorted-objects.ts';
 import { UnreadableObject } from './unreadable-object.ts';
@@ -42,7 +42,7 @@ const eventOverheadBytes = 512;
  * are answered from. Fed by the `WatchCaches`.
  */
 export class ResourceCache {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly #byKey = new Map<string, StoredObject>();
   /** They are not among the others. `last`: the state that watchers know, for the event of the next change. */
   readonly #unreadable = new Map<string, { readonly object: UnreadableObject; readonly last?: StoredObject }>();
@@ -61,7 +61,7 @@ export class ResourceCache {
   /** Bumped by each change: memoised list bodies hold as long as it stands. */
   generation = 0;
 
-  constructor(row: ResourceRow, usage: CacheUsage = new CacheUsage()) {
+  constructor(row: ResourceDescriptor, usage: CacheUsage = new CacheUsage()) {
     this.row = row;
     this.#usage = usage;
   }

@@ -1,7 +1,7 @@
 import { type ApiError, apiError } from '../../apimachinery/api-error.ts';
 import { unreadableCause } from '../../apimachinery/unreadable-error.ts';
 import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { qualifiedResource } from '../status-errors.ts';
 
 /** The keys that Balsa makes for a cluster's Secrets (cluster/secrets-encryption/key-set.ts). */
@@ -18,7 +18,7 @@ function keyRemedy(provider: string | undefined, keyName = ''): string {
 
 /** An object that is stored and cannot be decrypted or decoded. It exists: nobody may take it for absent. */
 export class UnreadableObject {
-  readonly row: ResourceRow;
+  readonly row: ResourceDescriptor;
   readonly key: string;
   readonly revision: number;
   /** Why, and the way out. It holds nothing of the value. */
@@ -26,7 +26,7 @@ export class UnreadableObject {
   /** Another encryption configuration may open it. */
   readonly isEncrypted: boolean;
 
-  constructor(row: ResourceRow, key: string, revision: number, value: Buffer) {
+  constructor(row: ResourceDescriptor, key: string, revision: number, value: Buffer) {
     this.row = row;
     this.key = key;
     this.revision = revision;

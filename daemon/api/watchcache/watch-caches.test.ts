@@ -3,11 +3,11 @@ import { configmaps, services } from '../../apimachinery/types/resources.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
-import { defineRow } from '../resources/define-row.ts';
+import { defineResource } from '../resources/define-resource.ts';
 import { storeKey, WatchCaches } from './watch-caches.ts';
 
-const configMapRow = defineRow(configmaps);
-const serviceRow = defineRow(services, { storage: 'services/specs' });
+const configMapRow = defineResource(configmaps);
+const serviceRow = defineResource(services, { storage: 'services/specs' });
 const logger = createLogger('test', 'silent');
 
 /** A store whose watches the test can end, as a compaction or a restored snapshot does. */

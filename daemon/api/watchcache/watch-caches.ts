@@ -3,7 +3,7 @@ import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../sto
 import { memoryBudget } from '../memory-budget.ts';
 import { StoredObject } from '../registry/stored-object.ts';
 import { textOfValue } from '../registry/stored-value.ts';
-import type { ResourceRow } from '../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { noSuchResource } from '../status-errors.ts';
 import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
 import { OwnWrites } from './own-writes.ts';
@@ -33,7 +33,7 @@ interface JoiningChange {
 type Decoded = StoredObject | UnreadableObject;
 
 /** Key of an object in the store, as Kubernetes lays them out. */
-export function storeKey(row: ResourceRow, key: string): Buffer {
+export function storeKey(row: ResourceDescriptor, key: string): Buffer {
   return Buffer.from(`${registryPrefix}${row.storage}/${key}`);
 }
 
@@ -61,7 +61,7 @@ export class WatchCaches {
   #expiryTimer: NodeJS.Timeout | undefined;
   #decryptTimer: NodeJS.Timeout | undefined;
 
-  constructor(store: Store, rows: readonly ResourceRow[], logger: Logger, usage: CacheUsage = new CacheUsage()) {
+  constructor(store: Store, rows: readonly ResourceDescriptor[], logger: Logger, usage: CacheUsage = new CacheUsage()) {
     this.usage = usage;
     this.#store = store;
     this.#logger = logger;
@@ -90,7 +90,7 @@ export class WatchCaches {
   }
 
   /** The cache that serves `row`, which may be another version of the stored kind. */
-  cacheOf(row: ResourceRow): ResourceCache {
+  cacheOf(row: ResourceDescriptor): ResourceCache {
     const cache = this.#byStorage.get(row.storage);
     // A custom resource may be withdrawn while a request for it is under way.
     if (cache === undefined) throw noSuchResource();
@@ -101,7 +101,7 @@ export class WatchCaches {
    * Adds the cache of a resource that is served from now on, in place of one that its storage may have had: watches of
    * that one end. `install` runs at the moment the cache is there.
    */
-  async addRow(row: ResourceRow, install: () => void): Promise<void> {
+  async addRow(row: ResourceDescriptor, install: () => void): Promise<void> {
     const { storage } = row;
     for (;;) {
       const changes: JoiningChange[] = [];
@@ -135,7 +135,7 @@ export class WatchCaches {
     cache?.load([], this.#revision);
   }
 
-  async #readAll(row: ResourceRow): Promise<{ objects: Decoded[]; revision: number }> {
+  async #readAll(row: ResourceDescriptor): Promise<{ objects: Decoded[]; revision: number }> {
     const prefix = storeKey(row, '');
     const objects: Decoded[] = [];
     let revision = 0;
@@ -284,7 +284,7 @@ export class WatchCaches {
   }
 
   /** `heldBytes`: how much is in memory with this object. */
-  #decode(row: ResourceRow, key: string, kv: KeyValue, heldBytes: number = this.usage.storedBytes): Decoded {
+  #decode(row: ResourceDescriptor, key: string, kv: KeyValue, heldBytes: number = this.usage.storedBytes): Decoded {
     const object = decodeKeyValue(row, key, kv);
     if (object instanceof UnreadableObject) this.#logger.error({ key: kv.key.toString() }, object.description);
     else if (heldBytes > this.usage.overloadBytes) object.pack();
@@ -335,7 +335,7 @@ export class WatchCaches {
   }
 }
 
-export function decodeKeyValue(row: ResourceRow, key: string, { value, modRevision }: KeyValue): Decoded {
+export function decodeKeyValue(row: ResourceDescriptor, key: string, { value, modRevision }: KeyValue): Decoded {
   const text = textOfValue(row, value);
   return text === undefined
     ? new UnreadableObject(row, key, modRevision, value)

@@ -1,4 +1,4 @@
-import { nextTurn, Turns } from '../../lib/time-slices.ts';
+import { nextTurn, TimeSlices } from '../../lib/time-slices.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import { type SelectedEvent, type Selection, selectEvent, selects } from '../registry/selection.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
@@ -128,12 +128,12 @@ export class WatchFeed {
   }
 
   async #catchUp(): Promise<void> {
-    const turns = new Turns();
+    const slices = new TimeSlices();
     for (let batch = this.#waiting?.shift(); batch !== undefined; batch = this.#waiting?.shift()) {
       const bytes = bytesOfEvents(batch.events);
       this.#waitingEvents -= batch.events.length;
       this.#waitingBytes -= bytes;
-      if (turns.isOver()) await turns.giveWay();
+      if (slices.isOver()) await slices.yield();
       await this.#receiver.ready?.(bytes);
       if (this.#over) return;
       this.#receiver.onBatch(batch);

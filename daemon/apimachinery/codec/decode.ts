@@ -2,10 +2,10 @@ import { copyJson, isNumber, jsonKind } from '../json-value.ts';
 import { canonicalQuantity, parseQuantity, QuantityError } from '../quantity.ts';
 import { parseTime } from '../time.ts';
 import { numberText } from '../written-numbers.ts';
-import { customDefinition } from './custom-definitions.ts';
+import { customSchema } from './custom-schemas.ts';
 import { countKeys, mostStrictProblems } from './duplicate-keys.ts';
 import { goFields } from './go-fields.ts';
-import { type Definition, definitionOf, type FieldType } from './schema.ts';
+import { type Definition, type FieldType, schemaNameOf } from './schema.ts';
 import { noteSentEmpty, toldFromNone } from './sent-empty.ts';
 import { emptyObject, zeroValue } from './zero-value.ts';
 
@@ -316,7 +316,7 @@ function isEmpty(value: unknown): boolean {
 function structDecoder(name: string): Decoder {
   let decoder = structDecoders.get(name);
   if (decoder === undefined) {
-    const definition = definitionOf(name);
+    const definition = schemaNameOf(name);
     if (definition.t === 'date-time') decoder = decodeTime(name.endsWith('.MicroTime'));
     else if (name.endsWith('.resource.Quantity')) decoder = decodeQuantity;
     else if (name.endsWith('.RawExtension')) decoder = copyAny;
@@ -335,7 +335,7 @@ const root: Place = { parent: undefined, key: '', struct: '' };
  * has, as an applied configuration is read. Throws a `DecodeError` at the first value of a wrong type.
  */
 export function decodeObject<T>(definition: string, value: unknown, asSent = false): Decoded<T> {
-  const custom = customDefinition(definition);
+  const custom = customSchema(definition);
   if (custom !== undefined) return custom.decode(value) as Decoded<T>;
   const state: DecodeState = { keys: 0, unknown: [], asSent };
   const object = structDecoder(definition)(value, state, root) as T;

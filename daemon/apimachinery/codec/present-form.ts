@@ -1,5 +1,5 @@
 import type { KubernetesObject } from '../resource.ts';
-import { isCustomDefinition } from './custom-definitions.ts';
+import { isCustomSchema } from './custom-schemas.ts';
 import { DecodeError, decodeObject } from './decode.ts';
 
 /**
@@ -7,7 +7,7 @@ import { DecodeError, decodeObject } from './decode.ts';
  * with what comes in would see a change where there is none.
  */
 export function inPresentForm<T extends KubernetesObject>(definition: string, object: T): T {
-  if (isCustomDefinition(definition)) return object;
+  if (isCustomSchema(definition)) return object;
   try {
     return decodeObject<T>(definition, object).object;
   } catch (error) {

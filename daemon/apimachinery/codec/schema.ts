@@ -52,7 +52,7 @@ export const builtInGroups: ReadonlySet<string> = new Set(
   Object.keys(apiFacts.resources).map((name) => name.slice(0, name.indexOf('/'))),
 );
 
-export function definitionOf(name: string): Definition {
+export function schemaNameOf(name: string): Definition {
   const definition = apiFacts.definitions[name];
   if (definition === undefined) throw new Error(`no definition ${name}`);
   return definition;
@@ -62,16 +62,16 @@ export function resourceFacts(group: string, version: string, resource: string):
   return apiFacts.resources[`${group}/${version}/${resource}`];
 }
 
-const definitionsByKind = new Map<string, string>();
+const schemaNamesByKind = new Map<string, string>();
 for (const [name, definition] of Object.entries(apiFacts.definitions)) {
   if (definition.gvk !== undefined) {
     const key = definition.gvk.join('/');
-    const known = definitionsByKind.get(key);
+    const known = schemaNamesByKind.get(key);
     // Lists and options of meta/v1 are registered under every group: the group's own definition wins.
-    if (known === undefined || known.includes('.meta.v1.')) definitionsByKind.set(key, name);
+    if (known === undefined || known.includes('.meta.v1.')) schemaNamesByKind.set(key, name);
   }
 }
 
-export function definitionOfKind(group: string, version: string, kind: string): string | undefined {
-  return definitionsByKind.get(`${group}/${version}/${kind}`);
+export function schemaNameOfKind(group: string, version: string, kind: string): string | undefined {
+  return schemaNamesByKind.get(`${group}/${version}/${kind}`);
 }

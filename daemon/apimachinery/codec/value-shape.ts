@@ -1,7 +1,7 @@
 import { own } from '../../lib/own-keys.ts';
 import { stringifyExact } from '../exact-json.ts';
 import { isAtomicStruct } from './atomic-structs.ts';
-import { customDefinition } from './custom-definitions.ts';
+import { customSchema } from './custom-schemas.ts';
 import { goFields } from './go-fields.ts';
 import { apiFacts, type FieldSchema, type FieldType } from './schema.ts';
 import { emptyObject } from './zero-value.ts';
@@ -94,9 +94,8 @@ function shapeOf(type: FieldType, facts: Partial<FieldSchema>): Shape {
 const metadataDefinition = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 /** The shape of the objects of a definition; an empty name is a custom resource's: only its metadata is known. */
-export function shapeOfDefinition(definition: string): Shape {
-  if (definition !== '')
-    return customDefinition(definition)?.shape ?? structs.get(definition) ?? structShape(definition);
+export function shapeOfSchemaName(definition: string): Shape {
+  if (definition !== '') return customSchema(definition)?.shape ?? structs.get(definition) ?? structShape(definition);
   const known = structs.get('');
   if (known !== undefined) return known;
   const shape: Shape = {

@@ -14,7 +14,7 @@ import { hasMarker } from '../external-etcd/store-choice.ts';
 import { readMembership, withMembership, writeMembership } from '../join/membership-file.ts';
 import { refuseRemoved } from '../left-cluster.ts';
 import { isEmptyStore } from '../new-cluster.ts';
-import { readAuthority, readPair } from '../pki/pki.ts';
+import { readCa, readPair } from '../pki/pki.ts';
 import { parseLabel } from './label.ts';
 import { replaceState } from './replace-state.ts';
 import { draftStore, serversLeftOut } from './restore-cluster.ts';
@@ -40,7 +40,7 @@ async function requireBestSurvivor(config: Config, others: readonly Member[], re
   const admin = readPair(directory, 'admin');
   if (admin === undefined)
     throw new Error(`${directory} has no admin.crt and admin.key: start balsad once, then stop it`);
-  const access = { port: config.controlPort, tls: { ca: readAuthority(directory, 'ca'), ...admin } };
+  const access = { port: config.controlPort, tls: { ca: readCa(directory, 'ca'), ...admin } };
   const deadline = Date.now() + peerTimeoutMs;
   const answers = await Promise.allSettled(
     others.map((member) =>

@@ -1,7 +1,7 @@
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Informer } from '../../client/informer.ts';
-import { inTurns } from '../../lib/time-slices.ts';
+import { inTimeSlices } from '../../lib/time-slices.ts';
 import { trimOf } from './contents.ts';
 import type { CheckpointFiles } from './files.ts';
 
@@ -54,11 +54,11 @@ export class Collection {
       const count = shardCount(objects.length, previous.length);
       const due = slots === undefined || count !== previous.length ? Array(count).keys() : slots;
       const members = new Map<number, KubernetesObject[]>([...due].map((slot) => [slot % count, []]));
-      if (members.size > 0) await inTurns(objects, (object) => members.get(slotOf(object) % count)?.push(object));
+      if (members.size > 0) await inTimeSlices(objects, (object) => members.get(slotOf(object) % count)?.push(object));
       const shards = previous.slice(0, count);
       for (const [shard, own] of members) {
         const texts: string[] = [];
-        await inTurns(own, (object) => texts.push(this.#text(object)));
+        await inTimeSlices(own, (object) => texts.push(this.#text(object)));
         shards[shard] = await files.add(`[${texts.sort().join()}]`);
       }
       return shards;

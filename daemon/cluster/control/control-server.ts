@@ -51,12 +51,12 @@ import { commonNameOf } from '../../transport/tls/subject.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { type ClusterStore, isExternal, refuseOnTestCluster, requireEmbedded } from '../cluster-store.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
-import { authorityHash, formatToken } from '../join/token.ts';
+import { caHash, formatToken } from '../join/token.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
-import { rotateAuthorities } from './authority-rotation.ts';
+import { rotateCas } from './ca-rotation.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { importImages, listImages, removeImage } from './images.ts';
@@ -179,7 +179,7 @@ export async function startControlServer(
       'whoever reads etcd would get the keys of the CAs, as Secrets are not encrypted: run balsactl secrets-encrypt rotate first',
     );
   };
-  const hash = (): string => authorityHash(new X509Certificate(options.tls.clientCa));
+  const hash = (): string => caHash(new X509Certificate(options.tls.clientCa));
 
   const unary =
     <In, Out>(handle: (caller: RestCaller, request: In) => Promise<Out>) =>
@@ -253,7 +253,7 @@ export async function startControlServer(
       refuseOnTestCluster(store, 'join port');
       if (role === 'server') requireHiddenFromEtcd();
       const made = await createToken(caller, { role, ttlSeconds: Number(ttlSeconds), description });
-      return { token: formatToken({ ...made, authorityHash: hash() }), address: options.joinAddress };
+      return { token: formatToken({ ...made, caHash: hash() }), address: options.joinAddress };
     }),
     listTokens: unary(async (caller) => ({
       tokens: (await listTokens(caller)).map(({ expires, ...token }) => ({
@@ -315,16 +315,16 @@ export async function startControlServer(
   server.addService(NodesService, nodes);
   const images: ImagesServer = { list: unary(listImages), import: duplex(importImages), remove: unary(removeImage) };
   server.addService(ImagesService, images);
-  const authorities: AuthoritiesServer = {
+  const cas: AuthoritiesServer = {
     rotate: (call) =>
       streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>((_, request, signal) => {
         requireAdministrator(callerOf(call), 'rotate the CAs');
         refuseOnTestCluster(store, 'CA rotation');
         requireHiddenFromEtcd();
-        return rotateAuthorities(removal().client, store, request, signal);
+        return rotateCas(removal().client, store, request, signal);
       })(call),
   };
-  server.addService(AuthoritiesService, authorities);
+  server.addService(AuthoritiesService, cas);
   const { tls, listen, secretsKeys: keys } = options;
   const exchange = exchangeKeys(keys, store.memberId, { port: listen.port, tls: options.api.tls });
   const encryption = { store: store.store, keys, exchange };

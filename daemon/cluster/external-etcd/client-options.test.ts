@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import t from 'tap';
-import { createAuthority } from '../../transport/tls/certificate.ts';
+import { createCa } from '../../transport/tls/certificate.ts';
 import { writePair } from '../pki/pki.ts';
 import { etcdClientOptions } from './client-options.ts';
 
 t.test('endpoints and certificate files', async (t) => {
   const directory = t.testdir({ text: 'no PEM' });
-  const [one, two] = [await createAuthority('one', new Date()), await createAuthority('two', new Date())];
+  const [one, two] = [await createCa('one', new Date()), await createCa('two', new Date())];
   writePair(directory, 'one', one);
   writePair(directory, 'two', two);
   const read = (endpoints: string, ...files: string[]) => {

@@ -42,7 +42,7 @@ export function writeCertificates(
  * Throws Error when a request is none of an agent's, or damaged.
  */
 export async function signCertificates(
-  authority: KeyPair,
+  signingCa: KeyPair,
   node: { readonly name: string; readonly ip: string },
   requests: readonly CertificateRequest[],
   days: number,
@@ -61,7 +61,7 @@ export async function signCertificates(
         days,
       };
       try {
-        return { name, cert: await sign(authority, csr, leaf, issuedAt) };
+        return { name, cert: await sign(signingCa, csr, leaf, issuedAt) };
       } catch (error) {
         throw new Error(`certificate request ${name}: ${errorMessage(error)}`);
       }

@@ -12,8 +12,8 @@ import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { type AgentLeafName, agentLeafRows } from '../pki/layout.ts';
-import { livePair, lookEveryMs, RenewalNews } from '../pki/live-pki.ts';
-import { isDue, lifetimeOf, readAuthority, readPair } from '../pki/pki.ts';
+import { checkIntervalMs, livePair, RenewalNews } from '../pki/live-pki.ts';
+import { isDue, lifetimeOf, readCa, readPair } from '../pki/pki.ts';
 import type { Startup } from '../startup.ts';
 import { proveHolder, requestCertificates, textOf, writeCertificates } from './agent-certificates.ts';
 import { askServers, type KnownServers } from './ask-servers.ts';
@@ -56,7 +56,7 @@ function read(directory: string): Held {
       throw new Error(`${join(directory, name)}.crt or .key is missing: put it back from a backup, or ${rejoinAdvice}`);
     return [name, pair];
   });
-  return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readAuthority(directory, 'ca') };
+  return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readCa(directory, 'ca') };
 }
 
 async function renewAt(
@@ -147,7 +147,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     if (!isGood) await delay(retryMs, undefined, { signal: options.signal });
   }
   // A refusal has been logged; the node may be welcome again.
-  const looking = startPeriodicCheck(lookEveryMs(lifetimeOf(own())), () => look().catch(() => false));
+  const looking = startPeriodicCheck(checkIntervalMs(lifetimeOf(own())), () => look().catch(() => false));
   return {
     pairs: Object.fromEntries(
       agentLeafRows.map(({ name }) => [name, livePair(() => current.pairs[name])]),

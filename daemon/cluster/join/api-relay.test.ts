@@ -4,12 +4,12 @@ import { createServer, get } from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { createAuthority, issue } from '../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { startApiRelay } from './api-relay.ts';
 
 t.test('connections go to servers that are ready, and end when theirs is not any more', async (t) => {
   const now = new Date();
-  const authority = await createAuthority('kubernetes', now);
+  const authority = await createCa('kubernetes', now);
   const leaf = { commonName: 'x', names: ['127.0.0.1'], usages: ['server', 'client'] as const, days: 1 };
   const pair = await issue(authority, leaf, now);
   const ready = [true, true];

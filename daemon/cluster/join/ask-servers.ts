@@ -1,9 +1,9 @@
 import { errorMessage } from '../../lib/errors.ts';
 import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
-import { authorityOf } from './authority-check.ts';
+import { caOf } from './ca-check.ts';
 import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';
-import { authorityHash } from './token.ts';
+import { caHash } from './token.ts';
 
 export interface KnownServers {
   /** URLs of the servers, as they are now; only the hosts count. */
@@ -25,7 +25,7 @@ function joinAddresses({ servers, joinPort = defaultJoinPort, join }: KnownServe
 async function validCa(address: JoinAddress, ca: string): Promise<string> {
   const [signing] = certificatesOf(ca);
   if (signing === undefined || isValidAt(signing, new Date())) return ca;
-  return authorityOf(address, authorityHash(signing));
+  return caOf(address, caHash(signing));
 }
 
 /** Asks one server after the other. Throws what a server answered, or else why the last one was not reached. */

@@ -21,8 +21,8 @@ import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { addToKeyFile } from '../secrets-encryption/key-file.ts';
 import { parseKeySet } from '../secrets-encryption/key-set.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
-import { authorityOf } from './authority-check.ts';
-import { withSecondFamily } from './dual-stack.ts';
+import { caOf } from './ca-check.ts';
+import { withDualStackAddress } from './dual-stack.ts';
 import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
 import { parseToken } from './token.ts';
@@ -126,7 +126,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
 async function enrol(config: Config, logger: Logger): Promise<Membership> {
   const token = parseToken(config.token);
   const address = parseJoinAddress(config.join);
-  const ca = await authorityOf(address, token.authorityHash);
+  const ca = await caOf(address, token.caHash);
   logger.info({ server: config.join, role: config.role }, 'joining');
   return callJoinServer(address, ca, (call) => {
     const secret = `${token.id}.${token.secret}`;
@@ -159,7 +159,7 @@ export async function joinedCluster(config: Config, logger: Logger): Promise<Mem
       throw new Error(
         `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}. To rename it, ${rejoinAdvice}`,
       );
-    const current = { ...atCurrentAddress(known, config), settings: withSecondFamily(known.settings, config) };
+    const current = { ...atCurrentAddress(known, config), settings: withDualStackAddress(known.settings, config) };
     if (known.nodeIp !== config.nodeIp)
       logger.info({ from: known.nodeIp, to: config.nodeIp }, 'this node has a new address');
     if (!isDeepStrictEqual(current, known)) writeMembership(config.dataDir, current);

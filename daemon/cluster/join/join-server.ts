@@ -37,7 +37,7 @@ import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import type { ExternalEtcd } from '../external-etcd/external-etcd.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
-import { authorityRows } from '../pki/layout.ts';
+import { caRows } from '../pki/layout.ts';
 import { lifetimeOf, type Pki } from '../pki/pki.ts';
 import type { RemovedNodes } from '../pki/removed-nodes.ts';
 import { confirmStep, type RotationFollower } from '../pki/rotation.ts';
@@ -88,7 +88,7 @@ export function clockProblem(theirSeconds: bigint, nowMs: number): string | unde
   return `the node's clock is ${far} ${way} this server's: set it (see timedatectl), then join again`;
 }
 
-const joinAnew = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
+const joinAgain = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
 
 type AddedServer = Pick<JoinServerResponse, 'memberId' | 'clusterId' | 'members' | 'secretsKeys'>;
 
@@ -161,7 +161,7 @@ class Joins {
     return {};
   }
 
-  async belonging({ certificate, signature, clusterId }: BelongRequest): Promise<BelongResponse> {
+  async checkMembership({ certificate, signature, clusterId }: BelongRequest): Promise<BelongResponse> {
     const { held } = this.#identified(certificate, certificate, signature);
     const { store, config } = this.#options;
     if (await succeeds(store, clusterId))
@@ -180,7 +180,7 @@ class Joins {
    */
   #holder(certificate: string, text: string, signature: Buffer): { name: string; ip: string } {
     const { node, held } = this.#identified(certificate, text, signature);
-    if (this.#isRemoved(held)) throw joinAnew(`the node ${node.name} was removed from the cluster`);
+    if (this.#isRemoved(held)) throw joinAgain(`the node ${node.name} was removed from the cluster`);
     return node;
   }
 
@@ -200,15 +200,15 @@ class Joins {
       held = new X509Certificate(certificate);
       if (!isProof(text, held, signature)) throw new Error('not signed by its key');
     } catch (error) {
-      throw joinAnew(`no good certificate of a node (${errorMessage(error)})`);
+      throw joinAgain(`no good certificate of a node (${errorMessage(error)})`);
     }
     const node = nodeOf(held);
-    const issuer = certificatesOf(pki.authorities.ca.cert).find((authority) => held.verify(authority.publicKey));
+    const issuer = certificatesOf(pki.cas.ca.cert).find((signingCa) => held.verify(signingCa.publicKey));
     if (node === undefined || issuer === undefined)
-      throw joinAnew('this certificate is none of a node of this cluster');
+      throw joinAgain('this certificate is none of a node of this cluster');
     // A certificate older than its CA's was issued under an implausible clock: its time to be renewed began with the CA's renewal.
     if (Math.max(Date.parse(held.validTo), Date.parse(issuer.validFrom)) + lifetimeOf(held) < Date.now())
-      throw joinAnew(`the certificate of ${node.name} expired on ${held.validTo}, too long ago to be renewed`);
+      throw joinAgain(`the certificate of ${node.name} expired on ${held.validTo}, too long ago to be renewed`);
     return { node, held };
   }
 
@@ -219,13 +219,13 @@ class Joins {
     const { pki, config } = this.#options;
     try {
       const certificates = await signCertificates(
-        pki.authorities.ca,
+        pki.cas.ca,
         node,
         requests,
         config.certificateLifetime / 86_400_000,
         this.#options.removedNodes.issuingTime(node.name, new Date()),
       );
-      return { settings: await this.#settings(), ca: pki.authorities.ca.cert, certificates };
+      return { settings: await this.#settings(), ca: pki.cas.ca.cert, certificates };
     } catch (error) {
       if (isApiError(error)) throw error;
       throw new Refusal(status.INVALID_ARGUMENT, errorMessage(error));
@@ -380,12 +380,12 @@ class Joins {
   }
 
   #files(): { path: string; text: string }[] {
-    const { authorities, serviceAccount } = this.#options.pki;
+    const { cas, serviceAccount } = this.#options.pki;
     return [
-      ...authorityRows.flatMap(({ name }) => [
+      ...caRows.flatMap(({ name }) => [
         // The key goes first: a certificate without its key would look complete.
-        { path: `${name}.key`, text: authorities[name].key },
-        { path: `${name}.crt`, text: authorities[name].cert },
+        { path: `${name}.key`, text: cas[name].key },
+        { path: `${name}.crt`, text: cas[name].cert },
       ]),
       { path: 'sa.key', text: serviceAccount.privateKey },
       { path: 'sa.pub', text: serviceAccount.publicKey },
@@ -414,14 +414,14 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
     joinAgent: unary((request: JoinAgentRequest) => joins.agent(request)),
     joinServer: unary((request: JoinServerRequest) => joins.server(request)),
     renewAgent: unary((request: RenewAgentRequest) => joins.renewal(request)),
-    belong: unary((request: BelongRequest) => joins.belonging(request)),
+    belong: unary((request: BelongRequest) => joins.checkMembership(request)),
     confirmStep: unary((request: ConfirmStepRequest) => joins.confirmation(request)),
   };
   const server = new Server({ 'grpc.max_receive_message_length': 256 * 1024 });
   server.addService(JoinService, handlers);
   const credentials = serverCredentials(
     live<GrpcServerTls>({
-      cert: () => `${pki.leaves.control.cert}${pki.authorities.ca.cert}`,
+      cert: () => `${pki.leaves.control.cert}${pki.cas.ca.cert}`,
       key: () => pki.leaves.control.key,
       renewals: () => pki.renewals,
     }),

@@ -14,7 +14,7 @@ import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { version } from '../../lib/version.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
-import { createAuthority, createSigningRequest, sign } from '../../transport/tls/certificate.ts';
+import { createCa, createSigningRequest, sign } from '../../transport/tls/certificate.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { nextKey, noKeys } from '../secrets-encryption/key-set.ts';
@@ -25,7 +25,7 @@ import { joinedCluster } from './join-client.ts';
 import { clockProblem, startJoinServer } from './join-server.ts';
 import { startMembershipCheck } from './membership-check.ts';
 import { withMembership } from './membership-file.ts';
-import { authorityHash, formatToken, parseToken } from './token.ts';
+import { caHash, formatToken, parseToken } from './token.ts';
 
 const logger = createLogger('test', 'silent');
 const day = 86_400_000;
@@ -48,7 +48,7 @@ function tokenSecret(change: Record<string, string> = {}, type = 'bootstrap.kube
 }
 
 t.test('a token survives being written and read; what is none is refused without being shown', async (t) => {
-  const token = { id: 'abc123', secret: '0123456789abcdef', authorityHash: hash };
+  const token = { id: 'abc123', secret: '0123456789abcdef', caHash: hash };
   t.same(parseToken(`${formatToken(token)}\n`), token);
   for (const text of ['', 'abc123.0123456789abcdef', formatToken(token).toUpperCase(), `${formatToken(token)}0`]) {
     const error = t.throws(() => parseToken(text), /not of the form/) as Error;
@@ -77,7 +77,7 @@ t.test('a token admits only while it is known, right, in time and meant for this
 });
 
 t.test('a request is signed for its key alone', async (t) => {
-  const authority = await createAuthority('kubernetes', new Date());
+  const authority = await createCa('kubernetes', new Date());
   const { csr, key } = await createSigningRequest('system:masters');
   const leaf = { commonName: 'system:node:n2', organizations: ['system:nodes'], usages: ['client'] as const, days: 1 };
   const certificate = new X509Certificate(await sign(authority, csr, leaf, new Date()));
@@ -123,7 +123,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   const token = formatToken({
     id: 'abc123',
     secret: '0123456789abcdef',
-    authorityHash: authorityHash(new X509Certificate(pki.authorities.ca.cert)),
+    caHash: caHash(new X509Certificate(pki.cas.ca.cert)),
   });
   const ofServer = tokenSecret({ 'token-id': 'srv123', 'auth-extra-groups': 'system:bootstrappers:balsa:server' });
   await client.create(secrets, { ...ofServer, metadata: { namespace: 'kube-system', name: 'bootstrap-token-srv123' } });
@@ -134,7 +134,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     version,
   });
   await t.rejects(
-    callJoinServer({ host: '127.0.0.1', port: server.port }, pki.authorities.ca.cert, (call) =>
+    callJoinServer({ host: '127.0.0.1', port: server.port }, pki.cas.ca.cert, (call) =>
       call((join, options, done) => join.joinServer(older, new Metadata(), options, done)),
     ),
     /encrypts its Secrets, and this balsad is too old/,
@@ -189,7 +189,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   t.ok(renewed.checkPrivateKey(createPrivateKey(kubelet.key)));
   let isRevoked = false;
   const removal = new Promise<boolean>((resolve) => {
-    const belonging = startMembershipCheck({
+    const checkMembership = startMembershipCheck({
       pair: kubelet,
       ca: () => agent.ca,
       servers: async () => ['https://127.0.0.1:1'],
@@ -198,7 +198,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
       onRemoved: () => resolve(isRevoked),
       logger,
     });
-    t.teardown(() => belonging.stop());
+    t.teardown(() => checkMembership.stop());
   });
   // Removed later than its certificate was issued, which counts whole seconds.
   isRevoked = true;

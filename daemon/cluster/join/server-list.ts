@@ -7,7 +7,7 @@ import { apiServersOf } from './api-servers.ts';
 const everyMs = 10_000;
 
 /** On the endpoints of the API, while authorities are replaced and after: what nodes are to confirm. */
-export const authorityStepAnnotation = 'balsa.local/authority-step';
+export const caStepAnnotation = 'balsa.local/authority-step';
 
 /**
  * Keeps `servers`, which clients read whenever they connect, equal to the API servers that the cluster has; `onChange` keeps
@@ -18,7 +18,7 @@ export function followServers(options: {
   readonly servers: string[];
   readonly onChange: (servers: readonly string[]) => void;
   /** Told each time which step the replacement of the authorities has come to. */
-  readonly onAuthorityStep?: (step: string) => void;
+  readonly onCaStep?: (step: string) => void;
   readonly logger: Logger;
 }): { stop(): Promise<void> } {
   const { client, servers, onChange, logger } = options;
@@ -31,9 +31,9 @@ export function followServers(options: {
           labelSelector: 'kubernetes.io/service-name=kubernetes',
         });
         const step = items
-          .map(({ metadata }) => metadata?.annotations?.[authorityStepAnnotation])
+          .map(({ metadata }) => metadata?.annotations?.[caStepAnnotation])
           .find((each) => each !== undefined);
-        if (step !== undefined) options.onAuthorityStep?.(step);
+        if (step !== undefined) options.onCaStep?.(step);
         const found = apiServersOf(items);
         if (found.length > 0 && found.join() !== [...servers].sort().join()) {
           servers.splice(0, servers.length, ...found);

@@ -9,7 +9,7 @@ export interface JoinToken {
   readonly id: string;
   readonly secret: string;
   /** SHA-256 of the authority's SubjectPublicKeyInfo, hexadecimal. */
-  readonly authorityHash: string;
+  readonly caHash: string;
 }
 
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
@@ -20,13 +20,13 @@ export function randomPart(length: number): string {
 }
 
 /** The hash that `kubeadm` calls a CA certificate hash, without its `sha256:`. */
-export function authorityHash(certificate: X509Certificate): string {
+export function caHash(certificate: X509Certificate): string {
   return createHash('sha256')
     .update(certificate.publicKey.export({ type: 'spki', format: 'der' }))
     .digest('hex');
 }
 
-export function formatToken({ id, secret, authorityHash: hash }: JoinToken): string {
+export function formatToken({ id, secret, caHash: hash }: JoinToken): string {
   return `${id}.${secret}@sha256:${hash}`;
 }
 
@@ -37,5 +37,5 @@ export function parseToken(text: string): JoinToken {
     throw new Error(
       '--token: not of the form <id>.<secret>@sha256:<hash>: copy what `balsactl token create` printed, whole',
     );
-  return { id, secret, authorityHash: hash };
+  return { id, secret, caHash: hash };
 }

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
 import { isValidAt } from '../../transport/tls/bundle.ts';
-import { createAuthority, issue } from '../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
 import { loadOrCreatePki } from './pki.ts';
-import { authorityIn } from './rotation.ts';
+import { caIn } from './rotation.ts';
 import { redateCertificates } from './testing/dates.ts';
 
 const inYear = (year: number): Date => new Date(Date.UTC(year, 5));
@@ -24,25 +24,25 @@ for (const [what, made, now] of [
     const before = await loadOrCreatePki(config, inYear(2027));
     await redateCertificates(join(config.dataDir, 'pki'), inYear(made));
     const after = await loadOrCreatePki(config, inYear(now));
-    for (const [name, { cert }] of Object.entries({ ...after.authorities, ...after.leaves }))
+    for (const [name, { cert }] of Object.entries({ ...after.cas, ...after.leaves }))
       t.ok(isValidAt(new X509Certificate(cert), inYear(now)), name);
-    const ca = new X509Certificate(after.authorities.ca.cert);
+    const ca = new X509Certificate(after.cas.ca.cert);
     const oldLeaf = new X509Certificate(before.leaves.admin.cert);
     t.ok(ca.ca && oldLeaf.checkIssued(ca) && oldLeaf.verify(ca.publicKey), 'what it signed stays good');
     t.equal(isValidAt(ca, inYear(made + 1)), made !== 1970, 'it loses no plausible time');
-    t.same((await loadOrCreatePki(config, inYear(now))).authorities, after.authorities, 'once');
+    t.same((await loadOrCreatePki(config, inYear(now))).cas, after.cas, 'once');
   });
 
 t.test('nothing is issued under an implausible clock', async (t) => {
   const config = configIn(t.testdir());
   await t.rejects(loadOrCreatePki(config, inYear(1970)), /clock says 1970/);
   t.same(readdirSync(config.dataDir), []);
-  const ca = await createAuthority('kubernetes', inYear(2027));
+  const ca = await createCa('kubernetes', inYear(2027));
   await t.rejects(issue(ca, { commonName: 'x', usages: ['client'], days: 1 }, inYear(1970)), /clock says 1970/);
 });
 
 t.test("a user's own CA is not extended, and stops the start once it has expired", async (t) => {
-  const ca = await createAuthority('Example Corp', inYear(2027), 400);
+  const ca = await createCa('Example Corp', inYear(2027), 400);
   t.equal(await renewedCa(ca, 'kubernetes', 'ca.crt', inYear(2028)), ca);
   await t.rejects(
     renewedCa(ca, 'kubernetes', 'ca.crt', inYear(2029)),
@@ -51,7 +51,7 @@ t.test("a user's own CA is not extended, and stops the start once it has expired
 });
 
 t.test('the record of a finished rotation does not undo a renewal', async (t) => {
-  const rotated = await createAuthority('kubernetes', inYear(2027));
+  const rotated = await createCa('kubernetes', inYear(2027));
   const renewed = await renewedCa(rotated, 'kubernetes', 'ca.crt', inYear(2038));
-  t.same(authorityIn('forget', renewed, rotated), renewed);
+  t.same(caIn('forget', renewed, rotated), renewed);
 });

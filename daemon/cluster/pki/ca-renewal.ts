@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { isPlausibleTime } from '../../lib/plausible-clock.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
-import { extendAuthority, type KeyPair } from '../../transport/tls/certificate.ts';
+import { extendCa, type KeyPair } from '../../transport/tls/certificate.ts';
 import { isOwnCa } from './layout.ts';
 
 /** Long enough for agents and kubeconfigs to get the renewed CA with their own next certificates. */
@@ -22,7 +22,7 @@ export async function renewedCa(ca: KeyPair, commonName: string, file: string, n
   const [signing, ...others] = certificatesOf(ca.cert);
   if (signing === undefined || !isDue(signing, now)) return ca;
   if (isOwnCa(signing, commonName))
-    return { key: ca.key, cert: [await extendAuthority(ca, now), ...others.map(String)].join('') };
+    return { key: ca.key, cert: [await extendCa(ca, now), ...others.map(String)].join('') };
   if (isValidAt(signing, now)) return ca;
   throw new Error(
     `the CA ${file} is valid from ${signing.validFrom} to ${signing.validTo}, and this host's clock says ${now.toISOString()}: ` +

@@ -3,13 +3,13 @@ import type { Config } from '../../config/options.ts';
 import { nthAddress } from '../../lib/ip.ts';
 
 /** One authority per purpose: a certificate for one is worth nothing to another. File names are kubeadm's. */
-export const authorityRows = [
+export const caRows = [
   { name: 'ca', commonName: 'kubernetes' },
   { name: 'front-proxy-ca', commonName: 'front-proxy-ca' },
   { name: 'etcd/ca', commonName: 'etcd-ca' },
 ] as const;
 
-export type AuthorityName = (typeof authorityRows)[number]['name'];
+export type CaName = (typeof caRows)[number]['name'];
 
 /** Whether Balsa made this CA. How long a CA lasts that the user supplied is the user's decision. */
 export const isOwnCa = (ca: X509Certificate, commonName: string): boolean =>
@@ -20,7 +20,7 @@ export const isOwnCa = (ca: X509Certificate, commonName: string): boolean =>
 export interface LeafRow {
   /** Path below the PKI directory, without `.crt` and `.key`. */
   readonly name: string;
-  readonly authority: AuthorityName;
+  readonly ca: CaName;
   readonly commonName: (config: Config) => string;
   readonly organizations?: readonly string[];
   readonly names?: (config: Config) => readonly string[];
@@ -43,24 +43,24 @@ const apiServerNames = (config: Config): readonly string[] => [
 
 /** Every certificate of a node, once. Names, subjects and usages are those kubeadm gives, so that dashboards and people know them. */
 export const leafRows = [
-  { name: 'apiserver', authority: 'ca', commonName: () => 'kube-apiserver', names: apiServerNames, usages: ['server'] },
+  { name: 'apiserver', ca: 'ca', commonName: () => 'kube-apiserver', names: apiServerNames, usages: ['server'] },
   {
     name: 'apiserver-kubelet-client',
-    authority: 'ca',
+    ca: 'ca',
     commonName: () => 'kube-apiserver-kubelet-client',
     organizations: ['system:masters'],
     usages: ['client'],
   },
   {
     name: 'admin',
-    authority: 'ca',
+    ca: 'ca',
     commonName: () => 'kubernetes-admin',
     organizations: ['system:masters'],
     usages: ['client'],
   },
   {
     name: 'kubelet',
-    authority: 'ca',
+    ca: 'ca',
     commonName: (config) => `system:node:${config.nodeName}`,
     organizations: ['system:nodes'],
     names: ownNames,
@@ -68,34 +68,34 @@ export const leafRows = [
   },
   {
     name: 'control',
-    authority: 'ca',
+    ca: 'ca',
     commonName: () => 'balsa-control',
     names: (config) => ['balsa-control', ...ownNames(config)],
     usages: ['server', 'client'],
   },
   {
     name: 'front-proxy-client',
-    authority: 'front-proxy-ca',
+    ca: 'front-proxy-ca',
     commonName: () => 'front-proxy-client',
     usages: ['client'],
   },
   {
     name: 'etcd/server',
-    authority: 'etcd/ca',
+    ca: 'etcd/ca',
     commonName: (config) => config.nodeName,
     names: ownNames,
     usages: ['server', 'client'],
   },
   {
     name: 'etcd/peer',
-    authority: 'etcd/ca',
+    ca: 'etcd/ca',
     commonName: (config) => config.nodeName,
     names: ownNames,
     usages: ['server', 'client'],
   },
   {
     name: 'etcd/healthcheck-client',
-    authority: 'etcd/ca',
+    ca: 'etcd/ca',
     commonName: () => 'kube-etcd-healthcheck-client',
     usages: ['client'],
   },

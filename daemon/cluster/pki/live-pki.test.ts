@@ -22,7 +22,7 @@ t.test('a port shows the new certificate to new connections, and keeps the old o
   const pki = await openPki(config, createLogger('test', 'silent'));
   t.teardown(() => pki.stop());
   const { apiserver, admin } = pki.leaves;
-  const context = () => ({ cert: apiserver.cert, key: apiserver.key, ca: pki.authorities.ca.cert });
+  const context = () => ({ cert: apiserver.cert, key: apiserver.key, ca: pki.cas.ca.cert });
   const server = createServer({ ...context(), requestCert: true, rejectUnauthorized: false }, (socket) =>
     socket.pipe(socket),
   );

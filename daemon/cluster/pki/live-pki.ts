@@ -7,7 +7,7 @@ import { startPeriodicCheck } from '../../lib/periodic.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { live } from '../../transport/tls/live.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
-import { type AuthorityName, authorityRows } from './layout.ts';
+import { type CaName, caRows } from './layout.ts';
 import { loadOrCreatePki, type Pki, readPair } from './pki.ts';
 
 /** How many times in its life a certificate is looked at. */
@@ -55,7 +55,7 @@ function livePairs<Name extends string>(read: () => Readonly<Record<Name, KeyPai
 }
 
 /** Milliseconds between two looks at certificates that last so many. */
-export const lookEveryMs = (lifetimeMs: number): number => Math.min(lifetimeMs / looks, mostMs);
+export const checkIntervalMs = (lifetimeMs: number): number => Math.min(lifetimeMs / looks, mostMs);
 
 /**
  * Loads or makes the certificates of this server, and keeps them from expiring. `issuingTime`: the time that one made now is
@@ -80,10 +80,10 @@ export async function openPki(
     return pki;
   };
   const directory = join(config.dataDir, 'pki');
-  const found = authorityRows.map(({ name }) => ({ name, cert: readPair(directory, name)?.cert }));
+  const found = caRows.map(({ name }) => ({ name, cert: readPair(directory, name)?.cert }));
   let current = await load(new Date());
-  const reportRenewedCa = (name: AuthorityName, before: string | undefined): void => {
-    if (before === undefined || before === current.authorities[name].cert) return;
+  const reportRenewedCa = (name: CaName, before: string | undefined): void => {
+    if (before === undefined || before === current.cas[name].cert) return;
     const { validFrom, validTo } = new X509Certificate(before);
     logger.warn({ ca: name, validFrom, validTo }, 'a CA was renewed with its own key: copy admin.kubeconfig again');
   };
@@ -94,15 +94,15 @@ export async function openPki(
     current = await load(now, before);
     const names = Object.keys(current.leaves) as (keyof Pki['leaves'])[];
     const renewed = names.filter((name) => current.leaves[name].cert !== before.leaves[name].cert);
-    const authorities = Object.keys(current.authorities) as (keyof Pki['authorities'])[];
-    const replaced = authorities.filter((name) => current.authorities[name].cert !== before.authorities[name].cert);
+    const cas = Object.keys(current.cas) as (keyof Pki['cas'])[];
+    const replaced = cas.filter((name) => current.cas[name].cert !== before.cas[name].cert);
     if (renewed.length + replaced.length === 0) return;
     logger.info({ certificates: [...replaced, ...renewed] }, 'certificates renewed');
     news.tell();
   };
   const renewing = new Mutex();
   const renew = (now: Date): Promise<void> => renewing.run(() => renewOnce(now));
-  const looking = startPeriodicCheck(lookEveryMs(config.certificateLifetime), async () => {
+  const looking = startPeriodicCheck(checkIntervalMs(config.certificateLifetime), async () => {
     try {
       await renew(new Date());
       return unsaved.size === 0;
@@ -112,7 +112,7 @@ export async function openPki(
     }
   });
   return {
-    authorities: livePairs(() => current.authorities),
+    cas: livePairs(() => current.cas),
     leaves: livePairs(() => current.leaves),
     serviceAccount: current.serviceAccount,
     renewals: news.follow,

@@ -18,7 +18,7 @@ t.test('a first start makes every certificate, a second one finds them', async (
   const first = await loadOrCreatePki(config);
   for (const row of leafRows) {
     const certificate = new X509Certificate(first.leaves[row.name].cert);
-    t.ok(certificate.verify(new X509Certificate(first.authorities[row.authority].cert).publicKey), row.name);
+    t.ok(certificate.verify(new X509Certificate(first.cas[row.ca].cert).publicKey), row.name);
   }
   const server = new X509Certificate(first.leaves.apiserver.cert);
   for (const name of ['kubernetes.default.svc.cluster.local', 'n1', 'localhost']) t.ok(server.checkHost(name), name);
@@ -46,7 +46,7 @@ t.test('a certificate that expires soon, or lacks a new name, is issued again by
   t.equal(renamed.leaves.admin.cert, first.leaves.admin.cert);
   const later = await loadOrCreatePki(config, new Date(Date.now() + 320 * 24 * 3600 * 1000));
   t.not(later.leaves.admin.cert, first.leaves.admin.cert);
-  t.equal(later.authorities.ca.cert, first.authorities.ca.cert);
+  t.equal(later.cas.ca.cert, first.cas.ca.cert);
 });
 
 t.test('a lost authority key or a damaged certificate is refused, not replaced', async (t) => {

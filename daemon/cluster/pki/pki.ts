@@ -7,9 +7,9 @@ import { errorMessage } from '../../lib/errors.ts';
 import { requirePlausibleTime } from '../../lib/plausible-clock.ts';
 import { isDiskFull, replaceFile, writeNewFile } from '../../lib/replace-file.ts';
 import { isValidAt } from '../../transport/tls/bundle.ts';
-import { backdateMs, createAuthority, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
+import { backdateMs, createCa, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
-import { type AuthorityName, authorityRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
+import { type CaName, caRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
 
 /** Days that a certificate for people lives, who keep copies of it; the others' lifetime is configured. */
 const adminDays = 365;
@@ -26,7 +26,7 @@ export function isDue(certificate: X509Certificate, now: Date): boolean {
 }
 
 export interface Pki {
-  readonly authorities: Readonly<Record<AuthorityName, KeyPair>>;
+  readonly cas: Readonly<Record<CaName, KeyPair>>;
   readonly leaves: Readonly<Record<LeafName, KeyPair>>;
   /** Service-account token keys, PEM. */
   readonly serviceAccount: { readonly privateKey: string; readonly publicKey: string };
@@ -79,7 +79,7 @@ export function readPair(directory: string, name: string): KeyPair | undefined {
 }
 
 /** The certificate, PEM, of an authority whose key this node need not have. */
-export function readAuthority(directory: string, name: string): string {
+export function readCa(directory: string, name: string): string {
   const file = join(directory, `${name}.crt`);
   const text = readFileSync(file, 'utf8');
   parse(file, text);
@@ -99,8 +99,8 @@ const holderOf = (row: LeafRow, config: Config): { readonly node?: string } =>
   row.name === 'admin' ? {} : { node: config.nodeName };
 
 /** Whether a leaf still has the right issuer and names. */
-function stillFits(certificate: X509Certificate, authority: KeyPair, row: LeafRow, config: Config): boolean {
-  if (!certificate.verify(new X509Certificate(authority.cert).publicKey)) return false;
+function stillFits(certificate: X509Certificate, signingCa: KeyPair, row: LeafRow, config: Config): boolean {
+  if (!certificate.verify(new X509Certificate(signingCa.cert).publicKey)) return false;
   const { node } = holderOf(row, config);
   if (node !== undefined && !certificate.subject.split('\n').includes(`OU=${node}`)) return false;
   const covers = (name: string) =>
@@ -112,7 +112,7 @@ export interface RenewalOptions {
   /** The certificates in use. One that a full disk kept out of its file stays in use while it is valid. */
   readonly current?: Pki | undefined;
   /** A certificate could not be written. The next load tries again. */
-  readonly onDiskFull?: (name: AuthorityName | LeafName, error: unknown) => void;
+  readonly onDiskFull?: (name: CaName | LeafName, error: unknown) => void;
 }
 
 /**
@@ -126,7 +126,7 @@ export async function loadOrCreatePki(
   issuedAt: Date = now,
   { current, onDiskFull }: RenewalOptions = {},
 ): Promise<Pki> {
-  const isSaved = (name: AuthorityName | LeafName, write: () => void): boolean => {
+  const isSaved = (name: CaName | LeafName, write: () => void): boolean => {
     try {
       write();
       return true;
@@ -141,15 +141,15 @@ export async function loadOrCreatePki(
   const kept = readSigningKey(directory);
   // A new one takes longer than all certificates together, on another thread.
   const signingKey = kept ?? createSigningKey();
-  const authorities = {} as Record<AuthorityName, KeyPair>;
-  for (const { name, commonName } of authorityRows) {
+  const cas = {} as Record<CaName, KeyPair>;
+  for (const { name, commonName } of caRows) {
     let pair = readPair(directory, name);
     if (pair === undefined) {
       if (existsSync(join(directory, `${name}.crt`)))
         throw new Error(
           `${join(directory, `${name}.key`)} is missing: every certificate of this cluster depends on it`,
         );
-      pair = await createAuthority(commonName, now);
+      pair = await createCa(commonName, now);
       writePair(directory, name, pair);
     }
     const file = filesOf(directory, name).cert;
@@ -157,18 +157,18 @@ export async function loadOrCreatePki(
     const renewed = await renewedCa(pair, commonName, file, now);
     const isUsable = (ca: KeyPair | undefined): boolean =>
       ca?.key === renewed.key && isValidAt(new X509Certificate(ca.cert), now);
-    authorities[name] =
+    cas[name] =
       renewed === pair || isSaved(name, () => writeSecretFile(file, renewed.cert))
         ? renewed
-        : ([pair, current?.authorities[name]].find(isUsable) ?? renewed);
+        : ([pair, current?.cas[name]].find(isUsable) ?? renewed);
   }
   const leaves = {} as Record<LeafName, KeyPair>;
   for (const row of leafRows as readonly (LeafRow & { name: LeafName })[]) {
-    const authority = authorities[row.authority];
+    const signingCa = cas[row.ca];
     const kept = readPair(directory, row.name);
     const isUsable = (leaf: KeyPair | undefined): boolean => {
       const certificate = leaf && parse(filesOf(directory, row.name).cert, leaf.cert);
-      return certificate !== undefined && isValidAt(certificate, now) && stillFits(certificate, authority, row, config);
+      return certificate !== undefined && isValidAt(certificate, now) && stillFits(certificate, signingCa, row, config);
     };
     if (kept !== undefined && isUsable(kept) && !isDue(new X509Certificate(kept.cert), now)) {
       leaves[row.name] = kept;
@@ -182,7 +182,7 @@ export async function loadOrCreatePki(
       days: row.name === 'admin' ? adminDays : config.certificateLifetime / 86_400_000,
       ...holderOf(row, config),
     };
-    const pair = await issue(authority, request, issuedAt);
+    const pair = await issue(signingCa, request, issuedAt);
     leaves[row.name] = isSaved(row.name, () => writePair(directory, row.name, pair))
       ? pair
       : ([kept, current?.leaves[row.name]].find(isUsable) ?? pair);
@@ -193,7 +193,7 @@ export async function loadOrCreatePki(
     writeSecretFile(privateKey, serviceAccount.privateKey);
     writeSecretFile(publicKey, serviceAccount.publicKey);
   }
-  return { authorities, leaves, serviceAccount };
+  return { cas, leaves, serviceAccount };
 }
 
 const signingKeyFiles = (directory: string) => ({

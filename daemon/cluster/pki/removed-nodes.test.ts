@@ -24,7 +24,7 @@ t.test('a server that was removed is cut off, and refused after a restart too', 
   // They share the authorities; what the one had is in memory.
   const removed = (await pkiOf('n2')).leaves;
   const kept = { ...removed };
-  const { authorities, leaves } = await pkiOf('n1');
+  const { cas, leaves } = await pkiOf('n1');
   t.not(leaves['etcd/server'].cert, kept['etcd/server'].cert);
   const client = new FakeClient();
   const informers = createSharedInformers(client, logger);
@@ -37,7 +37,7 @@ t.test('a server that was removed is cut off, and refused after a restart too', 
       tls: live({
         cert: () => leaves['etcd/server'].cert,
         key: () => leaves['etcd/server'].key,
-        ca: () => authorities['etcd/ca'].cert,
+        ca: () => cas['etcd/ca'].cert,
         revocations: () => removedNodes.revocations,
         renewals: () => removedNodes.changes,
       }),
@@ -46,7 +46,7 @@ t.test('a server that was removed is cut off, and refused after a restart too', 
     return server.address.port;
   };
   const opened = async (port: number, pair: { cert: string; key: string }): Promise<TLSSocket> => {
-    const socket = connect({ host: '127.0.0.1', port, ca: authorities['etcd/ca'].cert, ...pair });
+    const socket = connect({ host: '127.0.0.1', port, ca: cas['etcd/ca'].cert, ...pair });
     t.teardown(() => void socket.destroy());
     await once(socket, 'secureConnect');
     socket.on('error', () => {}); // A reset is an end, too.

@@ -10,33 +10,30 @@ import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
-import { createAuthority } from '../../transport/tls/certificate.ts';
-import { rotateAuthorities } from '../control/authority-rotation.ts';
+import { createCa } from '../../transport/tls/certificate.ts';
+import { rotateCas } from '../control/ca-rotation.ts';
 import { requestCertificates, signCertificates, writeCertificates } from '../join/agent-certificates.ts';
 import { openAgentPki } from '../join/agent-pki.ts';
 import { startJoinServer } from '../join/join-server.ts';
 import { openPki } from './live-pki.ts';
 import { RemovedNodes } from './removed-nodes.ts';
-import { authorityIn, phases, RotationFollower, readRotation, rotationKey, stepOf } from './rotation.ts';
+import { caIn, phases, RotationFollower, readRotation, rotationKey, stepOf } from './rotation.ts';
 
 const logger = createLogger('test', 'silent');
 
 t.test('each phase can be done twice, and after any other', async (t) => {
-  const [old, next] = [
-    await createAuthority('kubernetes', new Date()),
-    await createAuthority('kubernetes', new Date()),
-  ];
+  const [old, next] = [await createCa('kubernetes', new Date()), await createCa('kubernetes', new Date())];
   const believed = (pem: string) => certificatesOf(pem).map((certificate) => certificate.fingerprint256);
   const [before, after] = [...believed(old.cert), ...believed(next.cert)] as [string, string];
   const expected = { trust: [before, after], sign: [after, before], forget: [after] };
   for (const phase of phases) {
-    const once = authorityIn(phase, old, next);
+    const once = caIn(phase, old, next);
     t.same(believed(once.cert), phase === 'forget' ? [after] : expected[phase]);
     t.ok(new X509Certificate(once.cert).checkIssued(new X509Certificate(once.cert)));
-    t.same(authorityIn(phase, once, next), once);
+    t.same(caIn(phase, once, next), once);
   }
-  t.equal(authorityIn('trust', old, next).key, old.key);
-  t.equal(authorityIn('sign', old, next).key, next.key);
+  t.equal(caIn('trust', old, next).key, old.key);
+  t.equal(caIn('sign', old, next).key, next.key);
 });
 
 t.test('a server and an agent get new authorities, and believe each other all the way', async (t) => {
@@ -45,7 +42,7 @@ t.test('a server and an agent get new authorities, and believe each other all th
   const config = configFromArguments(['--data-dir', directory, '--node-name', 'n1', '--node-ip', '10.9.8.1']);
   const pki = await openPki(config, logger);
   t.teardown(() => pki.stop());
-  const old = pki.authorities.ca.cert;
+  const old = pki.cas.ca.cert;
   const client = new FakeClient();
   await client.create(nodes, { metadata: { name: 'n2' }, spec: {} });
   await client.create(endpointslices, {
@@ -72,7 +69,7 @@ t.test('a server and an agent get new authorities, and believe each other all th
   t.teardown(() => joins.stop());
 
   const made = await requestCertificates('n2');
-  const certificates = await signCertificates(pki.authorities.ca, { name: 'n2', ip: '10.9.8.2' }, made, 1);
+  const certificates = await signCertificates(pki.cas.ca, { name: 'n2', ip: '10.9.8.2' }, made, 1);
   const dataDir = join(directory, 'agent');
   writeCertificates(join(dataDir, 'pki'), made, { settings: undefined, ca: old, certificates });
   const servers = ['https://127.0.0.1:1'];
@@ -82,7 +79,7 @@ t.test('a server and an agent get new authorities, and believe each other all th
     certificatesOf(pem).some((authority) => new X509Certificate(leaf).verify(authority.publicKey));
   const check = () => {
     t.ok(believes(agent.ca, pki.leaves.apiserver.cert), 'the agent believes the server');
-    t.ok(believes(pki.authorities.ca.cert, agent.pairs.kubelet.cert), 'the server believes the agent');
+    t.ok(believes(pki.cas.ca.cert, agent.pairs.kubelet.cert), 'the server believes the agent');
   };
   pki.renewals(check);
   agent.renewals(check);
@@ -94,7 +91,7 @@ t.test('a server and an agent get new authorities, and believe each other all th
     if (secret !== undefined) agent.takeStep(stepOf(readRotation(secret)));
   }, 20);
   t.teardown(() => clearInterval(asking));
-  for await (const { text } of rotateAuthorities(client, store, { force: false }, new AbortController().signal))
+  for await (const { text } of rotateCas(client, store, { force: false }, new AbortController().signal))
     told.push(text);
   t.match(
     told.filter((text) => !text.startsWith('waiting')),

@@ -58,7 +58,7 @@ export function writeRotation({ id, phase, next }: Rotation): Record<string, str
 }
 
 /** An authority as it is to be kept in a phase: its first certificate signs, all are believed. Any phase may follow any state. */
-export function authorityIn(phase: Phase, current: KeyPair, next: KeyPair): KeyPair {
+export function caIn(phase: Phase, current: KeyPair, next: KeyPair): KeyPair {
   const [fresh] = certificatesOf(next.cert);
   const known = certificatesOf(current.cert);
   // By its key: this server may have renewed the certificate since.
@@ -109,7 +109,7 @@ export class RotationFollower {
         if (current === undefined) throw new Error(`the CA ${name} is missing`);
         // Rotations by versions that left this authority alone.
         if (rotation.next[name].cert === '') continue;
-        const wanted = authorityIn(rotation.phase, current, rotation.next[name]);
+        const wanted = caIn(rotation.phase, current, rotation.next[name]);
         if (wanted.cert !== current.cert) writePair(directory, name, wanted);
       }
       await pki.renew(new Date());

@@ -134,7 +134,7 @@ t.test('a damaged key file is refused, without being quoted', async (t) => {
 
 t.test('a server without this service is too old', async (t) => {
   const config = configFromArguments([`--data-dir=${t.testdir()}`, '--node-name=n0', '--node-ip=127.0.0.1']);
-  const { authorities, leaves } = await loadOrCreatePki(config);
+  const { cas, leaves } = await loadOrCreatePki(config);
   const pair = { cert_chain: Buffer.from(leaves.control.cert), private_key: Buffer.from(leaves.control.key) };
   const old = new Server();
   const port = await new Promise<number>((resolve) =>
@@ -143,7 +143,7 @@ t.test('a server without this service is too old', async (t) => {
   t.teardown(() => old.forceShutdown());
   const exchange = exchangeKeys(new SecretsKeys(config), 0n, {
     port,
-    tls: { ca: authorities.ca.cert, ...leaves.admin },
+    tls: { ca: cas.ca.cert, ...leaves.admin },
   });
   await t.rejects(exchange(memberOf(1)), /n1 is too old/);
 });

@@ -7,7 +7,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { certificatesigningrequests, clusterrolebindings } from '../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
-import { createAuthority, createSigningRequest } from '../../transport/tls/certificate.ts';
+import { createCa, createSigningRequest } from '../../transport/tls/certificate.ts';
 import { controllerRows } from '../controller-table.ts';
 import { startControllers } from '../controllers.ts';
 import { silentLogger, TestCluster } from '../testing/test-cluster.ts';
@@ -33,7 +33,7 @@ async function requestOf(
 
 t.test('requests are approved, signed or failed', async (t) => {
   const server = await startTestingServer();
-  const ca = await createAuthority('ca', new Date());
+  const ca = await createCa('ca', new Date());
   const informers = createSharedInformers(server.api.clientFor(administrator), silentLogger);
   const controllers = await startControllers({
     clientFor: (name) =>

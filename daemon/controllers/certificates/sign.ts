@@ -33,16 +33,16 @@ const extendedUsages: Readonly<Record<string, x509.ExtendedKeyUsage>> = {
  * beyond the authority's own end. Throws when the request is not signed by its own key.
  */
 export async function signRequest(
-  authority: KeyPair,
+  ca: KeyPair,
   { pkcs10, names }: ParsedRequest,
   usages: readonly string[],
   expirationSeconds: number | undefined,
   now: Date,
 ): Promise<string> {
   if (!(await pkcs10.verify())) throw new Error('the certificate request is not signed by its own key');
-  const issuer = new x509.X509Certificate(authority.cert);
+  const issuer = new x509.X509Certificate(ca.cert);
   const algorithm = { ...issuer.publicKey.algorithm, hash: 'SHA-256' };
-  const key = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' });
+  const key = createPrivateKey(ca.key).export({ type: 'pkcs8', format: 'der' });
   const signingKey = await webcrypto.subtle.importKey('pkcs8', key, algorithm, false, ['sign']);
   const flags = usages.reduce((all, usage) => all | (keyUsages[usage] ?? 0), 0);
   const purposes = usages.flatMap((usage) => extendedUsages[usage] ?? []);

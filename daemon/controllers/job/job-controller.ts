@@ -171,7 +171,7 @@ class JobController {
         record.writtenVersion = Number(metadata.resourceVersion);
       },
     });
-    if (changes.lookAgainMs !== undefined) this.#queue.addAfter(key, changes.lookAgainMs);
+    if (changes.requeueAfterMs !== undefined) this.#queue.addAfter(key, changes.requeueAfterMs);
     const deadline = remainingActiveMs(view.job, now);
     if (deadline !== undefined && deadline > 0) this.#queue.addAfter(key, deadline);
     if (changes.error !== undefined) throw changes.error;
@@ -208,7 +208,7 @@ function withStartTime(job: Job, now: Date): Job {
 
 function viewCounts(view: JobView): PodChanges {
   const { ready, terminating } = view;
-  return { active: view.active.length, ready, terminating, error: undefined, lookAgainMs: undefined };
+  return { active: view.active.length, ready, terminating, error: undefined, requeueAfterMs: undefined };
 }
 
 function isDone({ job, succeeded }: JobView, active: number): boolean {

@@ -36,7 +36,7 @@ export interface PodChanges {
   readonly terminating: number;
   readonly error: unknown;
   /** When to look again, in milliseconds, for a back-off to end. */
-  readonly lookAgainMs: number | undefined;
+  readonly requeueAfterMs: number | undefined;
 }
 
 /** Starts and stops the pods of Jobs. */
@@ -65,7 +65,7 @@ export class JobPods {
     const reserved = job.spec.podReplacementPolicy === 'Failed' ? view.terminating : 0;
     const missing = wanted - reserved - active.length;
     if (missing <= 0) return unchanged(view);
-    if (backoffMs > 0 && view.failedIndexes === undefined) return { ...unchanged(view), lookAgainMs: backoffMs };
+    if (backoffMs > 0 && view.failedIndexes === undefined) return { ...unchanged(view), requeueAfterMs: backoffMs };
     return this.#scaleUp(view, Math.min(missing, maxPodsPerRound));
   }
 
@@ -107,14 +107,14 @@ export class JobPods {
       ready: view.ready - removedReady,
       terminating: view.terminating + removed,
       error: failure,
-      lookAgainMs: undefined,
+      requeueAfterMs: undefined,
     };
   }
 
   async #scaleUp(view: JobView, count: number): Promise<PodChanges> {
     const { job } = view;
     const plan = this.#indexesToStart(view, count);
-    if (plan.waitMs > 0) return { ...unchanged(view), lookAgainMs: plan.waitMs };
+    if (plan.waitMs > 0) return { ...unchanged(view), requeueAfterMs: plan.waitMs };
     const total = plan.indexes?.length ?? count;
     const key = keyOf(job);
     this.#expectations.begin(key);
@@ -161,7 +161,7 @@ function unchanged(view: JobView): PodChanges {
     ready: view.ready,
     terminating: view.terminating,
     error: undefined,
-    lookAgainMs: undefined,
+    requeueAfterMs: undefined,
   };
 }
 

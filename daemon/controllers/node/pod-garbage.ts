@@ -4,7 +4,7 @@ import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { LimitedLog } from '../../lib/limited-log.ts';
 import { runningTime } from '../../lib/running-time.ts';
-import { inTurnsIfLong } from '../../lib/time-slices.ts';
+import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';
@@ -44,7 +44,7 @@ export function startPodGarbageCollector(context: ControllerContext): void {
   /** The pods that one of the rules below may apply to: in a large cluster, few. */
   async function candidates(): Promise<Pod[]> {
     const found: Pod[] = [];
-    await inTurnsIfLong(podInformer.lister.list(), (pod) => {
+    await inTimeSlicesIfLong(podInformer.lister.list(), (pod) => {
       const nodeName = pod.spec?.nodeName ?? '';
       const lacksNode = nodeName !== '' && nodeInformer.lister.get(nodeName) === undefined;
       if (lacksNode || isPodTerminal(pod) || isTerminating(pod)) found.push(pod);

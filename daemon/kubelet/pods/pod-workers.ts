@@ -71,9 +71,9 @@ export class PodWorkers {
   async stop(): Promise<void> {
     this.#stopped = true;
     const all = Promise.all(this.all.map((worker) => worker.stop()));
-    const patience = new AbortController();
-    await Promise.race([all, sleep(PATIENCE_MS, undefined, { signal: patience.signal }).catch(() => undefined)]);
-    patience.abort();
+    const timeoutMs = new AbortController();
+    await Promise.race([all, sleep(PATIENCE_MS, undefined, { signal: timeoutMs.signal }).catch(() => undefined)]);
+    timeoutMs.abort();
   }
 
   async #preempt(pods: readonly Pod[]): Promise<void> {

@@ -30,7 +30,7 @@ import { withUsedVolumes } from './used-volumes.ts';
 /** How long content of volumes (ConfigMaps, tokens) may be behind its source. */
 const VOLUME_REFRESH_MS = 60_000;
 /** How often a pod looks whether its volumes have been attached, and after how long an event says that they have not. */
-const PENDING_VOLUME = { retryMs: 500, patienceMs: 123_000 };
+const PENDING_VOLUME = { retryMs: 500, timeoutMs: 123_000 };
 
 /** A step failed in a way that was reported; try again after the pod's back-off, or at a certain time. */
 export class SyncError extends Error {
@@ -98,7 +98,7 @@ async function withoutImage(context: KubeletContext, state: PodState, { reason, 
 
 function stillPending(context: KubeletContext, state: PodState, { message, volumes }: VolumePending): SyncError {
   state.volumesPending ??= performance.now();
-  if (performance.now() - state.volumesPending >= PENDING_VOLUME.patienceMs) {
+  if (performance.now() - state.volumesPending >= PENDING_VOLUME.timeoutMs) {
     const names = `unmounted volumes=[${volumes.join(' ')}], unattached volumes=[], failed to process volumes=[]`;
     const text = `Unable to attach or mount volumes: ${names}: context deadline exceeded`;
     context.events.pod(state.pod, 'Warning', 'FailedMount', text);

@@ -16,11 +16,11 @@ const line = (text: string, second = 0, tag = 'F', stream = 'stdout') =>
 const ended = async () => false;
 
 async function read(path: string, query: string, isRunning = ended): Promise<string> {
-  const pieces: Buffer[] = [];
+  const chunks: Buffer[] = [];
   const options = parseLogOptions(new URLSearchParams(query));
-  for await (const piece of readContainerLog(path, options, isRunning, new AbortController().signal))
-    pieces.push(piece);
-  return Buffer.concat(pieces).toString();
+  for await (const chunk of readContainerLog(path, options, isRunning, new AbortController().signal))
+    chunks.push(chunk);
+  return Buffer.concat(chunks).toString();
 }
 
 t.test('lines of the format, and others', async (t) => {

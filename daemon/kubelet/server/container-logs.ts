@@ -77,11 +77,11 @@ class LineReader {
 }
 
 function render({ timestamp, text, partial }: LogLine, options: LogOptions, continues: boolean): Buffer {
-  const pieces: Buffer[] = [];
-  if (options.timestamps && !continues) pieces.push(Buffer.from(`${inUtc(timestamp)} `));
-  pieces.push(text);
-  if (!partial) pieces.push(Buffer.from('\n'));
-  return Buffer.concat(pieces);
+  const chunks: Buffer[] = [];
+  if (options.timestamps && !continues) chunks.push(Buffer.from(`${inUtc(timestamp)} `));
+  chunks.push(text);
+  if (!partial) chunks.push(Buffer.from('\n'));
+  return Buffer.concat(chunks);
 }
 
 /**

@@ -83,8 +83,8 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   };
   const gone = new AbortController();
   response.on('close', () => gone.abort());
-  const pieces = readContainerLog(logPath, options, isRunning, gone.signal);
-  const first = await pieces.next().catch((error: NodeJS.ErrnoException) => {
+  const chunks = readContainerLog(logPath, options, isRunning, gone.signal);
+  const first = await chunks.next().catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
       throw new HttpError(400, `failed to try resolving symlinks in path "${logPath}": ${error.message}`);
     throw error;
@@ -93,7 +93,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   response.flushHeaders();
   if (first.done !== true) {
     response.write(first.value);
-    for await (const piece of pieces) if (!response.write(piece)) await drained(response);
+    for await (const chunk of chunks) if (!response.write(chunk)) await drained(response);
   }
   response.end();
 }

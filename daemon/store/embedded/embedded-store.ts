@@ -205,13 +205,13 @@ export class EmbeddedStore implements Store {
   /** The same, and how long it will be. `label`: a text that `snapshotStatus` gives back. */
   snapshotStream(label?: string): Promise<SnapshotStream> {
     this.#assertOpen();
-    return streamSnapshotFile(this.#pieces(), this.#directory, label);
+    return streamSnapshotFile(this.#chunks(), this.#directory, label);
   }
 
-  async *#pieces(): AsyncIterable<Buffer> {
+  async *#chunks(): AsyncIterable<Buffer> {
     const snapshot = this.native.snapshot();
     try {
-      for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read()) yield piece;
+      for (let chunk = await snapshot.read(); chunk !== undefined; chunk = await snapshot.read()) yield chunk;
     } finally {
       snapshot.close();
     }

@@ -13,7 +13,7 @@ const maxLearners = 1;
 
 /** Within which a leader hears from every member that is up, many times over, however busy their machines; `etcdctl` waits for 5 s. */
 const silenceLimitMs = 3_000;
-const lookMs = 50;
+const pollIntervalMs = 50;
 
 const refused = (message: string) => new GrpcError(grpcStatus.failedPrecondition, `etcdserver: ${message}`);
 
@@ -119,7 +119,7 @@ export class MembershipChanges {
         if (silence >= 0 && silence <= elapsed) up.add(each);
       }
       if (up.size >= enough || elapsed > silenceLimitMs) return up;
-      await delay(lookMs);
+      await delay(pollIntervalMs);
     }
   }
 

@@ -312,9 +312,9 @@ t.test('log, meta, snapshot and checkpoint by their promises', async (test) => {
   test.equal(snapshot.appliedIndex, 30);
   const install = store.installSnapshot();
   for (;;) {
-    const piece = await snapshot.read();
-    if (piece === undefined) break;
-    await install.write(piece);
+    const chunk = await snapshot.read();
+    if (chunk === undefined) break;
+    await install.write(chunk);
   }
   snapshot.close();
   const state = await install.finish({ term: 4, vote: 1n, commit: 0 });
@@ -342,8 +342,8 @@ for (const ending of ['finish', 'abort', 'finish, not awaited'])
     apply(source, 'put', putRequest(bytes('k'), bytes('v')));
     const store = openStore(path);
     const [snapshot, install] = [source.snapshot(), store.installSnapshot()];
-    for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read())
-      await install.write(piece);
+    for (let chunk = await snapshot.read(); chunk !== undefined; chunk = await snapshot.read())
+      await install.write(chunk);
     snapshot.close();
     const ended = ending === 'abort' ? install.abort() : install.finish({ term: 4, vote: 0n, commit: 0 });
     if (ending === 'finish') await ended;

@@ -107,7 +107,7 @@ export interface NativeSnapshot {
 
 /** A new state being written beside the running one from a snapshot's pieces. */
 export interface SnapshotInstall {
-  write(piece: Buffer): Promise<void>;
+  write(chunk: Buffer): Promise<void>;
   /**
    * Verifies that the snapshot is whole, and makes it the store's state, atomically also against a crash. The Raft log is then empty and starts
    * after the snapshot's index. Watchers go on from where they were, or are cancelled as compacted. The revision becomes the snapshot's
@@ -164,7 +164,7 @@ interface RawStore {
   checkpoint(directory: string): Promise<void>;
   snapshot(): NativeSnapshot;
   installSnapshot(): {
-    write(piece: Uint8Array): Promise<void>;
+    write(chunk: Uint8Array): Promise<void>;
     finish(hardState: Uint8Array, skipRevisions: number): Promise<StoreState>;
     abort(): void;
   };
@@ -483,7 +483,7 @@ export class NativeStore {
   installSnapshot(): SnapshotInstall {
     const raw = guard(() => this.#raw.installSnapshot());
     return {
-      write: (piece) => guardAsync(() => raw.write(piece)),
+      write: (chunk) => guardAsync(() => raw.write(chunk)),
       finish: (hardState, skipRevisions = 0) => guardAsync(() => raw.finish(packHardState(hardState), skipRevisions)),
       abort: () => guard(() => raw.abort()),
     };

@@ -32,13 +32,13 @@ export function electionMethods(store: EmbeddedStore, gate: AuthGate): ServiceMe
         drained = resolve;
       });
     };
-    const contest = new LockQueue(store, gate, call.caller, name);
+    const queue = new LockQueue(store, gate, call.caller, name);
     for (;;) {
-      const holder = await contest.holder();
-      const leader = holder.kv ?? (await contest.newcomer(holder.revision));
+      const holder = await queue.holder();
+      const leader = holder.kv ?? (await queue.newcomer(holder.revision));
       const since = holder.kv === undefined ? leader.modRevision : holder.revision;
       await tell(leader, since);
-      for await (const change of await contest.changes({ key: leader.key, startRevision: since + 1 })) {
+      for await (const change of await queue.changes({ key: leader.key, startRevision: since + 1 })) {
         if (change.type === 'delete') break;
         await tell(change.kv, change.revision);
       }
@@ -50,19 +50,19 @@ export function electionMethods(store: EmbeddedStore, gate: AuthGate): ServiceMe
       Campaign: inWordsOnly(async (request, caller) => {
         const { name, lease: given, value } = CampaignRequest.decode(request);
         const lease = await leaseOf(store, gate, caller, given);
-        const contest = new LockQueue(store, gate, caller, name);
-        const entry = await contest.enter(lease, value);
-        if (!entry.value.equals(value)) await contest.rewrite(entry, lease, value);
-        await contest.turn(entry);
+        const queue = new LockQueue(store, gate, caller, name);
+        const entry = await queue.enter(lease, value);
+        if (!entry.value.equals(value)) await queue.rewrite(entry, lease, value);
+        await queue.turn(entry);
         const leader: LeaderKey = { name, key: entry.key, rev: BigInt(entry.createRevision), lease };
         return CampaignResponse.encode({ header: headerOf(store, entry.revision), leader }).finish();
       }),
       Proclaim: inWordsOnly(async (request, caller) => {
         const { leader, value } = ProclaimRequest.decode(request);
         const { name, key, rev, lease } = required(leader);
-        const contest = new LockQueue(store, gate, caller, name);
+        const queue = new LockQueue(store, gate, caller, name);
         const entry = { key, createRevision: Number(rev) };
-        const revision = await contest.rewrite(entry, await leaseOf(store, gate, caller, lease), value);
+        const revision = await queue.rewrite(entry, await leaseOf(store, gate, caller, lease), value);
         return ProclaimResponse.encode({ header: headerOf(store, revision) }).finish();
       }),
       Leader: inWordsOnly(async (request, caller) => {

@@ -11,8 +11,8 @@ import { isSerializableRange } from './request-scan.ts';
 const requireLeader = { header: 'hasleader', value: 'true' } as const;
 
 /** Milliseconds without a leader after which the streams of such clients end: three election timeouts, as with etcd. */
-const patience = 3_000;
-const lookInterval = 500;
+const timeoutMs = 3_000;
+const leaderCheckIntervalMs = 500;
 
 /** What a learner answers; everything else is for members that vote. */
 const forLearners: Readonly<Record<string, (request: Uint8Array) => boolean>> = {
@@ -73,7 +73,7 @@ export class LeaderGuard {
   #follow(call: GrpcCall): void {
     this.#streams.add(call);
     call.caller.gone.addEventListener('abort', () => this.#streams.delete(call), { once: true });
-    this.#timer ??= setInterval(() => this.#look(), lookInterval).unref();
+    this.#timer ??= setInterval(() => this.#look(), leaderCheckIntervalMs).unref();
   }
 
   #look(): void {
@@ -82,7 +82,7 @@ export class LeaderGuard {
       return;
     }
     this.#leaderlessSince ??= performance.now();
-    if (performance.now() - this.#leaderlessSince < patience) return;
+    if (performance.now() - this.#leaderlessSince < timeoutMs) return;
     for (const call of this.#streams) call.end(storeError('no_leader'));
     this.#streams.clear();
   }

@@ -12,11 +12,11 @@ export function lockMethods(store: EmbeddedStore, gate: AuthGate): ServiceMethod
     unary: {
       Lock: inWordsOnly(async (request, caller) => {
         const { name, lease } = LockRequest.decode(request);
-        const contest = new LockQueue(store, gate, caller, name);
-        const entry = await contest.enter(await leaseOf(store, gate, caller, lease), Buffer.alloc(0));
-        await contest.turn(entry);
+        const queue = new LockQueue(store, gate, caller, name);
+        const entry = await queue.enter(await leaseOf(store, gate, caller, lease), Buffer.alloc(0));
+        await queue.turn(entry);
         // Its lease may have ended while it waited.
-        if (!(await contest.isIn(entry))) throw new Error('mutex: session is expired');
+        if (!(await queue.isIn(entry))) throw new Error('mutex: session is expired');
         return LockResponse.encode({ header: headerOf(store), key: entry.key }).finish();
       }),
       Unlock: inWordsOnly(async (request, caller) => {

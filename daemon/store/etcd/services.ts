@@ -21,7 +21,7 @@ export interface ServiceMethods {
 /** etcd's v3 API by path, in front of the embedded store. */
 export function etcdMethods(store: EmbeddedStore): Map<string, GrpcMethod> {
   const gate = new AuthGate(store);
-  const standing = new LeaderGuard(store);
+  const leaderGuard = new LeaderGuard(store);
   const services: Record<string, ServiceMethods> = {
     'etcdserverpb.KV': kvMethods(store, gate),
     'etcdserverpb.Watch': watchMethods(store, gate),
@@ -37,11 +37,11 @@ export function etcdMethods(store: EmbeddedStore): Map<string, GrpcMethod> {
   for (const [service, { unary = {}, stream = {} }] of Object.entries(services)) {
     for (const [name, method] of Object.entries(unary)) {
       const path = `/${service}/${name}`;
-      methods.set(path, { unary: standing.unary(path, method) });
+      methods.set(path, { unary: leaderGuard.unary(path, method) });
     }
     for (const [name, method] of Object.entries(stream)) {
       const path = `/${service}/${name}`;
-      methods.set(path, { stream: standing.stream(path, method) });
+      methods.set(path, { stream: leaderGuard.stream(path, method) });
     }
   }
   return methods;

@@ -5,7 +5,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { BoltEntry } from './bolt-format.ts';
 import { BoltFileError, type BoltReader } from './bolt-reader.ts';
 import type { BoltWriter } from './bolt-writer.ts';
-import { piecesOf, recordsOf, type SnapshotHead, type SnapshotRecord } from './snapshot-chunks.ts';
+import { chunksOf, recordsOf, type SnapshotHead, type SnapshotRecord } from './snapshot-chunks.ts';
 
 /**
  * The store's state as etcd keeps its own (`server/storage/schema`): buckets of a bbolt file. What etcd has no place for (members, and
@@ -43,12 +43,12 @@ function changeToEtcd({ key, value }: SnapshotRecord): BoltEntry {
 const encodeKeyAlone = (key: Buffer): Buffer => Buffer.from(new BinaryWriter().uint32(0x0a).bytes(key).finish());
 
 /** Writes all that the pieces of a snapshot hold. */
-export async function writeBackend(writer: BoltWriter, pieces: AsyncIterable<Buffer>): Promise<void> {
+export async function writeBackend(writer: BoltWriter, chunks: AsyncIterable<Buffer>): Promise<void> {
   const changes = writer.bucket('key');
   const meta: SnapshotRecord[] = [];
   // The changes come first, in order of revision.
-  for await (const piece of pieces) {
-    for (const record of recordsOf(piece)) {
+  for await (const chunk of chunks) {
+    for (const record of recordsOf(chunk)) {
       if (record.family === 'meta') meta.push(record);
       else {
         const { key, value } = changeToEtcd(record);
@@ -118,7 +118,7 @@ export async function readBackend(reader: BoltReader): Promise<AsyncGenerator<Bu
     appliedTerm: Math.max(number('term'), 1),
     revision: Math.max(1, compact, newest === undefined ? 0 : Number(decodeRevision(newest.key).main)),
   };
-  return piecesOf(head, backendRecords(reader, head, compact, compacted));
+  return chunksOf(head, backendRecords(reader, head, compact, compacted));
 }
 
 async function allEntries(reader: BoltReader, bucket: string): Promise<BoltEntry[]> {

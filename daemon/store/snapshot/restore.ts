@@ -74,7 +74,7 @@ export async function restoreStore(options: RestoreOptions): Promise<{ readonly 
   try {
     const install = store.installSnapshot();
     try {
-      await readSnapshotFile(options.snapshot, (piece) => install.write(piece));
+      await readSnapshotFile(options.snapshot, (chunk) => install.write(chunk));
     } catch (error) {
       install.abort();
       // Nothing is left that would keep a better snapshot from being restored here.

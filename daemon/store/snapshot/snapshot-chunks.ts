@@ -20,26 +20,26 @@ const format = 1;
 const headerBytes = 5;
 const recordHeaderBytes = 9;
 const familyLetters = { revisions: 'r', meta: 'm' } as const;
-const pieceBytes = 1024 * 1024;
+const chunkBytes = 1024 * 1024;
 
 /** The records of one piece; none of the first and the last. The native store has made it: it is not checked again. */
-export function recordsOf(piece: Buffer): SnapshotRecord[] {
+export function recordsOf(chunk: Buffer): SnapshotRecord[] {
   const records: SnapshotRecord[] = [];
-  if (piece.toString('latin1', 4, 5) !== 'R') return records;
-  for (let at = headerBytes; at < piece.length; ) {
-    const family = piece[at] === familyLetters.meta.charCodeAt(0) ? 'meta' : 'revisions';
-    const middle = at + recordHeaderBytes + piece.readUInt32LE(at + 1);
-    const end = middle + piece.readUInt32LE(at + 5);
-    records.push({ family, key: piece.subarray(at + recordHeaderBytes, middle), value: piece.subarray(middle, end) });
+  if (chunk.toString('latin1', 4, 5) !== 'R') return records;
+  for (let at = headerBytes; at < chunk.length; ) {
+    const family = chunk[at] === familyLetters.meta.charCodeAt(0) ? 'meta' : 'revisions';
+    const middle = at + recordHeaderBytes + chunk.readUInt32LE(at + 1);
+    const end = middle + chunk.readUInt32LE(at + 5);
+    records.push({ family, key: chunk.subarray(at + recordHeaderBytes, middle), value: chunk.subarray(middle, end) });
     at = end;
   }
   return records;
 }
 
 function seal(kind: 'H' | 'R' | 'E', parts: readonly Buffer[]): Buffer {
-  const piece = Buffer.concat([Buffer.alloc(4), Buffer.from(kind), ...parts]);
-  piece.writeUInt32LE(crc32c(piece.subarray(4)));
-  return piece;
+  const chunk = Buffer.concat([Buffer.alloc(4), Buffer.from(kind), ...parts]);
+  chunk.writeUInt32LE(crc32c(chunk.subarray(4)));
+  return chunk;
 }
 
 function integers(...values: readonly number[]): Buffer {
@@ -49,7 +49,7 @@ function integers(...values: readonly number[]): Buffer {
 }
 
 /** Pieces for the native store to take in. `head` is asked last: what it says may follow from the records. */
-export async function* piecesOf(
+export async function* chunksOf(
   head: SnapshotHead,
   batches: AsyncIterable<readonly SnapshotRecord[]>,
 ): AsyncGenerator<Buffer> {
@@ -69,7 +69,7 @@ export async function* piecesOf(
       bytes += header.length + key.length + value.length;
       count++;
     }
-    if (bytes < pieceBytes) continue;
+    if (bytes < chunkBytes) continue;
     yield seal('R', parts);
     parts = [];
     bytes = 0;

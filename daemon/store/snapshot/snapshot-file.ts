@@ -45,7 +45,7 @@ export interface SnapshotStream {
  * to `directory`, where nothing of it is left even after a crash.
  */
 export async function streamSnapshotFile(
-  pieces: AsyncIterable<Buffer>,
+  chunks: AsyncIterable<Buffer>,
   directory: string,
   label?: string,
 ): Promise<SnapshotStream> {
@@ -54,7 +54,7 @@ export async function streamSnapshotFile(
   try {
     await unlink(path);
     const writer = new BoltWriter(file);
-    await writeBackend(writer, pieces);
+    await writeBackend(writer, chunks);
     if (label !== undefined)
       writer.smallBucket(labelBucket, [{ key: Buffer.from('label'), value: Buffer.from(label) }]);
     const size = await writer.finish();

@@ -42,7 +42,7 @@ export class GrpcSession {
   readonly #options: GrpcSessionOptions;
   readonly #address: { readonly host: string; readonly port: number };
   readonly #blocks = new Map<string, Buffer>();
-  readonly #patience = new AdaptiveTimeout();
+  readonly #timeoutMs = new AdaptiveTimeout();
   #connection: Http2Connection | undefined;
 
   constructor(options: GrpcSessionOptions) {
@@ -133,14 +133,14 @@ export class GrpcSession {
   /** Breaks a connection whose other side has gone without a word. */
   #ping(connection: Http2Connection): void {
     const sent = performance.now();
-    const answered = within(this.#patience.ms, () => {
+    const answered = within(this.#timeoutMs.ms, () => {
       if (connection.closed) return;
-      this.#patience.exhausted();
+      this.#timeoutMs.exhausted();
       connection.socket.destroy(new Error('no answer to a ping'));
     });
     connection.ping(() => {
       answered();
-      this.#patience.answered(performance.now() - sent);
+      this.#timeoutMs.answered(performance.now() - sent);
     });
   }
 

@@ -95,7 +95,7 @@ export interface GrpcServer {
 
 const windows = { streamWindow: 8 * 1024 * 1024, connectionWindow: 32 * 1024 * 1024, maxStreams: 10_000 } as const;
 /** Milliseconds that connections have to end by themselves when the server stops. */
-const stopPatience = 1_000;
+const stopTimeoutMs = 1_000;
 const responseFields = { ':status': '200', 'content-type': 'application/grpc' } as const;
 const responseHeaders = encodeHeaders(responseFields);
 const okTrailers = encodeHeaders({ 'grpc-status': '0' });
@@ -153,7 +153,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
         for (const connection of connections) connection.close();
         setTimeout(() => {
           for (const socket of sockets) socket.destroy();
-        }, stopPatience).unref();
+        }, stopTimeoutMs).unref();
       }),
   };
 }

@@ -128,11 +128,11 @@ export class FrameWriter {
   #handOver(): void {
     if (this.#length === 0) return;
     const buffer = this.#buffer;
-    const piece = buffer.subarray(0, this.#length);
+    const chunk = buffer.subarray(0, this.#length);
     this.#buffer = nothing;
     this.#length = 0;
     if (!this.#socket.writable) return;
-    this.#socket.write(piece, (error) => {
+    this.#socket.write(chunk, (error) => {
       // The connection hears of it from the socket, which may still hold the buffer.
       if (error || this.#socket.destroyed) return;
       giveBack(buffer);

@@ -13,7 +13,7 @@ const generateKeyPair = promisify(makeKeyPair);
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const day = 24 * 3600 * 1000;
-const authorityDays = 3650;
+const caDays = 3650;
 /** Clocks of peers may be behind ours: a fresh certificate is already valid for those. */
 export const backdateMs = 5 * 60 * 1000;
 
@@ -68,7 +68,7 @@ function validity(now: Date, days: number): { notBefore: Date; notAfter: Date } 
 }
 
 /** A new self-signed certificate authority. */
-export async function createAuthority(commonName: string, now: Date, days = authorityDays): Promise<KeyPair> {
+export async function createCa(commonName: string, now: Date, days = caDays): Promise<KeyPair> {
   const { keys, text } = await newKey();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
@@ -95,9 +95,9 @@ const signingKeyOf = ({ key }: KeyPair): Promise<webcrypto.CryptoKey> =>
  * A new certificate, PEM, for the key and subject of a self-signed CA. It is valid from now for ten years, and whenever the old one
  * was, unless that was dated by an implausible clock: a renewal under a wrong clock takes nothing away.
  */
-export async function extendAuthority(authority: KeyPair, now: Date): Promise<string> {
-  const old = new x509.X509Certificate(authority.cert);
-  const { notBefore, notAfter } = validity(now, authorityDays);
+export async function extendCa(signingCa: KeyPair, now: Date): Promise<string> {
+  const old = new x509.X509Certificate(signingCa.cert);
+  const { notBefore, notAfter } = validity(now, caDays);
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(),
     subject: old.subjectName,
@@ -106,16 +106,16 @@ export async function extendAuthority(authority: KeyPair, now: Date): Promise<st
     notAfter: new Date(Math.max(old.notAfter.getTime(), notAfter.getTime())),
     signingAlgorithm: algorithm,
     publicKey: old.publicKey,
-    signingKey: await signingKeyOf(authority),
+    signingKey: await signingKeyOf(signingCa),
     extensions: old.extensions,
   });
   return `${certificate.toString('pem')}\n`;
 }
 
 /** A new key with a certificate signed by `authority`. */
-export async function issue(authority: KeyPair, request: LeafRequest, now: Date): Promise<KeyPair> {
+export async function issue(signingCa: KeyPair, request: LeafRequest, now: Date): Promise<KeyPair> {
   const { keys, text } = await newKey();
-  return { cert: await certify(authority, keys.publicKey, request, now), key: text };
+  return { cert: await certify(signingCa, keys.publicKey, request, now), key: text };
 }
 
 /** A new key and a PKCS#10 request that proves its possession, both PEM. */
@@ -136,10 +136,10 @@ export async function createSigningRequest(
  * A certificate, PEM, for the key of a PKCS#10 request; what else the request asks for is not looked at. Throws when it is
  * no request or its signature is wrong.
  */
-export async function sign(authority: KeyPair, csr: string, request: LeafRequest, now: Date): Promise<string> {
+export async function sign(signingCa: KeyPair, csr: string, request: LeafRequest, now: Date): Promise<string> {
   const parsed = new x509.Pkcs10CertificateRequest(csr);
   if (!(await parsed.verify())) throw new Error('the certificate request is not signed by its own key');
-  return certify(authority, await parsed.publicKey.export(), request, now);
+  return certify(signingCa, await parsed.publicKey.export(), request, now);
 }
 
 /** Repeats the CA's own key identifier, which tools derive in different ways: OpenSSL rejects a chain in which the two differ. */
@@ -151,13 +151,13 @@ export function authorityKeyIdentifier(ca: x509.X509Certificate): Promise<x509.A
 }
 
 async function certify(
-  authority: KeyPair,
+  signingCa: KeyPair,
   publicKey: webcrypto.CryptoKey,
   request: LeafRequest,
   now: Date,
 ): Promise<string> {
-  const issuer = new x509.X509Certificate(authority.cert);
-  const signingKey = await signingKeyOf(authority);
+  const issuer = new x509.X509Certificate(signingCa.cert);
+  const signingKey = await signingKeyOf(signingCa);
   const names = (request.names ?? []).map(
     (name): x509.JsonGeneralName => ({ type: isIP(name) === 0 ? 'dns' : 'ip', value: name }),
   );

@@ -81,7 +81,7 @@ export function createCluster(
     }),
     nodes: row({
       needs: ['api'],
-      start: ({ api }, context) => startNodes(request.nodes, { api, ca: pki.authorities.ca, listeners }, context),
+      start: ({ api }, context) => startNodes(request.nodes, { api, ca: pki.cas.ca, listeners }, context),
     }),
     kubeconfig: row({
       needs: ['early-control'],

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { authorityRows, type LeafRow, leafRows } from '../../../daemon/cluster/pki/layout.ts';
+import { caRows, type LeafRow, leafRows } from '../../../daemon/cluster/pki/layout.ts';
 import type { LivePki } from '../../../daemon/cluster/pki/live-pki.ts';
 import type { Config } from '../../../daemon/config/config.ts';
 import type { KeyPair } from '../../../daemon/transport/tls/certificate.ts';
@@ -15,11 +15,11 @@ const byName = <Row extends { name: string }, T>(rows: readonly Row[], make: (ro
   Object.fromEntries(rows.filter(isUsed).map((row) => [row.name, make(row)])) as Record<Row['name'], T>;
 
 /** A server's certificates, in memory and never renewed. */
-export function createPki(config: Config): LivePki & { readonly authorities: { readonly ca: Ca } } {
-  const authorities = byName(authorityRows, ({ commonName }) => createCa(commonName));
+export function createPki(config: Config): LivePki & { readonly cas: { readonly ca: Ca } } {
+  const cas = byName(caRows, ({ commonName }) => createCa(commonName));
   return {
-    authorities,
-    leaves: byName(leafRows, (row) => issueLeaf(authorities[row.authority], row, config)),
+    cas,
+    leaves: byName(leafRows, (row) => issueLeaf(cas[row.ca], row, config)),
     // An RSA key takes longer to make than all else together.
     serviceAccount: generateKeyPairSync('ec', {
       namedCurve: 'prime256v1',

@@ -159,7 +159,7 @@ export function printHead(first: string): void {
 }
 
 /** Milliseconds between two looks at how late the API's thread is. */
-const lookEveryMs = 5;
+const checkIntervalMs = 5;
 
 /**
  * Prints rows, each with the processor time that this process has spent for one request since the last `begin`, and the
@@ -167,7 +167,7 @@ const lookEveryMs = 5;
  */
 export class Rows {
   #cpu = process.cpuUsage();
-  readonly #delay = monitorEventLoopDelay({ resolution: lookEveryMs });
+  readonly #delay = monitorEventLoopDelay({ resolution: checkIntervalMs });
 
   begin(): void {
     this.#cpu = process.cpuUsage();
@@ -196,7 +196,7 @@ export class Rows {
     } = {},
   ): Promise<void> {
     const { user, system } = process.cpuUsage(this.#cpu);
-    const stall = Math.max(0, this.#delay.max / 1e6 - lookEveryMs);
+    const stall = Math.max(0, this.#delay.max / 1e6 - checkIntervalMs);
 
     const atHalf = await half?.();
     const cells = [

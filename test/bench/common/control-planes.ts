@@ -3,12 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import {
-  clientCertificate,
-  newAuthority,
-  newKey,
-  servingCertificate,
-} from '../../../daemon/api/testing/certificates.ts';
+import { clientCertificate, newCa, newKey, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { programPath } from '../../differential/programs.ts';
 import { builtPrograms } from '../../harness/test-node.ts';
@@ -99,7 +94,7 @@ type KubernetesFlags = Partial<Record<'etcd' | 'apiserver' | 'scheduler' | 'cont
 
 /** Writes the keys and the kubeconfig. `start` starts etcd and kube-apiserver, and does not wait for them. */
 export function prepareApiserver(plane: ControlPlane, flags: KubernetesFlags = {}) {
-  const ca = newAuthority('bench-ca');
+  const ca = newCa('bench-ca');
   const serving = servingCertificate(ca, 'IP:127.0.0.1');
   const admin = clientCertificate(ca, 'admin', ['system:masters']);
   const caFile = plane.file('ca.crt', ca.cert);

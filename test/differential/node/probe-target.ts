@@ -3,7 +3,7 @@ import type { RequestListener } from 'node:http';
 import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
-import { newAuthority, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
+import { newCa, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { frame } from '../../../daemon/transport/grpc/framing.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { benchAddresses } from '../../bench/common/testbed.ts';
@@ -30,7 +30,7 @@ export async function startProbeTarget(scope: Scope): Promise<ProbeRequests> {
       response.end(frame(serving));
     });
   });
-  const { cert, key } = servingCertificate(newAuthority('probe-target'), 'DNS:target');
+  const { cert, key } = servingCertificate(newCa('probe-target'), 'DNS:target');
   const servers = { 8080: createServer(answer), 8443: createHttpsServer({ cert, key }, answer), 9090: grpc };
   for (const [port, server] of Object.entries(servers)) {
     server.on('connection', (socket) => socket.unref());

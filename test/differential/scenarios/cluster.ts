@@ -1,4 +1,4 @@
-import { newAuthority, type TestingPair } from '../../../daemon/api/testing/certificates.ts';
+import { newCa, type TestingPair } from '../../../daemon/api/testing/certificates.ts';
 import { startTestingServer, type TestingServer } from '../../../daemon/api/testing/server.ts';
 import { isApiError } from '../../../daemon/apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
@@ -63,7 +63,7 @@ export class ScenarioCluster {
 
   /** Runs a scenario, and returns the states at which it settled. */
   static async run(scenario: Scenario, controlPlane: ControlPlane): Promise<Checkpoint[]> {
-    const ca = newAuthority('scenario-ca');
+    const ca = newCa('scenario-ca');
     const server = await startTestingServer({ authority: ca, settings: scenario.apiSettings });
     const cluster = new ScenarioCluster(scenario, controlPlane, server, ca);
     try {

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { clientCertificate, newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import { clientCertificate, newCa } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { type Survey, startNeighbour, writeFile } from './survey.ts';
@@ -34,7 +34,7 @@ const withoutOwn = (headers: object) =>
 
 /** An extension server: what it is told, what clients see of it, and what discovery says. */
 export const aggregation: Survey = async (directory) => {
-  const authority = newAuthority('extensions');
+  const authority = newCa('extensions');
   const proxyClient = clientCertificate(authority, 'front-proxy-client');
   const extension = await startNeighbour(authority, ({ method, url = '', headers, socket }, body, response) => {
     const [, version, rest] = /^\/apis\/[^/]+\/(\w+)(.*)/.exec(url) ?? [];

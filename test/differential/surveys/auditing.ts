@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import { newCa } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { eventually } from '../../harness/test-node.ts';
 import type { Setup } from '../pair.ts';
@@ -89,7 +89,7 @@ const requests: readonly (readonly [
 
 /** What a policy makes of requests, with what webhooks have done to them. */
 export const auditing: Survey = async (directory) => {
-  const authority = newAuthority('webhooks');
+  const authority = newCa('webhooks');
   const webhook = await startNeighbour(authority, ({ url = '' }, { request, ...type }, response) => {
     if (url.startsWith('/broken')) return response.writeHead(400).end();
     const patch = btoa(JSON.stringify([{ op: 'add', path: '/data', value: { a: 'b' } }]));

@@ -1,7 +1,7 @@
 import {
   certificate,
   clientCertificate,
-  newAuthority,
+  newCa,
   servingCertificate,
   type TestingPair,
 } from '../../../daemon/api/testing/certificates.ts';
@@ -10,10 +10,9 @@ import { type Survey, whoIs, writeFile } from './survey.ts';
 const ca = 'basicConstraints=critical,CA:TRUE';
 
 /** A user's certificate below one authority for each list of extensions, with those sent along. */
-function below(root: TestingPair, ...authorities: string[][]): TestingPair {
+function below(root: TestingPair, ...cas: string[][]): TestingPair {
   const chain = [root];
-  for (const [depth, extensions] of authorities.entries())
-    chain.push(certificate(`/CN=${depth}`, extensions, chain.at(-1)));
+  for (const [depth, extensions] of cas.entries()) chain.push(certificate(`/CN=${depth}`, extensions, chain.at(-1)));
   const { cert, key } = certificate('/O=g/CN=u', ['subjectAltName=DNS:a.example.com'], chain.at(-1));
   return {
     key,
@@ -29,7 +28,7 @@ function below(root: TestingPair, ...authorities: string[][]): TestingPair {
 
 /** Who clients are taken for by their certificates, and by what a front proxy says. */
 export const certificates: Survey = async (directory) => {
-  const [authority, proxies] = [newAuthority('clients'), newAuthority('proxies')];
+  const [authority, proxies] = [newCa('clients'), newCa('proxies')];
   const named = (subject: string, ...extensions: string[]) => certificate(subject, extensions, authority);
   const shown: Readonly<Record<string, TestingPair>> = {
     plain: named('/O=a/O=b/CN=u'),
@@ -43,7 +42,7 @@ export const certificates: Survey = async (directory) => {
     'for servers': named('/CN=u', 'extendedKeyUsage=serverAuth'),
     'for anything': named('/CN=u', 'extendedKeyUsage=anyExtendedKeyUsage'),
     'with a critical extension that nobody knows': named('/CN=u', '1.2.3.4=critical,ASN1:NULL'),
-    'of another authority': clientCertificate(newAuthority('clients'), 'u'),
+    'of another authority': clientCertificate(newCa('clients'), 'u'),
     'of the authority itself': authority,
     'below an authority': below(authority, [ca]),
     'below two': below(authority, [`${ca},pathlen:1`], [ca]),

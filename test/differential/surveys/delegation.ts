@@ -1,4 +1,4 @@
-import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import { newCa } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { comparable } from '../differences.ts';
 import { type Survey, startNeighbour, webhookConfig, whoIs, writeFile } from './survey.ts';
@@ -36,7 +36,7 @@ const requests: readonly (readonly [method: string, path: string, body?: object]
 
 /** Webhooks that know tokens and decide requests: what they are asked, and what comes of their answers. */
 export const delegation: Survey = async (directory) => {
-  const authority = newAuthority('webhooks');
+  const authority = newCa('webhooks');
   let asked: Answer['body'][] = [];
   const webhook = await startNeighbour(
     authority,

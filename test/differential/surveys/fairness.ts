@@ -1,4 +1,4 @@
-import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import { newCa } from '../../../daemon/api/testing/certificates.ts';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { type Survey, startNeighbour, type Visit } from './survey.ts';
@@ -73,7 +73,7 @@ const retried = (ask: () => Promise<Answer>, attempts = 10): Promise<Answer> =>
 
 /** Priority and fairness: where requests belong, and what becomes of them when the one seat of their level is taken. */
 export const fairness: Survey = async () => {
-  const authority = newAuthority('webhooks');
+  const authority = newCa('webhooks');
   const held: (() => void)[] = [];
   const webhook = await startNeighbour(authority, async (_, { request, ...type }) => {
     await new Promise<void>((release) => held.push(release));

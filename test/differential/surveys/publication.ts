@@ -76,7 +76,7 @@ const schemas: Readonly<Record<string, object>> = {
   },
 };
 
-function definitionOf(kind: string, openAPIV3Schema: object): object {
+function schemaNameOf(kind: string, openAPIV3Schema: object): object {
   const plural = `${kind.toLowerCase()}s`;
   const scale = { specReplicasPath: '.spec.count', statusReplicasPath: '.status.count' };
   const more = kind === 'Rich' && {
@@ -116,7 +116,7 @@ export const publication: Survey = async () => ({
     for (const [kind, schema] of Object.entries(schemas)) {
       const made = await admin.post(
         '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
-        definitionOf(kind, schema),
+        schemaNameOf(kind, schema),
       );
       see(kind, made.body.message);
     }

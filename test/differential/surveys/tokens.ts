@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { decodeJwt, exportJWK, SignJWT } from 'jose';
-import { newAuthority } from '../../../daemon/api/testing/certificates.ts';
+import { newCa } from '../../../daemon/api/testing/certificates.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { type Survey, startNeighbour, type Visit, whoIs, writeFile } from './survey.ts';
 
@@ -99,7 +99,7 @@ async function seeServiceAccounts(visit: Visit): Promise<void> {
 
 /** Tokens of an OpenID Connect issuer, of a file, for joining, and of service accounts. */
 export const tokens: Survey = async (directory) => {
-  const authority = newAuthority('issuers');
+  const authority = newCa('issuers');
   const rsa = () => generateKeyPairSync('rsa', { modulusLength: 2048 });
   const [first, second, curve] = [rsa(), rsa(), generateKeyPairSync('ec', { namedCurve: 'P-256' })];
   const keys = await Promise.all(

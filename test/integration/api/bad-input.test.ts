@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSyn
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
-import { createAuthority, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** Each mistake a user or a machine makes gets the answer Kubernetes gives, and nothing is lost. */
@@ -95,7 +95,7 @@ await t.test('credentials that do not count', async (t) => {
   const authority = { cert: readFileSync(`${pki}/ca.crt`, 'utf8'), key: readFileSync(`${pki}/ca.key`, 'utf8') };
   const admin = { commonName: 'kubernetes-admin', organizations: ['system:masters'], usages: ['client' as const] };
   const yesterday = new Date(Date.now() - 48 * 3600 * 1000);
-  const stranger = await createAuthority('kubernetes', new Date());
+  const stranger = await createCa('kubernetes', new Date());
   const cases = {
     expired: await issue(authority, { ...admin, days: 1 }, yesterday),
     'of another authority': await issue(stranger, { ...admin, days: 1 }, new Date()),

@@ -163,7 +163,7 @@ const current: readonly Step[] = [
 
 /** Commands that only look: what they wait to see may still be on its way, so they ask again. */
 const looks = /^(get|describe|events|auth can-i|rollout history) /;
-const patience = 120_000;
+const timeoutMs = 120_000;
 
 for (const { name, program } of kubectls) {
   await t.test(`the ${name} kubectl`, async (t) => {
@@ -174,7 +174,7 @@ for (const { name, program } of kubectls) {
     const steps = name === 'old' ? everywhere : [...everywhere, ...current];
     for (const [line, expected, code = 0] of steps) {
       const matches = ({ said }: Ran) => (typeof expected === 'string' ? said === expected : expected.test(said));
-      const end = Date.now() + patience;
+      const end = Date.now() + timeoutMs;
       let ran = await kubectl(cluster, program, line);
       while (looks.test(line) && !matches(ran) && Date.now() < end) ran = await kubectl(cluster, program, line);
       if (!matches(ran)) t.match(ran.said, expected, `kubectl ${line}`);

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { writePair } from '../../../daemon/cluster/pki/pki.ts';
-import { createAuthority, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import {
   builtPrograms,
   createTestNodesOf,
@@ -64,10 +64,10 @@ const hookProgram = `
 
 async function startWebhook(): Promise<void> {
   const began = new Date(Date.now() - 500 * 86_400_000);
-  const authority = await createAuthority('webhook-ca', began);
+  const ca = await createCa('webhook-ca', began);
   const { address } = first.namespace;
   const leaf = { commonName: 'webhook', names: [address], usages: ['server'] as const, days: 1000 };
-  writePair(first.directory, 'webhook', await issue(authority, leaf, began));
+  writePair(first.directory, 'webhook', await issue(ca, leaf, began));
   const [program, args] = first.namespace.enter([
     process.execPath,
     '-e',
@@ -85,7 +85,7 @@ async function startWebhook(): Promise<void> {
         name: 'judge.example.com',
         clientConfig: {
           url: `https://${address}:${hookPort}/`,
-          caBundle: Buffer.from(authority.cert).toString('base64'),
+          caBundle: Buffer.from(ca.cert).toString('base64'),
         },
         rules: [{ operations: ['UPDATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] }],
         admissionReviewVersions: ['v1'],

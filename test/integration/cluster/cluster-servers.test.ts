@@ -188,13 +188,13 @@ await t.test('after the first certificates have expired all goes on, with new on
 });
 
 await t.test('the authorities are replaced while everything runs', async (t) => {
-  const authority = () => readFileSync(join(agent.dataDir, 'pki/ca.crt'), 'utf8');
-  const before = authority();
+  const ca = () => readFileSync(join(agent.dataDir, 'pki/ca.crt'), 'utf8');
+  const before = ca();
   const rotated = await first.balsactl('ca', 'rotate');
   t.equal(rotated.code, 0, rotated.stderr);
   t.match(rotated.stdout, /the old CAs are removed/);
-  t.notMatch(authority(), before.trim());
-  t.equal(authority().match(/BEGIN/g)?.length, 1);
+  t.notMatch(ca(), before.trim());
+  t.equal(ca().match(/BEGIN/g)?.length, 1);
   const pod = await podOnAgent();
   await eventually('exec on the agent', async () =>
     (await first.kubectl(['exec', pod, '--', 'hostname'])).includes(pod),
@@ -202,7 +202,7 @@ await t.test('the authorities are replaced while everything runs', async (t) => 
   // Pods have it from there, within the minute in which kubelets look at their volumes again.
   const path = 'jsonpath={.data.ca\\.crt}';
   await eventually('what pods are told to believe is the new authority alone', async () => {
-    return (await third.kubectl(['get', 'configmap', 'kube-root-ca.crt', '-o', path])) === authority();
+    return (await third.kubectl(['get', 'configmap', 'kube-root-ca.crt', '-o', path])) === ca();
   });
 });
 
@@ -216,9 +216,9 @@ await t.test('while one server is down, none that is up may go', async (t) => {
 /** Whether a port of the store answers who has a certificate as `holder` had it before the tests began to remove servers. */
 async function opensStore(holder: TestNode, server: TestNode, port: number): Promise<boolean> {
   const pki = join(first.dataDir, 'pki/etcd');
-  const authority = { cert: readFileSync(join(pki, 'ca.crt'), 'utf8'), key: readFileSync(join(pki, 'ca.key'), 'utf8') };
+  const ca = { cert: readFileSync(join(pki, 'ca.crt'), 'utf8'), key: readFileSync(join(pki, 'ca.key'), 'utf8') };
   const request = { commonName: holder.name, node: holder.name, usages: ['client'] as const, days: 1 };
-  writePair(first.directory, 'shown', await issue(authority, request, beforeRemoval));
+  writePair(first.directory, 'shown', await issue(ca, request, beforeRemoval));
   const shown = ['--cert', join(first.directory, 'shown.crt'), '--key', join(first.directory, 'shown.key')];
   const url = `https://${server.namespace.address}:${port}/version`;
   try {

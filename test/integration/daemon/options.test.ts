@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
-import { newAuthority, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
+import { newCa, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -33,7 +33,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   ])
     await inNode('ip', ...words.split(' '));
   const issuer = 'https://192.0.2.1';
-  const authority = newAuthority('issuer');
+  const authority = newCa('issuer');
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const keys = [await exportJWK(publicKey)];
   const server = createServer(servingCertificate(authority, 'IP:192.0.2.1'), async (request, response) => {

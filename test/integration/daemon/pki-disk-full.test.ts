@@ -12,7 +12,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { isValidAt } from '../../../daemon/transport/tls/bundle.ts';
 
 const dayMs = 86_400_000;
-const pairsOf = ({ authorities, leaves }: Pki) => Object.entries({ ...authorities, ...leaves });
+const pairsOf = ({ cas, leaves }: Pki) => Object.entries({ ...cas, ...leaves });
 const certificatesIn = (pki: Pki) => Object.fromEntries(pairsOf(pki).map(([name, { cert }]) => [name, cert]));
 
 /** Starts with certificates that were issued so many days ago, on a disk that is full. */

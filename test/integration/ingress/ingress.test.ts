@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { isRunning } from '../../../daemon/lib/processes.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
-import { createAuthority, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** Ingresses and LoadBalancer Services of one node, asked with curl from its network namespace. */
@@ -113,7 +113,7 @@ await t.test('the default class was filled in, the status has the address, and e
 
 await t.test('TLS with the certificate of the secret', async (t) => {
   const now = new Date();
-  const authority = await createAuthority('test', now);
+  const authority = await createCa('test', now);
   const pair = await issue(
     authority,
     { commonName: 'shop.example', names: ['shop.example'], usages: ['server'], days: 1 },

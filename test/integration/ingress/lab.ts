@@ -21,7 +21,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { processesWith } from '../../../daemon/lib/processes.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { serviceAccount } from '../../../daemon/node/identities.ts';
-import { createAuthority, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 
 /** All of 10.9.0.0/24 is local. */
 export const nodeAddress = '10.9.0.1';
@@ -97,7 +97,7 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
   const server = await startTestingServer();
   const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
   const logger = createLogger('routes', process.env['BALSA_LOG_LEVEL'] ?? 'error');
-  const authority = await createAuthority('test', new Date());
+  const authority = await createCa('test', new Date());
   const pairFor = (...names: string[]) =>
     issue(authority, { commonName: names[0] ?? '', names, usages: ['server'], days: 1 }, new Date());
   const servers: (http.Server | http2.Http2Server)[] = [];

@@ -85,7 +85,7 @@ export class KubeletLab {
         host: '127.0.0.1',
         port: 0,
         ...this.#pki.leaves.kubelet,
-        clientCa: this.#pki.authorities.ca.cert,
+        clientCa: this.#pki.cas.ca.cert,
       },
       clusterDns: ['10.96.0.10'],
       clusterDomain: 'cluster.local',
@@ -170,7 +170,7 @@ export class KubeletLab {
       path,
       cert: client?.cert,
       key: client?.key,
-      ca: this.#pki?.authorities.ca.cert,
+      ca: this.#pki?.cas.ca.cert,
       agent: false,
     };
   }

@@ -15,7 +15,7 @@ import { authMethods } from '../../../daemon/store/etcd/auth.ts';
 import { AuthGate } from '../../../daemon/store/etcd/auth-gate.ts';
 import { etcdMethods } from '../../../daemon/store/etcd/services.ts';
 import { encodeRange } from '../../../daemon/store/etcd-messages.ts';
-import { piecesOf, recordsOf, type SnapshotRecord } from '../../../daemon/store/snapshot/snapshot-chunks.ts';
+import { chunksOf, recordsOf, type SnapshotRecord } from '../../../daemon/store/snapshot/snapshot-chunks.ts';
 import { storeContract } from '../../../daemon/store/testing/store-contract.ts';
 import type { Caller } from '../../../daemon/transport/grpc/server.ts';
 import { Permission_Type } from '../../../proto/generated/etcd/auth.ts';
@@ -236,8 +236,8 @@ async function falsify(dataDir: string): Promise<void> {
   const native = openStore(join(dataDir, 'db'));
   const snapshot = native.snapshot();
   const records: SnapshotRecord[] = [];
-  for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read()) {
-    records.push(...recordsOf(piece));
+  for (let chunk = await snapshot.read(); chunk !== undefined; chunk = await snapshot.read()) {
+    records.push(...recordsOf(chunk));
   }
   snapshot.close();
   for (const { family, value } of records) if (family === 'revisions') value[value.length - 1]! ^= 1;
@@ -245,7 +245,7 @@ async function falsify(dataDir: string): Promise<void> {
   const batches = (async function* () {
     yield records;
   })();
-  for await (const piece of piecesOf(snapshot, batches)) await install.write(piece);
+  for await (const chunk of chunksOf(snapshot, batches)) await install.write(chunk);
   await install.finish(native.logState().hardState);
   native.close();
 }

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
-import { createAuthority, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { startDebianEtcd } from '../../harness/debian-etcd.ts';
 import { eventually } from '../../harness/test-node.ts';
 
@@ -16,7 +16,7 @@ import { eventually } from '../../harness/test-node.ts';
 t.setTimeout(180_000);
 const directory = mkdtempSync(join(tmpdir(), 'balsa-gateway-'));
 const now = new Date();
-const authority = await createAuthority('etcd-ca', now);
+const authority = await createCa('etcd-ca', now);
 const names = ['127.0.0.1'];
 const pair = await issue(authority, { commonName: 'one', names, usages: ['server', 'client'], days: 1 }, now);
 const tls = { cert: pair.cert, key: pair.key, ca: authority.cert };

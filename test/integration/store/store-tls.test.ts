@@ -9,7 +9,7 @@ import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
-import { createAuthority, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 
 // Both listeners with mutual TLS: members find each other, clients need a certificate of the store's own authority.
@@ -17,8 +17,8 @@ import { freePorts } from '../../harness/free-ports.ts';
 const logger = createLogger('test', 'fatal');
 const directory = mkdtempSync(join(tmpdir(), 'balsa-tls-'));
 const now = new Date();
-const authority = await createAuthority('etcd-ca', now);
-const stranger = await createAuthority('another-ca', now);
+const authority = await createCa('etcd-ca', now);
+const stranger = await createCa('another-ca', now);
 const names = ['127.0.0.1', 'localhost'];
 const usages = ['server', 'client'] as const;
 const pair = await issue(authority, { commonName: 'member', names, usages, days: 1 }, now);

@@ -1,4 +1,4 @@
-import type { FieldError } from '../../resources/resource-row.ts';
+import type { FieldError } from '../../resources/resource-descriptor.ts';
 
 /** The Pod Security Standards, from the one that allows everything to the one that allows least. */
 export const levels = ['privileged', 'baseline', 'restricted'] as const;

@@ -3,7 +3,7 @@ import type {
   MutatingAdmissionPolicy,
   ValidatingAdmissionPolicy,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
-import type { FieldError } from '../../resources/resource-row.ts';
+import type { FieldError } from '../../resources/resource-descriptor.ts';
 import { checkMutatingPolicy, checkValidatingPolicy, typeWarnings } from './expression-checks.ts';
 
 const rules = [{ apiGroups: ['apps'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['deployments'] }];

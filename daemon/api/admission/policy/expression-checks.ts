@@ -1,7 +1,7 @@
 import { CelCompileError } from '../../../apimachinery/cel/errors.ts';
 import { Program, tryCompile } from '../../../apimachinery/cel/program.ts';
 import { type CelType, dyn, typeText } from '../../../apimachinery/cel/types.ts';
-import { apiFacts, definitionOfKind } from '../../../apimachinery/codec/schema.ts';
+import { apiFacts, schemaNameOfKind } from '../../../apimachinery/codec/schema.ts';
 import { qualifiedName } from '../../../apimachinery/name-syntax.ts';
 import type {
   MatchCondition,
@@ -12,7 +12,7 @@ import type {
 import { own } from '../../../lib/own-keys.ts';
 import { duplicate, type Errors, invalid, required } from '../../validation/field-error.ts';
 import { admissionEnvironment, type Place } from './environment.ts';
-import { typeOfDefinition } from './object-types.ts';
+import { typeOfSchemaName } from './object-types.ts';
 
 const identifier = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
@@ -141,7 +141,7 @@ export function typeWarnings({ spec }: ValidatingAdmissionPolicy): { fieldRef: s
   );
   const warnings = new Map<string, string[]>();
   for (const { group, version, kind } of kinds) {
-    const object = typeOfDefinition(definitionOfKind(group, version, kind) ?? '');
+    const object = typeOfSchemaName(schemaNameOfKind(group, version, kind) ?? '');
     const types: Record<string, CelType> = {};
     const environment = admissionEnvironment({ ...seenBy(spec.paramKind, types), object });
     for (const { name, expression } of spec.variables ?? []) {

@@ -1,6 +1,6 @@
 import type { MatchResources } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Registry } from '../../registry/registry.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import type { AdmissionRequest } from '../admission.ts';
 import { matchRequest } from '../webhook/matching.ts';
 
@@ -9,7 +9,7 @@ export function matchResources(
   registry: Registry,
   match: MatchResources | undefined,
   request: AdmissionRequest,
-): ResourceRow | undefined {
+): ResourceDescriptor | undefined {
   const anything = [{ operations: ['*'], apiGroups: ['*'], apiVersions: ['*'], resources: ['*', '*/*'] }];
   const { resourceRules, excludeResourceRules, namespaceSelector, objectSelector, matchPolicy } = match ?? {};
   return matchRequest(

@@ -7,7 +7,7 @@ import type {
   MutatingAdmissionPolicyBinding,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Registry } from '../../registry/registry.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import { forbidden } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { objectView } from '../object-view.ts';
@@ -80,7 +80,7 @@ export class MutatingPolicies {
   #mutate(
     policy: MutatingAdmissionPolicy,
     request: AdmissionRequest,
-    shown: ResourceRow,
+    shown: ResourceDescriptor,
     params: KubernetesObject | undefined,
   ): void {
     const { matchConditions = [], variables: declared = [], mutations = [] } = policy.spec;

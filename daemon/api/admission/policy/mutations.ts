@@ -3,9 +3,9 @@ import { metered } from '../../../apimachinery/cel/cost.ts';
 import { CelRuntimeError } from '../../../apimachinery/cel/errors.ts';
 import { fromCel } from '../../../apimachinery/cel/json-values.ts';
 import { isList, MadeMap, MadeMessage, type Value } from '../../../apimachinery/cel/values.ts';
-import { isCustomDefinition } from '../../../apimachinery/codec/custom-definitions.ts';
+import { isCustomSchema } from '../../../apimachinery/codec/custom-schemas.ts';
 import { DecodeError, decodeObject } from '../../../apimachinery/codec/decode.ts';
-import { fieldOf, type Shape, shapeOfDefinition } from '../../../apimachinery/codec/value-shape.ts';
+import { fieldOf, type Shape, shapeOfSchemaName } from '../../../apimachinery/codec/value-shape.ts';
 import { isObject } from '../../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
 import type { Mutation } from '../../../apimachinery/types/admissionregistration-v1.ts';
@@ -71,7 +71,7 @@ function patched(object: KubernetesObject, patch: unknown, definition: string): 
   try {
     // Those of a custom resource are pruned.
     const unknown = unknownFields(definition, result).map((field) => `unknown field "${field}"`);
-    if (unknown.length === 0 || isCustomDefinition(definition)) return result;
+    if (unknown.length === 0 || isCustomSchema(definition)) return result;
     throw internalError(`strict decoding error: ${unknown.join(', ')}`);
   } catch (error) {
     throw error instanceof DecodeError ? internalError(error.message) : error;
@@ -93,7 +93,7 @@ function atomicParts(value: unknown, shape: Shape, path: string): string[] {
 
 function merged(object: KubernetesObject, config: unknown, definition: string): unknown {
   if (!isObject(config)) throw new PolicyEvaluationError('the apply configuration must be an object');
-  const shape = shapeOfDefinition(definition);
+  const shape = shapeOfSchemaName(definition);
   const refusal = (why: string) => new PolicyEvaluationError(`error applying patch: ${why}`);
   try {
     const [mistyped] = mistypedFields(config, shape);

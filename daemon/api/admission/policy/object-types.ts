@@ -15,13 +15,13 @@ const scalars: Readonly<Record<string, CelType>> = {
 const isList = (type: Exclude<FieldType, string>): type is readonly [FieldType] => Array.isArray(type);
 
 function typeOf(type: FieldType): CelType {
-  if (typeof type === 'string') return type.startsWith('@') ? typeOfDefinition(type.slice(1)) : (scalars[type] ?? dyn);
+  if (typeof type === 'string') return type.startsWith('@') ? typeOfSchemaName(type.slice(1)) : (scalars[type] ?? dyn);
   if (isList(type)) return typeNamed('list', typeOf(type[0]));
   return typeNamed('map', string, typeOf(type.map));
 }
 
 /** The CEL type of one of the API's own definitions; `dyn` for what has none here, as custom resources. */
-export function typeOfDefinition(definition: string): CelType {
+export function typeOfSchemaName(definition: string): CelType {
   const { fields, t } = apiFacts.definitions[definition] ?? {};
   // Times are text in the objects that policies see.
   if (fields === undefined) return t === 'string' || t === 'date-time' ? string : dyn;

@@ -7,7 +7,7 @@ import type {
   Validation,
 } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Registry } from '../../registry/registry.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import { forbidden } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { countPolicyCheck } from '../metrics.ts';
@@ -115,7 +115,7 @@ export class ValidatingPolicies {
     policy: ValidatingAdmissionPolicy,
     binding: Binding,
     request: AdmissionRequest,
-    shown: ResourceRow,
+    shown: ResourceDescriptor,
   ): Failure[] {
     const { paramKind, matchConditions = [], variables: declared = [], validations = [], failurePolicy } = policy.spec;
     const base = this.#variables().of(request, shown);

@@ -3,7 +3,7 @@ import type { Variables } from '../../../apimachinery/cel/program.ts';
 import type { Namespace } from '../../../apimachinery/types/core-v1.ts';
 import type { AuthorizerChain } from '../../authorization/authorizer.ts';
 import type { Registry } from '../../registry/registry.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import type { AdmissionRequest } from '../admission.ts';
 import { reviewRequest } from '../webhook/admission-review.ts';
 import { CelAuthorizer } from './authorizer-functions.ts';
@@ -18,7 +18,7 @@ export class AdmissionVariables {
     this.#authorizer = authorizer;
   }
 
-  of(request: AdmissionRequest, shown: ResourceRow): Variables {
+  of(request: AdmissionRequest, shown: ResourceDescriptor): Variables {
     const { row, namespace, identity } = request;
     const { object, oldObject, ...about } = reviewRequest(request, shown);
     const namespaces = this.#registry.hub.cacheOf(this.#registry.require('', 'v1', 'namespaces'));

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import { isJsonObject } from '../../customresources/json-schema.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import type { AdmissionRequest, ObjectKind } from '../admission.ts';
 import { objectView } from '../object-view.ts';
 
@@ -30,12 +30,12 @@ const optionsKinds: Readonly<Record<string, string>> = {
   DELETE: 'DeleteOptions',
 };
 
-export function reviewRequest(request: AdmissionRequest, shown: ResourceRow): ReviewRequest {
+export function reviewRequest(request: AdmissionRequest, shown: ResourceDescriptor): ReviewRequest {
   const { row, identity, operation, dryRun } = request;
   const isConnection = operation === 'CONNECT';
   const view = objectView(request, shown);
   const kindOf = ({ group, version, kind }: ObjectKind) => ({ group, version, kind });
-  const resourceOf = ({ handle: { group, version, resource } }: ResourceRow) => ({ group, version, resource });
+  const resourceOf = ({ handle: { group, version, resource } }: ResourceDescriptor) => ({ group, version, resource });
   const { subresource, name } = request;
   // A namespace is said to be in itself.
   const namespace = row.storage === 'namespaces' ? name : request.namespace;

@@ -3,7 +3,7 @@ import { labelSelectorMatcher } from '../../../apimachinery/label-selector.ts';
 import type { NamedRuleWithOperations } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { LabelSelector } from '../../../apimachinery/types/meta-v1.ts';
 import type { Registry } from '../../registry/registry.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import type { AdmissionRequest } from '../admission.ts';
 
 /** What webhooks and policies say about the requests they want to see. */
@@ -28,7 +28,7 @@ function resourceMatches(patterns: readonly string[] | undefined, resource: stri
   });
 }
 
-function ruleMatches(rule: NamedRuleWithOperations, request: AdmissionRequest, row: ResourceRow): boolean {
+function ruleMatches(rule: NamedRuleWithOperations, request: AdmissionRequest, row: ResourceDescriptor): boolean {
   const { group, version, resource, namespaced } = row.handle;
   if (!oneOf(rule.operations, request.operation)) return false;
   if (!oneOf(rule.apiGroups, group) || !oneOf(rule.apiVersions, version)) return false;
@@ -88,7 +88,7 @@ export function matchRequest(
   registry: Registry,
   match: MatchRules,
   request: AdmissionRequest,
-): ResourceRow | undefined {
+): ResourceDescriptor | undefined {
   const { row } = request;
   if (row.handle.group === 'admissionregistration.k8s.io' && exempt.has(row.handle.resource)) return undefined;
   if ((match.exclude ?? []).some((rule) => ruleMatches(rule, request, row))) return undefined;

@@ -1,7 +1,7 @@
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { createAuthority, issue } from '../../../transport/tls/certificate.ts';
+import { createCa, issue } from '../../../transport/tls/certificate.ts';
 import { TestingHttp } from '../../testing/http.ts';
 import { startTestingServer } from '../../testing/server.ts';
 
@@ -26,7 +26,7 @@ type Answer = (review: Review) => object;
 /** A webhook over HTTPS on loopback; what it answers is given by path. */
 async function startWebhook(answers: Record<string, Answer>) {
   const now = new Date();
-  const authority = await createAuthority('webhook-ca', now);
+  const authority = await createCa('webhook-ca', now);
   const pair = await issue(
     authority,
     { commonName: 'webhook', names: ['127.0.0.1', 'hook.default.svc'], usages: ['server'], days: 1 },

@@ -16,7 +16,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import { parseJson } from '../../http/body.ts';
 import { applyJsonPatch } from '../../patch/json-patch.ts';
 import type { Registry } from '../../registry/registry.ts';
-import type { ResourceRow } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import { forbidden, internalError, unexplained } from '../../status-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest, ObjectKind } from '../admission.ts';
 import { type AdmissionStep, countFailOpen, observeWebhook } from '../metrics.ts';
@@ -173,7 +173,7 @@ export class Webhooks {
     return mutated;
   }
 
-  #applyPatch(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceRow, operations: unknown[]): void {
+  #applyPatch(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceDescriptor, operations: unknown[]): void {
     const view = objectView(request, shown);
     try {
       const patched = applyJsonPatch(view.show(request.object), operations);
@@ -214,7 +214,7 @@ export class Webhooks {
   }
 
   /** The row in whose version the webhook wants to see the request. */
-  async #wanted(webhook: AnyWebhook, request: AdmissionRequest): Promise<ResourceRow | undefined> {
+  async #wanted(webhook: AnyWebhook, request: AdmissionRequest): Promise<ResourceDescriptor | undefined> {
     const { rules = [], namespaceSelector, objectSelector, matchPolicy } = webhook;
     const shown = matchRequest(
       this.#registry(),
@@ -279,7 +279,7 @@ export class Webhooks {
     }
   }
 
-  async #call(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceRow): Promise<ReviewResponse> {
+  async #call(webhook: AnyWebhook, request: AdmissionRequest, shown: ResourceDescriptor): Promise<ReviewResponse> {
     const version = webhook.admissionReviewVersions.find((one) => one === 'v1' || one === 'v1beta1') ?? 'v1';
     const review = reviewRequest(request, shown);
     const body = { kind: 'AdmissionReview', apiVersion: `admission.k8s.io/${version}`, request: review };

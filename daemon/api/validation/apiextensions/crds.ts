@@ -3,7 +3,7 @@ import type {
   CustomResourceDefinition,
   CustomResourceDefinitionNames,
 } from '../../../apimachinery/types/apiextensions-v1.ts';
-import { validateDefinitionUpdate, validateVersions } from '../../customresources/definition-validation.ts';
+import { validateCrdUpdate, validateVersions } from '../../customresources/crd-validation.ts';
 import { type Errors, invalid, invalidAll, notSupported, required } from '../field-error.ts';
 
 export function validateCustomResourceDefinitionUpdate(
@@ -12,7 +12,7 @@ export function validateCustomResourceDefinitionUpdate(
   errors: Errors,
 ): void {
   validateCustomResourceDefinition(next, errors, old);
-  if (next.spec !== undefined && old.spec !== undefined) validateDefinitionUpdate(next, old, errors);
+  if (next.spec !== undefined && old.spec !== undefined) validateCrdUpdate(next, old, errors);
 }
 
 /** The frame of a definition; what its schemas may say is the business of the part that serves custom resources. */
@@ -82,7 +82,7 @@ function validateNames(names: CustomResourceDefinitionNames | undefined, at: str
     invalid(errors, `${at}.listKind`, names.listKind, 'kind and listKind may not be the same');
 }
 
-export function validateDefinitionStatus(
+export function validateCrdStatus(
   { status }: CustomResourceDefinition,
   _old: CustomResourceDefinition,
   errors: Errors,

@@ -1,6 +1,6 @@
 import { decodeObject } from '../../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
-import type { ResourceRow, WriteContext } from '../../resources/resource-row.ts';
+import type { ResourceDescriptor, WriteContext } from '../../resources/resource-descriptor.ts';
 import { resourceRows } from '../../resources/table.ts';
 
 /** For tests: objects taken through decoder, defaults and strategy to their rules, as the API does it. */
@@ -15,7 +15,7 @@ export const context: WriteContext = {
 };
 export type Anything = KubernetesObject & Record<string, unknown>;
 
-export const rowOf = (resource: string, group = ''): ResourceRow =>
+export const rowOf = (resource: string, group = ''): ResourceDescriptor =>
   resourceRows.find(({ handle }) => handle.resource === resource && handle.group === group)!;
 
 export function created(resource: string, object: object, group = ''): Anything {

@@ -3,7 +3,7 @@ import { webcrypto } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
-import { authorityRows } from '../layout.ts';
+import { caRows } from '../layout.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
@@ -11,7 +11,7 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 export async function redateCertificates(pki: string, time: Date, serverPki: string = pki): Promise<void> {
   for (const name of readdirSync(pki, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.crt'))) {
     const old = new x509.X509Certificate(readFileSync(join(pki, name), 'utf8'));
-    const issuer = authorityRows.find(({ commonName }) => old.issuer === `CN=${commonName}`);
+    const issuer = caRows.find(({ commonName }) => old.issuer === `CN=${commonName}`);
     const keyFile = join(serverPki, `${issuer?.name}.key`);
     if (!existsSync(keyFile)) throw new Error(`no key signs ${name}`);
     const key = x509.PemConverter.decodeFirst(readFileSync(keyFile, 'utf8'));

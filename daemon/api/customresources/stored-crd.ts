@@ -8,7 +8,7 @@ interface Former extends JsonObject {
  * A CustomResourceDefinition of `v1beta1`, which nobody serves any more and kube-apiserver still stores, in `v1`. What all versions have
  * in common is said once there.
  */
-export function fromStoredDefinition(stored: object): object {
+export function fromStoredCrd(stored: object): object {
   const {
     version: _first,
     validation,

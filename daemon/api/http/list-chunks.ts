@@ -1,9 +1,9 @@
-import { Turns } from '../../lib/time-slices.ts';
+import { TimeSlices } from '../../lib/time-slices.ts';
 import type { ByteText } from '../codec/byte-text.ts';
 import type { ResponseBody } from './response.ts';
 
 /** What is made at a time, in bytes: joining many small texts costs less than sending them. */
-export const pieceBytes = 128 * 1024;
+export const chunkBytes = 128 * 1024;
 
 /** The items of a list, to be written one after the other. */
 export interface ListItems {
@@ -14,7 +14,7 @@ export interface ListItems {
   readonly form?: string | undefined;
 }
 
-interface Piece {
+interface Chunk {
   readonly form: string;
   readonly objects: readonly object[];
   /** The text of each, behind a separator. */
@@ -25,50 +25,50 @@ interface Piece {
  * Pieces of recent lists, by their first object. Clients come in crowds (every node asks for all services when a server is back), and from
  * one to the next few objects change. No more than `maxKeptBytes` are made in `keptMs`: each 64 MiB of new buffers make V8 mark its whole heap.
  */
-const kept = new Map<object, Piece>();
+const kept = new Map<object, Chunk>();
 let keptBytes = 0;
 const maxKeptBytes = 16 * 1024 * 1024;
 const keptMs = 10_000;
 
 function keep(form: string, objects: readonly object[], bytes: Buffer): void {
   if (keptBytes + bytes.length > maxKeptBytes) return;
-  if (kept.size === 0) setTimeout(forgetPieces, keptMs).unref();
+  if (kept.size === 0) setTimeout(dropChunks, keptMs).unref();
   keptBytes += bytes.length;
   kept.set(objects[0]!, { form, objects, bytes: Buffer.from(bytes) });
 }
 
-export function forgetPieces(): void {
+export function dropChunks(): void {
   kept.clear();
   keptBytes = 0;
 }
 
-function keptAt({ form, objects }: ListItems, index: number): Piece | undefined {
-  const piece = form === undefined ? undefined : kept.get(objects[index]!);
-  if (piece === undefined || piece.form !== form) return undefined;
-  return piece.objects.every((object, offset) => object === objects[index + offset]) ? piece : undefined;
+function keptAt({ form, objects }: ListItems, index: number): Chunk | undefined {
+  const chunk = form === undefined ? undefined : kept.get(objects[index]!);
+  if (chunk === undefined || chunk.form !== form) return undefined;
+  return chunk.objects.every((object, offset) => object === objects[index + offset]) ? chunk : undefined;
 }
 
 /** Writes the items in pieces, none of which takes long to make. One buffer serves for all of them where it can. */
-export async function writeInPieces(
+export async function writeInChunks(
   body: Pick<ResponseBody, 'write'>,
   items: ListItems,
   isClosed: () => boolean,
 ): Promise<void> {
   const { objects, separator, form } = items;
-  const turns = new Turns();
+  const slices = new TimeSlices();
   let buffer: Buffer | undefined;
   for (let next = 0; next < objects.length && !isClosed(); ) {
     const first = next;
     const skipped = first === 0 ? separator.length : 0;
-    const piece = keptAt(items, first);
-    if (piece !== undefined) {
-      next += piece.objects.length;
-      await body.write(piece.bytes.subarray(skipped));
+    const chunk = keptAt(items, first);
+    if (chunk !== undefined) {
+      next += chunk.objects.length;
+      await body.write(chunk.bytes.subarray(skipped));
     } else {
       let size = 0;
-      buffer ??= Buffer.allocUnsafeSlow(pieceBytes);
+      buffer ??= Buffer.allocUnsafeSlow(chunkBytes);
       do {
-        if (turns.isOver()) await turns.giveWay();
+        if (slices.isOver()) await slices.yield();
         const text = items.textAt(next);
         const needed = separator.length + text.length;
         if (size + needed > buffer.length) {
@@ -83,6 +83,6 @@ export async function writeInPieces(
       }
       if (!(await body.write(buffer.subarray(skipped, size)))) buffer = undefined;
     }
-    if (next < objects.length) await turns.giveWay();
+    if (next < objects.length) await slices.yield();
   }
 }

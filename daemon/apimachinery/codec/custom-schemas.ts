@@ -2,7 +2,7 @@ import type { Decoded } from './decode.ts';
 import type { Shape } from './value-shape.ts';
 
 /** What the codec and server-side apply know of a custom resource: the counterpart of an entry of `kubernetes-api.json`. */
-export interface CustomDefinition {
+export interface CustomSchema {
   /** A copy that holds only what the schema knows. Throws a `DecodeError`. */
   readonly decode: (value: unknown) => Decoded<object>;
   readonly shape: Shape;
@@ -12,17 +12,17 @@ export interface CustomDefinition {
 export const customPrefix = 'custom:';
 
 /** Whether a handle's definition is that of a custom resource: it has a schema, and no protobuf form. */
-export function isCustomDefinition(name: string): boolean {
+export function isCustomSchema(name: string): boolean {
   return name.startsWith(customPrefix);
 }
 
-const definitions = new Map<string, CustomDefinition>();
+const definitions = new Map<string, CustomSchema>();
 
 /** Publishes or replaces the definition that a handle names. */
-export function setCustomDefinition(name: string, definition: CustomDefinition): void {
+export function setCustomSchema(name: string, definition: CustomSchema): void {
   definitions.set(name, definition);
 }
 
-export function customDefinition(name: string): CustomDefinition | undefined {
+export function customSchema(name: string): CustomSchema | undefined {
   return definitions.get(name);
 }

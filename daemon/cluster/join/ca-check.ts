@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
-import { authorityHash } from './token.ts';
+import { caHash } from './token.ts';
 
 const timeoutMs = 10_000;
 
@@ -8,7 +8,7 @@ const timeoutMs = 10_000;
  * The authority, PEM, that stands at the end of the chain a server shows, if it is the one with that hash. Nothing is sent:
  * the connection serves to look at the chain, and only what the hash vouches for is trusted afterwards. Throws otherwise.
  */
-export async function authorityOf(address: { host: string; port: number }, hash: string): Promise<string> {
+export async function caOf(address: { host: string; port: number }, hash: string): Promise<string> {
   const shown = `${address.host}:${address.port}`;
   const chain = await new Promise<X509Certificate[]>((resolve, reject) => {
     const socket = connect({ ...address, rejectUnauthorized: false, timeout: timeoutMs });
@@ -25,10 +25,10 @@ export async function authorityOf(address: { host: string; port: number }, hash:
       resolve(certificates);
     });
   });
-  const authority = chain.find((certificate) => certificate.ca && authorityHash(certificate) === hash);
-  if (authority === undefined)
+  const signingCa = chain.find((certificate) => certificate.ca && caHash(certificate) === hash);
+  if (signingCa === undefined)
     throw new Error(
       `${shown} does not belong to the cluster of this token: the hash of its CA differs. Nothing was sent to it`,
     );
-  return authority.toString();
+  return signingCa.toString();
 }

@@ -2,12 +2,12 @@ import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts'
 import { builtinColumns } from '../table/builtin-columns.ts';
 import { warnOfStatusAddresses } from '../validation/address-warnings.ts';
 import { warningsOf } from '../validation/warnings.ts';
-import type { Column, ResourceRow, UpdateStrategy } from './resource-row.ts';
-import { validationOf } from './validation-of-row.ts';
+import type { Column, ResourceDescriptor, UpdateStrategy } from './resource-descriptor.ts';
+import { validationOf } from './resource-validation.ts';
 
 /** What a row says beyond its handle; `storage` defaults to the plural name, as Kubernetes lays most kinds out. */
 export type RowFacts<T extends KubernetesObject> = Omit<
-  ResourceRow<T>,
+  ResourceDescriptor<T>,
   'handle' | 'singular' | 'storage' | 'columns' | 'validate' | 'validateUpdate' | 'warnings'
 > & { readonly storage?: string };
 
@@ -15,7 +15,10 @@ export type RowFacts<T extends KubernetesObject> = Omit<
  * A row of the resource table: the facts given, with the columns and the rules of its kind. The functions of a row only
  * ever see objects of its own handle, so the table may forget their exact type: the casts are here.
  */
-export function defineRow<T extends KubernetesObject>(handle: Resource<T>, facts: RowFacts<T> = {}): ResourceRow {
+export function defineResource<T extends KubernetesObject>(
+  handle: Resource<T>,
+  facts: RowFacts<T> = {},
+): ResourceDescriptor {
   const rules = validationOf(handle as Resource);
   const given = facts as RowFacts<KubernetesObject>;
   const subresources = Object.entries(given.subresourceStrategies ?? {}).map(

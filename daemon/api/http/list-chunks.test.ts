@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import t from 'tap';
-import { forgetPieces, writeInPieces } from './list-pieces.ts';
+import { dropChunks, writeInChunks } from './list-chunks.ts';
 
 interface Item {
   readonly text: string;
@@ -25,7 +25,7 @@ async function list(objects: readonly Item[], form: string, isSlow = false): Pro
     asked++;
     return form + objects[index]!.text;
   };
-  await writeInPieces(body, { objects, form, separator: ',{', textAt }, () => false);
+  await writeInChunks(body, { objects, form, separator: ',{', textAt }, () => false);
   assert(Buffer.concat(chunks).toString() === objects.map(({ text }) => form + text).join(',{'));
   return asked;
 }
@@ -50,7 +50,7 @@ t.test('whatever was listed before, a list has its own objects in its own form',
   });
   await fc.assert(
     fc.asyncProperty(fc.array(length, { minLength: 15 }), fc.array(step), async (lengths, steps) => {
-      forgetPieces();
+      dropChunks();
       const objects = lengths.map(item);
       for (const { at, removed, added, from, form, isSlow } of steps) {
         objects.splice(at, removed, ...added.map(item));

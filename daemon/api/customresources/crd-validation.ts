@@ -141,11 +141,7 @@ function validateWarning(warning: string | undefined, field: string, errors: Err
 }
 
 /** What may not change any more, and versions that may still be in the store. */
-export function validateDefinitionUpdate(
-  next: CustomResourceDefinition,
-  old: CustomResourceDefinition,
-  errors: Errors,
-): void {
+export function validateCrdUpdate(next: CustomResourceDefinition, old: CustomResourceDefinition, errors: Errors): void {
   const isEstablished = old.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True');
   // A patch can take away anything, even what every definition has to have.
   const spec: Partial<CustomResourceDefinition['spec']> = next.spec ?? {};

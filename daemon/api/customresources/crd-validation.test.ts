@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
-import type { FieldError } from '../resources/resource-row.ts';
-import { validateVersions } from './definition-validation.ts';
+import type { FieldError } from '../resources/resource-descriptor.ts';
+import { validateVersions } from './crd-validation.ts';
 
 const problemsOf = (definition: CustomResourceDefinition): string[] => {
   const errors: FieldError[] = [];

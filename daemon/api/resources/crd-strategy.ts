@@ -4,7 +4,7 @@ import type { CustomResourceDefinition } from '../../apimachinery/types/apiexten
 export const cleanupFinalizer = 'customresourcecleanup.apiextensions.k8s.io';
 
 /** A definition that is deleted stays until its objects are gone. */
-export function markDefinitionDeleted(crd: CustomResourceDefinition): void {
+export function markCrdDeleted(crd: CustomResourceDefinition): void {
   const finalizers = crd.metadata.finalizers ?? [];
   if (!finalizers.includes(cleanupFinalizer)) crd.metadata.finalizers = [...finalizers, cleanupFinalizer];
   crd.status = {
@@ -19,7 +19,7 @@ export function markDefinitionDeleted(crd: CustomResourceDefinition): void {
 }
 
 /** A version counts as stored from the write that makes it the storage version. */
-export function prepareDefinitionForUpdate(crd: CustomResourceDefinition, old: CustomResourceDefinition): void {
+export function prepareCrdForUpdate(crd: CustomResourceDefinition, old: CustomResourceDefinition): void {
   const stored = crd.spec.versions?.find(({ storage }) => storage);
   crd.status = {
     ...old.status,

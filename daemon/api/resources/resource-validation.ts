@@ -9,7 +9,7 @@ import {
 } from '../validation/builtin-validation.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { type NameCheck, validateObjectMeta } from '../validation/object-meta.ts';
-import type { FieldError, UpdateStrategy } from './resource-row.ts';
+import type { FieldError, UpdateStrategy } from './resource-descriptor.ts';
 
 type ValidateUpdate = NonNullable<UpdateStrategy<KubernetesObject>['validateUpdate']>;
 

@@ -1,4 +1,4 @@
-import { customPrefix, setCustomDefinition } from '../../apimachinery/codec/custom-definitions.ts';
+import { customPrefix, setCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import type { Shape } from '../../apimachinery/codec/value-shape.ts';
 import { compileJsonPath } from '../../apimachinery/json-path.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
@@ -9,7 +9,7 @@ import type {
 } from '../../apimachinery/types/apiextensions-v1.ts';
 import { compareVersions } from '../../apimachinery/version-order.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
-import type { ResourceRow, UpdateStrategy } from '../resources/resource-row.ts';
+import type { ResourceDescriptor, UpdateStrategy } from '../resources/resource-descriptor.ts';
 import { keepStatus } from '../resources/status-separation.ts';
 import { customFinalizerWarnings } from '../validation/warnings.ts';
 import { applyDefaults, dropNulls, hasDefaults, prune } from './coerce.ts';
@@ -55,7 +55,7 @@ function keepAllButStatus(object: KubernetesObject, old: KubernetesObject): void
   else next['status'] = status;
 }
 
-function selectableOf(version: CustomResourceDefinitionVersion): Pick<ResourceRow, 'selectableFields'> {
+function selectableOf(version: CustomResourceDefinitionVersion): Pick<ResourceDescriptor, 'selectableFields'> {
   const fields = (version.selectableFields ?? []).map(
     ({ jsonPath }) => [jsonPath.replace(/^\./, ''), compileJsonPath(jsonPath)] as const,
   );
@@ -104,7 +104,7 @@ export function customRows(
   crd: CustomResourceDefinition,
   scope: string,
   client?: WebhookClient,
-): { readonly storage: ResourceRow; readonly served: readonly ResourceRow[] } {
+): { readonly storage: ResourceDescriptor; readonly served: readonly ResourceDescriptor[] } {
   const storageVersion = crd.spec.versions.find((version) => version.storage);
   if (storageVersion === undefined) throw new Error(`${crd.metadata.name}: no storage version`);
   const forms = new Map(
@@ -127,12 +127,12 @@ function rowOf(
   forms: ReadonlyMap<string, Form>,
   storedHandle: Resource | undefined,
   client: WebhookClient | undefined,
-): ResourceRow {
+): ResourceDescriptor {
   const { group, names } = crd.spec;
   const handle = handleOf(crd, version, scope);
   const schema = schemaOf(version);
   let shape: Shape | undefined;
-  setCustomDefinition(handle.definition, {
+  setCustomSchema(handle.definition, {
     decode: customDecoder(schema),
     // Only writes need it, and most CRDs of a cluster get none.
     get shape() {

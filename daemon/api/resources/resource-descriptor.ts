@@ -79,7 +79,7 @@ export interface ScalePaths<T> {
  * A resource kind as the API serves it. The whole API is driven by the table of these rows (`table.ts`): nothing in the
  * request path branches on a kind.
  */
-export interface ResourceRow<T extends KubernetesObject = KubernetesObject> extends UpdateStrategy<T> {
+export interface ResourceDescriptor<T extends KubernetesObject = KubernetesObject> extends UpdateStrategy<T> {
   readonly handle: Resource<T>;
   readonly singular: string;
   readonly shortNames?: readonly string[];

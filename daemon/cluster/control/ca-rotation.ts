@@ -7,10 +7,10 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, endpointslices, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { createAuthority } from '../../transport/tls/certificate.ts';
+import { createCa } from '../../transport/tls/certificate.ts';
 import type { ClusterStore } from '../cluster-store.ts';
-import { authorityStepAnnotation } from '../join/server-list.ts';
-import { authorityRows } from '../pki/layout.ts';
+import { caStepAnnotation } from '../join/server-list.ts';
+import { caRows } from '../pki/layout.ts';
 import {
   confirmedBy,
   confirmedKey,
@@ -24,7 +24,7 @@ import {
   writeRotation,
 } from '../pki/rotation.ts';
 
-const lookMs = 500;
+const pollIntervalMs = 500;
 /** How long nodes that do not answer hold up a rotation that is forced. */
 const forcedMs = 30_000;
 
@@ -45,8 +45,8 @@ async function found<T>(get: Promise<T>): Promise<T | undefined> {
 
 async function begin(client: ApiClient, finished: Secret | undefined): Promise<Secret> {
   const made = rotated.map(async (name) => {
-    const { commonName } = authorityRows.find((row) => row.name === name)!;
-    return [name, await createAuthority(commonName, new Date())] as const;
+    const { commonName } = caRows.find((row) => row.name === name)!;
+    return [name, await createCa(commonName, new Date())] as const;
   });
   const next = Object.fromEntries(await Promise.all(made)) as Rotation['next'];
   const data = writeRotation({ id: Date.now().toString(36), phase: 'trust', next });
@@ -69,7 +69,7 @@ async function missing(client: ApiClient, store: ClusterStore, step: Step): Prom
 }
 
 /** Replaces the authorities of the cluster, phase by phase; yields what is done and whom it waits for. */
-export async function* rotateAuthorities(
+export async function* rotateCas(
   client: ApiClient,
   store: ClusterStore,
   { force }: RotateAuthoritiesRequest,
@@ -84,7 +84,7 @@ export async function* rotateAuthorities(
     const rotation: Rotation = { ...readRotation(secret), phase };
     secret = await client.update(secrets, { ...secret, data: writeRotation(rotation) });
     const step = stepOf(rotation);
-    const metadata = { annotations: { [authorityStepAnnotation]: step } };
+    const metadata = { annotations: { [caStepAnnotation]: step } };
     await client.patch(endpointslices, { namespace: 'default', name: 'kubernetes' }, { metadata }, { type: 'merge' });
     const since = performance.now();
     let told = '';
@@ -95,7 +95,7 @@ export async function* rotateAuthorities(
       if (waitsFor === '') break;
       if (waitsFor !== told) yield { text: `waiting for ${waitsFor}` };
       told = waitsFor;
-      await delay(lookMs, undefined, { signal });
+      await delay(pollIntervalMs, undefined, { signal });
     }
     yield { text: done[phase] };
   }
