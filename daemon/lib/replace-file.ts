@@ -1,4 +1,24 @@
-import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+// Durable writes: after a crash, a power cut or a full disk, a file has its old content or its new.
+import fs from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { KeyedMutex } from './mutex.ts';
+
+type Content = string | Uint8Array;
+
+export interface ReplaceOptions {
+  /** Makes missing parent directories, with this mode. */
+  readonly directoryMode?: number;
+  /**
+   * What is on disk when the call returns. `all`, the default: the content and the name. `content`: a power cut may bring the old
+   * file back until the caller syncs the directory. `none`: for files that mean nothing after a reboot.
+   */
+  readonly sync?: 'all' | 'content' | 'none';
+  /**
+   * The temporary file, on the same file system. The default is `<path>.new`, so the next write removes what a crash has left.
+   * Processes that may write one path at the same time each need their own.
+   */
+  readonly draft?: string;
+}
 
 /** Whether an error means that bytes, inodes or a quota have run out. Node has no name for EDQUOT. */
 export function isDiskFull(error: unknown): boolean {
@@ -6,27 +26,133 @@ export function isDiskFull(error: unknown): boolean {
   return code === 'ENOSPC' || errno === -122;
 }
 
-/** Writes and syncs a file that nothing reads yet. A failure leaves none. */
-export function writeNewFile(path: string, text: string, mode: number): void {
+/** The error of a write or a sync does not name its file. */
+function withPath(error: unknown, path: string): unknown {
+  if (error instanceof Error && !error.message.includes(path)) error.message += ` '${path}'`;
+  return error;
+}
+
+/** Shared folders and some network file systems cannot sync a directory, and nobody can sync one that they may not read. */
+const cannotBeSynced = (error: unknown): boolean =>
+  ['EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '');
+
+/** Makes the creations, renames and removals in a directory survive a power cut. */
+export function syncDirectory(directory: string): void {
+  let descriptor: number | undefined;
   try {
-    writeFileSync(path, text, { mode, flush: true });
+    descriptor = fs.openSync(directory, 'r');
+    fs.fsyncSync(descriptor);
   } catch (error) {
-    rmSync(path, { force: true });
-    // The error of a write does not name its file.
-    if (error instanceof Error && !error.message.includes(path)) error.message += ` '${path}'`;
-    throw error;
+    if (!cannotBeSynced(error)) throw withPath(error, directory);
+  } finally {
+    if (descriptor !== undefined) fs.closeSync(descriptor);
   }
 }
 
+export async function syncDirectoryAsync(directory: string): Promise<void> {
+  try {
+    const handle = await fs.promises.open(directory, 'r');
+    await handle.sync().finally(() => handle.close());
+  } catch (error) {
+    if (!cannotBeSynced(error)) throw withPath(error, directory);
+  }
+}
+
+/** Whether the umask has taken bits of `mode`. Only then is a mode set: some file systems refuse every chmod. */
+const lacksBits = (stats: fs.Stats, mode: number): boolean => (stats.mode & mode) !== mode;
+
+/** Returns the directories that have gained an entry. */
+function makeMissingDirectories(directory: string, mode: number | undefined): string[] {
+  if (mode === undefined) return [];
+  const first = fs.mkdirSync(resolve(directory), { recursive: true, mode });
+  const parents: string[] = [];
+  for (let made = resolve(directory); first !== undefined && made.startsWith(first); made = dirname(made)) {
+    if (lacksBits(fs.statSync(made), mode)) fs.chmodSync(made, mode);
+    parents.push(dirname(made));
+  }
+  return parents;
+}
+
+/** Makes a directory and its missing parents, so that they survive a power cut. Those that exist keep their mode. */
+export function makeDurableDirectory(directory: string, mode: number): void {
+  for (const parent of makeMissingDirectories(directory, mode)) syncDirectory(parent);
+}
+
+/** Renames a file whose content is on disk, or a directory, so that the new name survives a power cut. */
+export function renameDurably(from: string, to: string): void {
+  fs.renameSync(from, to);
+  for (const directory of new Set([dirname(to), dirname(from)])) syncDirectory(directory);
+}
+
+/** Writes and syncs a file that nothing reads yet. A failure leaves none. */
+export function writeNewFile(path: string, content: Content, mode: number, flush = true): void {
+  // What is there could have another mode or owner, or be a link.
+  fs.rmSync(path, { force: true });
+  const descriptor = fs.openSync(path, 'wx', mode);
+  try {
+    if (lacksBits(fs.fstatSync(descriptor), mode)) fs.fchmodSync(descriptor, mode);
+    fs.writeFileSync(descriptor, content);
+    if (flush) fs.fsyncSync(descriptor);
+  } catch (error) {
+    fs.rmSync(path, { force: true });
+    throw withPath(error, path);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
+function isUpToDate(path: string, content: Content, mode: number): boolean {
+  const present = fs.statSync(path, { throwIfNoEntry: false });
+  if (present?.size !== Buffer.byteLength(content) || (present.mode & 0o777 & ~mode) !== 0) return false;
+  return fs.readFileSync(path).equals(typeof content === 'string' ? Buffer.from(content) : content);
+}
+
 /**
- * Replaces a file atomically: a crash or a full disk leaves the old content or the new. Returns false, and needs no disk space,
- * when the file already has this content and no wider permissions than `mode`.
+ * Replaces a file atomically and durably. It gets `mode` whatever the umask. Returns false, and needs no disk space, when the file
+ * already has this content and no wider permissions.
  */
-export function replaceFile(path: string, text: string, mode = 0o644): boolean {
-  const present = statSync(path, { throwIfNoEntry: false });
-  if (present !== undefined && (present.mode & 0o777 & ~mode) === 0 && readFileSync(path, 'utf8') === text)
-    return false;
-  writeNewFile(`${path}.new`, text, mode);
-  renameSync(`${path}.new`, path);
+export function replaceFile(path: string, content: Content, mode = 0o644, options: ReplaceOptions = {}): boolean {
+  const { sync = 'all', draft = `${path}.new`, directoryMode } = options;
+  if (isUpToDate(path, content, mode)) return false;
+  const parents = makeMissingDirectories(dirname(path), directoryMode);
+  if (sync !== 'none') for (const parent of parents) syncDirectory(parent);
+  writeNewFile(draft, content, mode, sync !== 'none');
+  try {
+    fs.renameSync(draft, path);
+  } catch (error) {
+    fs.rmSync(draft, { force: true });
+    throw error;
+  }
+  if (sync === 'all') syncDirectory(dirname(path));
   return true;
+}
+
+const draftLocks = new KeyedMutex();
+
+/** `replaceFile` with the write and the syncs off the event loop. Calls for one path take effect in their order. */
+export function replaceFileAsync(
+  path: string,
+  content: Content,
+  mode: number,
+  { sync = 'all', draft = `${path}.new`, directoryMode }: ReplaceOptions = {},
+): Promise<boolean> {
+  return draftLocks.run(draft, async () => {
+    if (isUpToDate(path, content, mode)) return false;
+    const parents = makeMissingDirectories(dirname(path), directoryMode);
+    if (sync !== 'none') for (const parent of parents) await syncDirectoryAsync(parent);
+    await fs.promises.rm(draft, { force: true });
+    const file = await fs.promises.open(draft, 'wx', mode);
+    try {
+      if (lacksBits(await file.stat(), mode)) await file.chmod(mode);
+      await file.writeFile(content);
+      if (sync !== 'none') await file.sync();
+      await file.close();
+      await fs.promises.rename(draft, path);
+    } catch (error) {
+      await Promise.all([file.close(), fs.promises.rm(draft, { force: true })]);
+      throw withPath(error, draft);
+    }
+    if (sync === 'all') await syncDirectoryAsync(dirname(path));
+    return true;
+  });
 }

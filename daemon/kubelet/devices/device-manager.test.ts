@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { credentials, Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
@@ -221,7 +221,12 @@ t.test('on a full disk devices are freed, and none is assigned', async (t) => {
   const file = join(t.testdir(), 'assignments.json');
   const assignments = new DeviceAssignments(file);
   const assignment = (podUid: string) => ({ podUid, container: 'c', resource, deviceIds: [podUid], access: '' });
-  const failNextWrite = () => symlinkSync('/dev/full', `${file}.new`);
+  const failNextWrite = (): void => {
+    const writes = t.capture(fs, 'writeFileSync', () => {
+      writes.restore();
+      fs.writeFileSync('/dev/full', 'x');
+    });
+  };
   assignments.add(assignment('a'));
   failNextWrite();
   t.throws(() => assignments.add(assignment('b')), { code: 'ENOSPC' });
