@@ -56,6 +56,18 @@ export function refuseBesideArchive(): void {
     );
 }
 
+/** Offers the archive's kubectl only while the host has none, so that it neither replaces nor hides one. */
+function linkKubectl(directory: string): void {
+  const link = join(directory, 'kubectl');
+  // sudo shortens PATH.
+  const hostHasOne = [...(process.env['PATH'] ?? '').split(':'), ...commandDirectories, '/snap/bin']
+    .filter((searched) => searched.startsWith('/'))
+    .map((searched) => join(searched, 'kubectl'))
+    .some((path) => existsSync(path) && !isInArchive(realpathSync(path)));
+  if (hostHasOne && isOurLink(link)) rmSync(link);
+  if (!hostHasOne && entryAt(link) === undefined) symlinkSync(join(current, 'fallback/kubectl'), link);
+}
+
 /** Installs the unit, the commands and the options file. Writes nothing when somebody else's file is in the way. */
 export function linkArchive(): void {
   const directory = isWritable(commandDirectories[0]) ? commandDirectories[0] : commandDirectories[1];
@@ -67,6 +79,7 @@ export function linkArchive(): void {
   renameSync(`${unitFile}.new`, unitFile);
   mkdirSync(directory, { recursive: true });
   for (const { name, path } of links) symlinkSync(archiveCommand(name), path);
+  linkKubectl(directory);
   if (existsSync(serviceOptionsFile)) return;
   mkdirSync('/etc/default', { recursive: true });
   copyFileSync(join(current, 'share/default'), serviceOptionsFile);
@@ -84,7 +97,7 @@ export const removeOldReleases = (): void => removeReleases(readlinkSync(current
 export function removeArchive(): void {
   if (isOurUnit()) rmSync(unitFile);
   for (const directory of commandDirectories)
-    for (const path of commands.map((name) => join(directory, name))) if (isOurLink(path)) rmSync(path);
+    for (const path of [...commands, 'kubectl'].map((name) => join(directory, name))) if (isOurLink(path)) rmSync(path);
   for (const link of ['nodejs', 'current']) rmSync(join(home, link), { force: true });
   removeReleases();
   // A link or a mount point is the administrator's.

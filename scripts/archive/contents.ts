@@ -31,6 +31,7 @@ export const packages: readonly string[] = [
   'iproute2',
   'conntrack',
   'wireguard-tools',
+  'kubectl',
   'busybox-static',
   // The texts of the licences that copyright files refer to.
   'base-files',
@@ -45,7 +46,7 @@ export const packages: readonly string[] = [
 /** Programs by their directory in the archive. `deploy/archive/environment` puts `bin` before the host's, `fallback` after. */
 export const programs: Readonly<Record<string, readonly string[]>> = {
   bin: ['usr/bin/containerd', 'usr/bin/containerd-shim-runc-v2', 'usr/bin/ctr', 'usr/sbin/runc', 'usr/sbin/haproxy'],
-  fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg'],
+  fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg', 'usr/bin/kubectl'],
   libexec: ['usr/bin/node', 'usr/sbin/xtables-nft-multi'],
   cni: ['ptp', 'host-local', 'portmap', 'loopback', 'bandwidth'].map((name) => `usr/lib/cni/${name}`),
 };

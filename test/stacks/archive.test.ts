@@ -71,7 +71,7 @@ await two.sh('rmdir /opt && ln -s var/opt /opt');
 const untouched = await footprint(two);
 
 await t.test('the hosts lack all that the archive brings', { timeout }, async (t) => {
-  const programs = 'node cc containerd runc haproxy iptables nft';
+  const programs = 'node cc containerd runc haproxy iptables nft kubectl';
   t.equal(await one.sh(`for name in ${programs}; do command -v $name || true; done`), '');
   t.equal(await one.sh('getconf GNU_LIBC_VERSION'), 'glibc 2.31');
 });
@@ -92,6 +92,20 @@ await t.test('installed from a file, it runs a Deployment behind a Service', { t
   t.match(await answer(two, `-H 'Host: near.test' ${one.address}`), /^hello from near-/, 'through HAProxy');
   t.match(await one.sh('/opt/balsa/current/libexec/node --version'), /^v24\./);
   t.match(await one.sh('balsactl doctor'), /failures: 0$/);
+});
+
+await t.test("the tour runs with the archive's kubectl, which yields to the host's", { timeout }, async (t) => {
+  const tour = (line: string) =>
+    one.sh(`cd /opt/balsa/current; export KUBECONFIG=/srv/cluster/admin.kubeconfig HOME=/tmp; ${line}`);
+  await tour('kubectl apply -f docs/examples/web.yaml && kubectl rollout status deployment/web');
+  t.match(await answer(one, 'http://localhost:30080/'), /^hello from web-/);
+  t.match(await tour('kubectl exec deploy/web -- wget -qO- http://web.default.svc.cluster.local/'), /^hello from web-/);
+  await tour('kubectl delete --cascade=foreground -f docs/examples/web.yaml');
+
+  for (const own of ['/usr/bin/kubectl', '/usr/local/bin/kubectl']) {
+    await one.sh(`echo 'echo own' >${own}; chmod +x ${own}; balsactl install --no-start`);
+    t.equal(await one.sh(`kubectl; rm ${own}`), 'own');
+  }
 });
 
 await t.test('its programs use its own libraries, and pass none on', { timeout }, async (t) => {
