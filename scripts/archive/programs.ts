@@ -4,7 +4,16 @@ import { type Architecture, implicitLibraries, installedAt, programs } from './c
 import type { DebianFiles } from './debian-files.ts';
 import { run } from './run.ts';
 
-const libraryPath = `${installedAt}/lib`;
+/** Where the programs find the stage's `lib` and `nodejs` when they run. */
+interface Place {
+  readonly libraries: string;
+  /** As long as Debian's path, so that nothing in libnode moves. */
+  readonly nodeBuiltins: string;
+}
+
+const debianNodeBuiltins = '/usr/share/nodejs/';
+/** deploy/install.sh makes both links. */
+const installed: Place = { libraries: `${installedAt}/lib`, nodeBuiltins: '/opt/balsa/nodejs/' };
 
 async function neededBy(file: string): Promise<readonly string[]> {
   return (await run('patchelf', ['--print-needed', file])).split('\n').filter((name) => name !== '');
@@ -14,15 +23,15 @@ async function neededBy(file: string): Promise<readonly string[]> {
  * Has a program start with the archive's loader and libraries, with no variable that its children would inherit.
  * An RPATH, unlike a RUNPATH, also holds for the libraries' own dependencies. It is absolute because runc runs a copy of itself.
  */
-async function useOwnLibraries(file: string, loader: string): Promise<void> {
+async function useOwnLibraries(file: string, loader: string, libraryPath: string): Promise<void> {
   await run('patchelf', ['--set-interpreter', `${libraryPath}/${loader}`, file]);
   await run('patchelf', ['--force-rpath', '--set-rpath', libraryPath, file]);
 }
 
 /** Debian's Node reads three of its built-in modules from fixed paths. Copies those and points the paths at the copies. */
-function relocateNodeBuiltins(debian: DebianFiles, libnode: string, stage: string): void {
-  // Of the same length, so that nothing in the library moves. deploy/install.sh makes the link.
-  const [from, to] = ['/usr/share/nodejs/', '/opt/balsa/nodejs/'];
+function relocateNodeBuiltins(debian: DebianFiles, libnode: string, stage: string, to: string): void {
+  const from = debianNodeBuiltins;
+  if (to.length !== from.length) throw new Error(`${to} must be as long as ${from}`);
   const bytes = readFileSync(libnode);
   for (let at = bytes.indexOf(`\0${from}`); at !== -1; at = bytes.indexOf(`\0${from}`, at + 1)) {
     const path = bytes.toString('latin1', at + 1, bytes.indexOf(0, at + 1));
@@ -38,14 +47,15 @@ export async function addPrograms(
   { triplet, loader }: Architecture,
   { addons, executables }: { readonly addons: readonly string[]; readonly executables: readonly string[] },
   stage: string,
+  place = installed,
 ): Promise<void> {
   const users = [...addons, ...executables];
-  for (const file of executables) await useOwnLibraries(file, loader);
+  for (const file of executables) await useOwnLibraries(file, loader, place.libraries);
   for (const [directory, paths] of Object.entries(programs)) {
     for (const path of paths) {
       const target = join(stage, directory, basename(path));
       debian.copy(path, target);
-      await useOwnLibraries(target, loader);
+      await useOwnLibraries(target, loader, place.libraries);
       users.push(target);
     }
   }
@@ -63,7 +73,7 @@ export async function addPrograms(
     const target = join(stage, 'lib', name);
     debian.copy(join('usr/lib', triplet, name), target);
     for (const needed of await neededBy(target)) libraries.add(needed);
-    if (name.startsWith('libnode.')) relocateNodeBuiltins(debian, target, stage);
+    if (name.startsWith('libnode.')) relocateNodeBuiltins(debian, target, stage, place.nodeBuiltins);
     // A library's own search path overrides the program's.
     const own = (await run('patchelf', ['--print-rpath', target])).trim();
     if (own !== '' && !/^\$ORIGIN\/?$/.test(own)) await run('patchelf', ['--remove-rpath', target]);

@@ -1,4 +1,4 @@
-// npm test [-- <suite>|<file>...]: installs and builds what the chosen tests need, and runs them. The suites are in suites.ts.
+// npm test [-- [--stack=host|shipped] <suite>|<file>...]: installs and builds what the chosen tests need, and runs them. The suites are in suites.ts.
 import { existsSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';

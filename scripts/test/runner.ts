@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { precompile } from './precompile.ts';
-import type { Run } from './suites.ts';
+import { shippedStack } from './shipped-stack.ts';
+import { type Run, type Stack, stackOf } from './suites.ts';
 import { type Outcome, runTestProcess } from './test-process.ts';
 
 type FileResult = Outcome & { readonly file: string };
@@ -47,21 +48,28 @@ async function nodeArguments(run: Run): Promise<(file: string) => string[]> {
   return (file) => ['--import=tsx', seed, file];
 }
 
+function programsOf(run: Run, stack: Stack, shipped: NodeJS.ProcessEnv): { node: string; env: NodeJS.ProcessEnv } {
+  const env: NodeJS.ProcessEnv = { ...process.env, ...(stack === 'shipped' && shipped), BALSA_TEST_STACK: stack };
+  // Debian's kubectl stands in where there is no newer one.
+  const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
+  env['PATH'] = [...(run.path?.() ?? []), env['PATH'], oldKubectl].join(delimiter);
+  return { node: run.path || stack === 'shipped' ? 'node' : process.execPath, env };
+}
+
 async function execute(run: Run): Promise<RunResult> {
   console.log(`== ${run.name}`);
   const start = performance.now();
-  // Debian's kubectl stands in where there is no newer one.
-  const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
-  const env = { ...process.env, PATH: [...(run.path?.() ?? []), process.env['PATH'], oldKubectl].join(delimiter) };
-  const common = { node: run.path ? 'node' : process.execPath, cwd: projectRoot, env, timeoutMs };
+  const shipped = run.files.some((file) => stackOf(run, file) === 'shipped') ? await shippedStack() : {};
   const argumentsOf = await nodeArguments(run);
   const queue = run.files.values();
   const files: FileResult[] = [];
   const work = async (): Promise<void> => {
     for (const file of queue) {
       const fileStart = performance.now();
+      const stack = stackOf(run, file);
+      const common = { ...programsOf(run, stack, shipped), cwd: projectRoot, timeoutMs };
       const outcome = await runTestProcess({ ...common, args: argumentsOf(file), lowPriority: run.background });
-      const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)})`;
+      const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)}${stack === 'shipped' ? ', shipped stack' : ''})`;
       console.log([line, ...outcome.details].join('\n'));
       files.push({ file, ...outcome });
     }

@@ -1,9 +1,10 @@
 import t from 'tap';
 import { projectFiles } from '../lib/project-files.ts';
-import { needsAllPrograms, planRuns } from './suites.ts';
+import { needsAllPrograms, planRuns, stackOf } from './suites.ts';
 
 const files = projectFiles();
-const filesOf = (...wanted: string[]) => planRuns(wanted, files).flatMap((run) => (run.path ? [] : run.files));
+const filesOf = (...wanted: string[]) =>
+  planRuns(wanted, files).flatMap((run) => (run.name === 'host-stack' ? [] : run.files));
 
 t.test('CI runs every test file once, but those of other systems', async (t) => {
   t.strictSame(
@@ -28,6 +29,19 @@ t.test('suites and files can be named together', async (t) => {
     filesOf('integration').sort(),
     files.filter((file) => /^test\/integration\/.*\.test\.ts$/.test(file)),
   );
+});
+
+t.test("CI's integration tests run on the shipped stack, and npm test on the host's", async (t) => {
+  const shipped = (...args: string[]) =>
+    planRuns(args, files).flatMap((run) => run.files.filter((file) => stackOf(run, file) === 'shipped'));
+  const inCi = shipped('slow', 'ci-stacks');
+  t.strictSame(
+    filesOf('integration').filter((file) => !inCi.includes(file) && !file.includes('/installation/')),
+    ['test/integration/kubelet/host-containerd.test.ts'],
+  );
+  t.strictSame([shipped(), shipped('host-stack'), shipped('--stack=host', 'integration')], [[], [], []]);
+  t.strictSame(shipped('--stack=shipped', 'tour'), filesOf('tour'));
+  t.throws(() => shipped('--stack=new'), /either --stack=host or --stack=shipped/);
 });
 
 t.test('nothing is left out silently', async (t) => {

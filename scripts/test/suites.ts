@@ -1,5 +1,6 @@
-import { join } from 'node:path';
-import { condaEnvironment } from '../lib/conda.ts';
+/** Whose Node.js, containerd, HAProxy and RocksDB a test runs on: this host's, or those that the archive ships. */
+export const stacks = ['host', 'shipped'] as const;
+export type Stack = (typeof stacks)[number];
 
 /** Test files, and how to run them. */
 export interface Run {
@@ -11,6 +12,8 @@ export interface Run {
   readonly background?: boolean;
   /** Compiles the sources once for all files, instead of loading them through tsx in each. */
   readonly precompiled?: boolean;
+  /** For all its files. Default: see `stackOf`. */
+  readonly stack?: Stack;
   /** Directories that go before PATH; the first `node` on it runs the tests. */
   readonly path?: () => readonly string[];
 }
@@ -42,6 +45,12 @@ const suites: readonly Suite[] = [
   { name: 'scenarios', match: /^test\/differential\/scenarios\//, groups: ['slow'] },
   { name: 'long-simulation', match: /^test\/simulation\//, groups: ['slow', 'simulation'], background: true },
   { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
+  {
+    name: 'node-24',
+    match: /^test\/integration\/(daemon\/stack|api\/large-writes)\./,
+    groups: ['slow', 'integration'],
+    jobs: 2,
+  },
   // These spend most of their time waiting for elections, leases and certificates to expire.
   { name: 'clusters', match: /^test\/integration\/cluster\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 2 },
   { name: 'alone', match: new RegExp(`^test/integration/[^/]+/(${alone.join('|')})`), groups: ['slow', 'integration'] },
@@ -51,13 +60,19 @@ const suites: readonly Suite[] = [
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
 ];
 
-/** A short run on the Node that the archive ships. */
-export const node24: Run & Pick<Suite, 'groups'> = {
-  name: 'node-24',
-  files: ['test/integration/api/large-writes.test.ts'],
+/** Run a second time, because containerd and HAProxy are configured by their version. */
+const hostSelection: Run & Pick<Suite, 'groups'> = {
+  name: 'host-stack',
+  files: ['test/integration/kubelet/registry.test.ts', 'test/integration/ingress/ingress-annotations.test.ts'],
   groups: ['ci-stacks'],
-  path: () => [join(condaEnvironment(['nodejs=24']), 'bin')],
+  stack: 'host',
+  jobs: 2,
 };
+
+/** The integration tests, except those of installations that use the host's programs. */
+const onShippedStack = /^test\/integration\/(?!installation\/|kubelet\/host-containerd\.)/;
+
+export const stackOf = (run: Run, file: string): Stack => run.stack ?? (onShippedStack.test(file) ? 'shipped' : 'host');
 
 const suiteOf = (file: string): Suite | undefined => suites.find(({ match }) => match.test(file));
 const isTest = (file: string): boolean => file.endsWith('.test.ts');
@@ -67,12 +82,18 @@ export const needsAllPrograms = ({ files, path }: Run): boolean =>
   path !== undefined || files.some((file) => !suiteOf(file)?.groups.includes('quick'));
 
 /**
- * Returns what to run for the arguments of `npm test`: names of suites, of groups and of files. `files` are the project's.
+ * Returns what to run for the arguments of `npm test`: `--stack=`, and names of suites, of groups and of files. `files` are the project's.
  * Throws on an unknown name, and on a test file that no suite would run.
  */
-export function planRuns(wanted: readonly string[], files: readonly string[]): Run[] {
+export function planRuns(args: readonly string[], files: readonly string[]): Run[] {
+  const stack = stacks.find((name) => args.includes(`--stack=${name}`));
+  const wanted = args.filter((word) => stack === undefined || word !== `--stack=${stack}`);
+  if (wanted.some((word) => word.startsWith('--stack'))) throw new Error('give either --stack=host or --stack=shipped');
   const tests = files.filter(isTest);
-  const known = [...suites.map((suite) => ({ ...suite, files: tests.filter((f) => suiteOf(f) === suite) })), node24];
+  const known = [
+    ...suites.map((suite) => ({ ...suite, files: tests.filter((f) => suiteOf(f) === suite) })),
+    hostSelection,
+  ];
   const names = new Set(known.flatMap(({ name, groups }) => [name, ...groups]));
   const selected = wanted.length === 0 ? ['quick'] : wanted.filter((word) => names.has(word));
   const named = [...new Set(wanted.filter((word) => !names.has(word)))];
@@ -92,5 +113,5 @@ export function planRuns(wanted: readonly string[], files: readonly string[]): R
       files: extra.filter((file) => suiteOf(file) === suite),
       precompiled: suite?.precompiled,
     });
-  return runs.filter((run) => run.files.length > 0);
+  return runs.filter((run) => run.files.length > 0).map((run) => (stack ? { ...run, stack } : run));
 }

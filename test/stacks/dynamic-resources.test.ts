@@ -4,7 +4,7 @@ import t from 'tap';
 import { cdiDevicesOf, startTestDriver, type TestDriver } from '../../daemon/kubelet/testing/dra-driver.ts';
 import { cel, driver, exactly, slice } from '../../daemon/scheduler/testing/device-objects.ts';
 import { createTestNode, eventually, requireRoot } from '../harness/test-node.ts';
-import { unstableDirectory } from './programs.ts';
+import { shippedPrograms } from './programs.ts';
 
 // A real container gets a device file from a DRA driver: not on Debian 12's containerd, and after an upgrade to containerd 2.
 requireRoot();
@@ -65,7 +65,7 @@ t.test('containerd 1.6 does not run the container without its device', async (t)
 
 t.test('on containerd 2 the container reads its device, also after a restart', async (t) => {
   await node.stop();
-  process.env['PATH'] = `${unstableDirectory()}:${process.env['PATH']}`;
+  Object.assign(process.env, await shippedPrograms());
   await node.start(180_000);
   t.equal(await inPod('first', readDevice), 'gpu-80\n 00 00\n');
   await node.kill();

@@ -5,10 +5,10 @@ import '../../scripts/compiler-cache.mjs';
 import { projectRoot } from '../../scripts/lib/project-files.ts';
 import { setup } from '../../scripts/setup.mjs';
 import { runTests } from '../../scripts/test/runner.ts';
-import { node24, type Run } from '../../scripts/test/suites.ts';
-import { nodeDirectory, unstableDirectory } from './programs.ts';
+import type { Run } from '../../scripts/test/suites.ts';
+import { nodeDirectory } from './programs.ts';
 
-type Stack = Pick<Run, 'path' | 'files'>;
+type Stack = Pick<Run, 'path' | 'files' | 'stack'>;
 
 const testsIn = (directory: string, pattern: RegExp): string[] =>
   readdirSync(join(projectRoot, directory), { recursive: true, encoding: 'utf8' })
@@ -24,14 +24,14 @@ const nodeTests = [
 // The addons are built once: Node-API makes them fit every Node.
 const stacks: Record<string, Stack> = {
   'node-22': { path: () => [nodeDirectory(22)], files: nodeTests },
-  'node-24-containerd-2': { path: () => [nodeDirectory(24), unstableDirectory()], files: nodeTests },
+  'node-24-containerd-2': { stack: 'shipped', files: nodeTests },
   // Each of these makes its own systems.
   ...Object.fromEntries(
     testsIn('test/stacks', /./).map((file) => [/([^/]+)\.test\.ts$/.exec(file)![1], { files: [file] }]),
   ),
 };
 // `short` runs only when it is named.
-const known: Record<string, Stack> = { ...stacks, short: node24 };
+const known: Record<string, Stack> = { ...stacks, short: { files: [largeWrites], stack: 'shipped' } };
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(stacks);
 const unknown = names.filter((name) => !Object.hasOwn(known, name));
 if (unknown.length > 0) {
@@ -39,4 +39,4 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 setup(['build', 'run', 'test']);
-process.exitCode = await runTests(names.map((name) => ({ ...known[name]!, name })));
+process.exitCode = await runTests(names.map((name) => ({ stack: 'host', ...known[name]!, name })));

@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
 import { enterPrivateNetwork } from '../../harness/private-network.ts';
-import { unstableDirectory } from '../../stacks/programs.ts';
+import { shippedPrograms } from '../../stacks/programs.ts';
 import { Report } from '../report.ts';
 import { readCases } from './cases.ts';
 import { reasonFor } from './known-differences.ts';
@@ -21,7 +21,7 @@ const steadyMs = 10_000 * Math.min(slowness, 4);
 
 // Downloads come first: the private network has no way out.
 if (values.only !== 'balsa') nodeProgram('kubelet');
-if (values['containerd-2']) process.env['PATH'] = `${unstableDirectory()}:${process.env['PATH']}`;
+if (values['containerd-2']) Object.assign(process.env, await shippedPrograms());
 enterPrivateNetwork(import.meta.url);
 
 const stack = ownStack();

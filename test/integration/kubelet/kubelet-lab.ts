@@ -17,16 +17,14 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
 
-/** A bridge and addresses, as the network role would configure them. */
+/** Links and addresses, as the network role would configure them. */
 const cniConfig = (dataDir: string): string =>
   JSON.stringify({
     cniVersion: '0.4.0',
     name: 'lab',
     plugins: [
       {
-        type: 'bridge',
-        bridge: 'lab0',
-        isGateway: true,
+        type: 'ptp',
         ipam: {
           type: 'host-local',
           dataDir: join(dataDir, 'ipam'),

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** Everything that a cluster needs of a driver, written as its makers write it: paths below /var/lib/kubelet, no more said. */
@@ -6,7 +7,7 @@ export const driverName = 'bind.csi.balsa.test';
 const project = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
 
 /** Node.js and the project come from the host: there is no image with them. */
-const borrowed = ['/usr', '/lib', '/lib64', '/bin', project];
+const borrowed = [...new Set(['/usr', '/lib', '/lib64', '/bin', dirname(dirname(process.execPath)), project])];
 const borrowedVolumes = borrowed.map((path, i) => ({ name: `host-${i}`, hostPath: { path } }));
 const borrowedMounts = borrowed.map((path, i) => ({ name: `host-${i}`, mountPath: path, readOnly: true }));
 

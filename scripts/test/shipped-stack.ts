@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { buildAddons } from '../archive/addons.ts';
+import { type Architecture, architectures, packages, suite } from '../archive/contents.ts';
+import { DebianFiles } from '../archive/debian-files.ts';
+import { addPrograms } from '../archive/programs.ts';
+import { installOnHost, unpackPackages } from '../lib/debian.ts';
+import { projectFiles, projectRoot } from '../lib/project-files.ts';
+
+/** The unpacked Debian packages that the archive is made of. */
+export const shippedPackages = (): string => unpackPackages({ suite, packages, withDependencies: true });
+
+function hashOf(sources: RegExp, more = ''): string {
+  const hash = createHash('sha256').update(more);
+  for (const file of projectFiles()) if (sources.test(file)) hash.update(readFileSync(join(projectRoot, file)));
+  return hash.digest('hex').slice(0, 6);
+}
+
+async function stagePrograms(
+  debian: DebianFiles,
+  architecture: Architecture,
+  addons: readonly string[],
+  stage: string,
+  directory: string,
+): Promise<void> {
+  const place = { libraries: join(directory, 'lib'), nodeBuiltins: `${directory}/` };
+  await addPrograms(debian, architecture, { addons, executables: [] }, stage, place);
+  for (const name of readdirSync(join(stage, 'nodejs'))) symlinkSync(join('nodejs', name), join(stage, name));
+  symlinkSync('../libexec/node', join(stage, 'bin/node'));
+}
+
+async function install(debian: DebianFiles, directory: string, native: string): Promise<void> {
+  const architecture = architectures.find(({ node }) => node === process.arch);
+  if (architecture === undefined) throw new Error(`there is no archive for ${process.arch}: add --stack=host`);
+  if (process.getuid?.() !== 0) throw new Error(`only root can install ${directory}: use sudo, or add --stack=host`);
+  process.stderr.write(`balsa: installing the archive's programs and addons in ${directory}\n`);
+  installOnHost(['ccache', 'patchelf', 'g++']);
+  mkdirSync(dirname(directory), { recursive: true });
+  const scratch = mkdtempSync(`${directory}.draft-`);
+  try {
+    const [stage, built] = [join(scratch, 'stage'), join(scratch, 'native')];
+    const addons = await buildAddons(architecture, debian.root, scratch, built);
+    if (!existsSync(directory)) await stagePrograms(debian, architecture, addons, stage, directory);
+    // Another process may have finished the same meanwhile.
+    if (!existsSync(directory)) renameSync(stage, directory);
+    if (!existsSync(native)) renameSync(built, native);
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Installs the archive's Node.js, containerd, runc, HAProxy, CNI plug-ins and addons (with its RocksDB), unless they are there.
+ * Returns the variables with which tests use them.
+ */
+export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
+  const debian = new DebianFiles(shippedPackages());
+  const versions = readdirSync(join(debian.root, '.debs')).join();
+  // Not in the user's cache: other users run these programs too, and Node's built-in modules need a path of this length.
+  const directory = `/opt/balsa-${hashOf(/^scripts\/archive\/(addons|contents|programs)\.ts$/, versions)}`;
+  const native = join(directory, `native-${hashOf(/^(native\/|binding\.gyp$)/)}`);
+  if (!existsSync(native)) await install(debian, directory, native);
+  return {
+    PATH: [join(directory, 'bin'), process.env['PATH']].join(delimiter),
+    BALSA_CNI_BIN_DIR: join(directory, 'cni'),
+    BALSA_NATIVE_DIR: native,
+  };
+}
