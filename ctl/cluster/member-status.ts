@@ -45,3 +45,6 @@ export function ofEveryServer<T>(
     return pick(answer).map((item) => ({ server, ...item }));
   });
 }
+
+export const roleOf = (member: StatusResponse['members'][number]): string =>
+  member.isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';

@@ -1,14 +1,11 @@
 import type { Command } from 'commander';
 import type { MemberResponse, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { roleOf } from '../cluster/member-status.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 type Member = StatusResponse['members'][number];
-
-export const roleOf = (member: Member): string =>
-  member.isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';
-
 type Change = 'removeMember' | 'promoteMember' | 'demoteMember' | 'transferLeader';
 
 /** `balsactl member list | remove | promote | demote`, and `balsactl leader transfer`. */

@@ -7,13 +7,12 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { askMembers, type OfServer, ofEveryServer } from '../cluster/member-status.ts';
+import { askMembers, type OfServer, ofEveryServer, roleOf } from '../cluster/member-status.ts';
 import { pluginDifferences } from '../cluster/plugin-differences.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { jsonOption, toJson } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
-import { roleOf } from './member.ts';
 
 /** Compares the servers that answer. One of a release without plug-ins runs none. */
 export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): string[] =>

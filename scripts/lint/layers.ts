@@ -10,11 +10,13 @@ interface Violation {
   readonly rule: { readonly name: string };
 }
 
+/** Each entry of a top folder, and what it may import, types included: its neighbours by name, anything else by its path. */
+type Layers = Readonly<Record<string, readonly string[] | 'anything'>>;
+
 /** What a component may import: it reaches the cluster through the API, as any client does. */
 const belowComponents = ['client', 'config', 'netlink', 'transport', 'apimachinery', 'lib'];
 
-/** Each folder of daemon/, and the folders that it may import, types included. */
-const layers: Readonly<Record<string, readonly string[] | 'anything'>> = {
+const daemonLayers: Layers = {
   'main.ts': 'anything',
   node: 'anything',
 
@@ -44,22 +46,72 @@ const layers: Readonly<Record<string, readonly string[] | 'anything'>> = {
   lib: [],
 };
 
+const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
+/** What any client of a cluster may use. */
+const clientSide = inDaemon('client', 'config', 'transport', 'apimachinery', 'lib');
+const belowFeatures = ['objects', 'cluster', 'client', 'installation', 'output', 'command-line', ...clientSide];
+
+const ctlLayers: Layers = {
+  'main.ts': 'anything',
+  'program.ts': 'anything',
+  commands: 'anything',
+
+  console: [...belowFeatures, 'why', 'history', 'daemon/api/table'],
+  // These two run the daemon's own rules, so that their verdict cannot differ from the daemon's.
+  why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy')],
+  doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
+  dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet/container'],
+  trace: [...belowFeatures, 'history'],
+  history: [...belowFeatures, 'daemon/cluster'],
+
+  objects: ['output', 'command-line', ...clientSide],
+  cluster: ['client', 'output', 'command-line', 'daemon/cluster', ...clientSide],
+  client: ['installation', 'command-line', ...clientSide],
+  installation: ['command-line', ...clientSide],
+  output: ['command-line', ...clientSide],
+  'command-line': clientSide,
+};
+
+const sdkFiles = ['index.ts', 'client.ts', 'custom-resource.ts', 'plugin.ts'];
+/** What users bundle with their programs holds no server. */
+const belowSdk = [...sdkFiles, ...inDaemon('client', 'apimachinery', 'lib')];
+
+const sdkLayers: Layers = {
+  ...Object.fromEntries(sdkFiles.map((file) => [file, belowSdk])),
+  'plugin-process': [...belowSdk, 'daemon/plugins'],
+  'test-cluster': [
+    ...belowSdk,
+    ...clientSide,
+    ...inDaemon('node', 'api', 'store', 'cluster', 'controllers', 'kubelet'),
+  ],
+};
+
+/** The rule of console/ is in biome.json, since Biome also reads JSX. */
+const layers: ReadonlyMap<string, readonly string[] | 'anything'> = new Map(
+  Object.entries({ daemon: daemonLayers, ctl: ctlLayers, sdk: sdkLayers }).flatMap(([top, table]) =>
+    Object.entries(table).map(([layer, allowed]) => [
+      `${top}/${layer}`,
+      allowed === 'anything' ? allowed : allowed.map((name) => (name.includes('/') ? name : `${top}/${name}`)),
+    ]),
+  ),
+);
+
 /** The folders beside daemon/ that hold code. */
 const otherFolders = ['ctl', 'sdk', 'console', 'examples', 'bin', 'scripts', 'test'];
 
 /** Tests, fakes and models: they may import any layer, and only they may import each other. */
 const testCode = '^test/|/testing/|\\.test\\.ts$';
 
-const inDaemon = (names: readonly string[]): string => `^daemon/(${names.join('|').replaceAll('.', '\\.')})(/|$)`;
+const anyOf = (paths: readonly string[]): string => `^(${paths.join('|').replaceAll('.', '\\.')})(/|$)`;
 
 const rules: readonly object[] = [
-  ...Object.entries(layers).flatMap(([layer, allowed]) =>
+  ...[...layers].flatMap(([layer, allowed]) =>
     allowed === 'anything'
       ? []
       : {
           name: `${layer} may import ${allowed.length === 0 ? 'no other folder' : `only ${allowed.join(', ')}`}`,
-          from: { path: inDaemon([layer]) },
-          to: { path: '^daemon/', pathNot: inDaemon([layer, ...allowed]) },
+          from: { path: anyOf([layer]) },
+          to: { path: '^(daemon|ctl|sdk|console)/', pathNot: anyOf([layer, ...allowed]) },
         },
   ),
   {
@@ -106,9 +158,9 @@ function cruise(root: string, files: readonly string[]): Violation[] {
 /** Returns the imports that break the layers, and the folders that the table lacks. `files` are relative to `root`. */
 export function layerProblems(root: string, files: readonly string[]): string[] {
   const code = files.filter((file) => /\/.*\.[cm]?[jt]sx?$/.test(file) && !file.startsWith('docs/'));
-  const folders = new Set(code.map((file) => /^(daemon\/)?[^/]+/.exec(file)![0]));
+  const folders = new Set(code.map((file) => /^((daemon|ctl|sdk)\/)?[^/]+/.exec(file)![0]));
   const unknown = [...folders].filter(
-    (folder) => !otherFolders.includes(folder) && !Object.hasOwn(layers, folder.replace(/^daemon\//, '')),
+    (folder) => !otherFolders.includes(folder) && !layers.has(folder.replace('.test.ts', '.ts')),
   );
 
   const product = code.filter(

@@ -25,7 +25,11 @@ function problems(check: string, files: Record<string, string>): string {
 
 t.test('imports point down only', async (t) => {
   const found = problems('layers', {
-    'ctl/a.ts': "import '../daemon/lib/a.ts';",
+    'ctl/main.ts': "import '../daemon/lib/a.ts';",
+    'ctl/loose.ts': '',
+    'ctl/commands/a.ts': '',
+    'ctl/output/up.ts': "import '../commands/a.ts';",
+    'sdk/client.ts': "import '../daemon/api/a.ts';",
     'daemon/lib/a.ts': '',
     'daemon/api/a.ts': "import '../lib/a.ts';",
     'daemon/api/testing/fake.ts': "import '../../dns/a.ts';",
@@ -36,19 +40,28 @@ t.test('imports point down only', async (t) => {
     'daemon/kubelet/good.ts': "import './dns/own.ts';",
     'daemon/kubelet/lazy.ts': "await import('../dns/a.ts');",
     'daemon/node/good.ts': "import '../api/a.ts'; import '../dns/a.ts';",
-    'daemon/node/ctl.ts': "export * from '../../ctl/a.ts';",
+    'daemon/node/ctl.ts': "export * from '../../ctl/main.ts';",
     'daemon/node/fake.ts': "import '../api/testing/fake.ts';",
     'daemon/unknown/a.ts': '',
     'other/a.ts': '',
   });
   t.strictSame(found.replace(/: .*/g, '').split('\n').sort(), [
+    'ctl/loose.ts is in no layer',
+    'ctl/output/up.ts imports ctl/commands/a.ts',
     'daemon/client/type.ts imports daemon/api/a.ts',
     'daemon/kubelet/lazy.ts imports daemon/dns/a.ts',
-    'daemon/node/ctl.ts imports ctl/a.ts',
+    'daemon/node/ctl.ts imports ctl/main.ts',
     'daemon/node/fake.ts imports daemon/api/testing/fake.ts',
     'daemon/unknown is in no layer',
     'other is in no layer',
+    'sdk/client.ts imports daemon/api/a.ts',
   ]);
+});
+
+t.test("the console's page imports only its protocol", async (t) => {
+  const page = (path: string) => ({ 'console/object/a.tsx': `export { a } from '../../${path}';\n` });
+  t.match(problems('biome', page('ctl/console/run.ts')), /noRestrictedImports/);
+  t.equal(problems('biome', page('ctl/console/protocol.ts')), '');
 });
 
 t.test('a cycle fails, unless one of its imports is of types', async (t) => {
