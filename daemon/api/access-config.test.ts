@@ -197,11 +197,11 @@ t.test('errors name the file and the field', async (t) => {
     [mapping({ username: { expression: 'claim.sub' } }), /does not compile/],
     [mapping({ username: { expression: 'claims.email' } }), /must check claims.email_verified/],
     [extra('authentication.kubernetes.io/node-name'), /reserved for Kubernetes/],
-    [{ anonymous: { enabled: true } }, /^f: anonymous.enabled: contradicts --anonymous-auth/],
+    [{ anonymous: { enabled: true } }, /^f:1: anonymous.enabled: contradicts --anonymous-auth/],
   ])
     t.throws(() => parseAuthenticationConfig(documentOf('AuthenticationConfiguration', fields), 'f', context), message);
   for (const [authorizers, message] of [
-    [builtIn.slice(1), /^f: authorizers: must include Node and RBAC/],
+    [builtIn.slice(1), /^f:1: authorizers: must include Node and RBAC/],
     [[...builtIn, { type: 'ABAC', name: 'a' }], /authorizers\[2\].type: "ABAC" is not one of/],
     [withWebhook({ timeout: '1m' }), /timeout: must be above 0s and at most 30s/],
     [withWebhook({ failurePolicy: undefined }), /failurePolicy: "" is not one of/],

@@ -1,7 +1,8 @@
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { readTextFile } from '../apimachinery/text-file.ts';
+import { lineOfField } from '../apimachinery/source-lines.ts';
+import { InputError, readTextFile } from '../apimachinery/text-file.ts';
 import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 
 /** What a kubeconfig's context says: one server and one user. */
@@ -79,10 +80,17 @@ export function writeKubeconfig(cluster: string, user: string, context: Kubeconf
 
 /** Reads the current context. Throws an Error that names the file and what is missing. */
 export function readKubeconfig(path: string): KubeconfigContext {
-  const file = (readSingleMap(readTextFile(path), path, 'plain') ?? {}) as KubeconfigFile;
+  const text = readTextFile(path);
+  const invalid = (field: string, rule: string): Error => new InputError(path, lineOfField(text, field), rule);
+  const file = (readSingleMap(text, path, 'plain') ?? {}) as KubeconfigFile;
   const find = <T extends Named>(kind: string, items: readonly T[] | undefined, name: string | undefined): T => {
-    const found = items?.find((item) => item.name === name);
-    if (found === undefined) throw new Error(`${path}: no ${kind} named ${JSON.stringify(name ?? '')}`);
+    if (!Array.isArray(items ?? [])) throw invalid(`${kind}s`, `${kind}s must be a list`);
+    const found = items?.find((item) => item !== null && item.name === name);
+    if (found === undefined)
+      throw invalid(
+        kind === 'context' ? 'current-context' : `${kind}s`,
+        `no ${kind} named ${JSON.stringify(name ?? '')}`,
+      );
     return found;
   };
   const context = find('context', file.contexts, file['current-context']).context ?? {};
@@ -97,7 +105,10 @@ export function readKubeconfig(path: string): KubeconfigContext {
   };
   const ca = pem(cluster, 'certificate-authority');
   if (!cluster['server'] || ca === undefined)
-    throw new Error(`${path}: cluster ${JSON.stringify(context.cluster)} needs a server and a certificate-authority`);
+    throw invalid(
+      `clusters[${file.clusters?.findIndex((one) => one?.name === context.cluster)}]`,
+      `cluster ${JSON.stringify(context.cluster)} needs a server and a certificate-authority`,
+    );
   const servers = (file.clusters ?? []).flatMap(({ name, cluster: { server } = {} }) =>
     server !== undefined && name === nameOf(context.cluster ?? '', server) ? [server] : [],
   );

@@ -83,17 +83,23 @@ t.test('EventRateLimit without limits is refused', async (t) => {
   await t.rejects(serve(t, { enableAdmissionPlugins: ['EventRateLimit'] }), /needs its limits in --admission-control/);
 });
 
-t.test('errors name the file and the field', async (t) => {
+t.test('errors name the file, the line and the field', async (t) => {
   const cases = [
-    [podSecurity('defaults: {enforce: strict}'), 'plugins[0].configuration.defaults.enforce: "strict" is not one of'],
-    [podSecurity('defaults: {enforce-version: "1.30"}'), 'plugins[0].configuration.defaults.enforce-version: must be'],
-    [podSecurity('default: {enforce: restricted}'), 'plugins[0].configuration.default: unknown field'],
-    [podSecurity('exemptions: {namespaces: a}'), 'plugins[0].configuration.exemptions.namespaces: expected list'],
-    [`${head}- {name: ImagePolicyWebhook, path: x}`, 'plugins[0].name: "ImagePolicyWebhook" is not one of'],
-    [`${head}- {name: PodSecurity}`, 'plugins[0]: needs either configuration or path'],
-    [`${head}- {name: PodSecurity, path: /nonexistent}`, 'plugins[0].path: ENOENT'],
-    ['', 'kind: "" is not one of AdmissionConfiguration'],
+    [
+      podSecurity('defaults: {enforce: strict}'),
+      '5: plugins[0].configuration.defaults.enforce: "strict" is not one of',
+    ],
+    [
+      podSecurity('defaults: {enforce-version: "1.30"}'),
+      '5: plugins[0].configuration.defaults.enforce-version: must be',
+    ],
+    [podSecurity('default: {enforce: restricted}'), '5: plugins[0].configuration.default: unknown field'],
+    [podSecurity('exemptions: {namespaces: a}'), '5: plugins[0].configuration.exemptions.namespaces: expected list'],
+    [`${head}- {name: ImagePolicyWebhook, path: x}`, '4: plugins[0].name: "ImagePolicyWebhook" is not one of'],
+    [`${head}- {name: PodSecurity}`, '4: plugins[0]: needs either configuration or path'],
+    [`${head}- {name: PodSecurity, path: /nonexistent}`, '4: plugins[0].path: ENOENT'],
+    ['', ' kind: "" is not one of AdmissionConfiguration'],
   ];
   for (const [text, message] of cases)
-    t.throws(() => parseAdmissionConfig(text, 'a.yaml'), { message: `a.yaml: ${message}` }, message);
+    t.throws(() => parseAdmissionConfig(text, 'a.yaml'), { message: `a.yaml:${message}` }, message);
 });

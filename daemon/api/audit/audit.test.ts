@@ -45,18 +45,20 @@ t.test('the first rule that matches decides', async (t) => {
     () => parseAuditPolicy('apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Some}]', 'policy.yaml', t.fail),
     {
       message:
-        'policy.yaml: rules[0].level: Unsupported value: "Some": supported values: "None", "Metadata", "Request", "RequestResponse"',
+        'policy.yaml:3: rules[0].level: Unsupported value: "Some": supported values: "None", "Metadata", "Request", "RequestResponse"',
     },
   );
   const warnings: string[] = [];
   const withRule = (rule: string) =>
     parseAuditPolicy(`apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [${rule}]`, 'p', (one) => warnings.push(one));
-  t.throws(() => withRule('{level: None, users: anna}'), { message: 'p: rules[0].users: expected list, found string' });
+  t.throws(() => withRule('{level: None, users: anna}'), {
+    message: 'p:3: rules[0].users: expected list, found string',
+  });
   t.strictSame(withRule('{level: None, omitManagedFields: no, verbs: }').rules, [
     { level: 'None', omitManagedFields: false },
   ]);
   withRule('{level: None, user: [anna]}');
-  t.same(warnings, ['p: unknown field "rules[0].user" is ignored']);
+  t.same(warnings, ['p:3: unknown field "rules[0].user" is ignored']);
 });
 
 t.test('events are lines of JSON', async (t) => {

@@ -1,6 +1,7 @@
 import type { Identity } from '../../apimachinery/identity.ts';
-import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
+import { lineOfField } from '../../apimachinery/source-lines.ts';
 import type { AuthorizedResource } from '../authorization/authorizer.ts';
+import { parseConfigFile } from '../config-files/config-file.ts';
 import { checkShape, FieldError, type Shape } from '../config-files/shape.ts';
 import { type RequestInfo, selectedResource } from '../filters/request-info.ts';
 
@@ -41,11 +42,6 @@ export interface AuditDecision {
   readonly omitManagedFields: boolean;
 }
 
-/** A policy file that breaks a rule; the message names the field. */
-export class AuditPolicyError extends Error {
-  override readonly name = 'AuditPolicyError';
-}
-
 const names: Shape = ['string'];
 const omissions = { omitStages: names, omitManagedFields: 'boolean' } as const;
 const ruleShape: Shape = {
@@ -62,29 +58,31 @@ const policyShape: Shape = { ...omissions, apiVersion: 'string', kind: 'string',
 
 /** Reads an audit policy, YAML or JSON. Every error names `file`. */
 export function parseAuditPolicy(text: string, file: string, warn: (warning: string) => void): AuditPolicy {
-  const policy = readSingleMap(text, file, 'kubernetes') ?? {};
-  try {
+  return parseConfigFile(text, file, (policy = {}) => {
     // A misspelt field widens its rule to every request.
-    checkShape(policy, policyShape, '', (path) => warn(`${file}: unknown field "${path}" is ignored`));
-    return validated(policy as unknown as AuditPolicy);
-  } catch (error) {
-    const isInvalid = error instanceof AuditPolicyError || error instanceof FieldError;
-    throw isInvalid ? new AuditPolicyError(`${file}: ${error.message}`) : error;
-  }
+    checkShape(policy, policyShape, '', (path) =>
+      warn(`${file}:${lineOfField(text, path)}: unknown field "${path}" is ignored`),
+    );
+    return validated(policy as AuditPolicy);
+  });
 }
 
 function validated(policy: AuditPolicy & { apiVersion?: string; kind?: string }): AuditPolicy {
   if (policy.apiVersion !== 'audit.k8s.io/v1' || policy.kind !== 'Policy') {
-    throw new AuditPolicyError('an audit policy has apiVersion audit.k8s.io/v1 and kind Policy');
+    throw new FieldError(
+      policy.kind === 'Policy' ? 'apiVersion' : 'kind',
+      'an audit policy has apiVersion audit.k8s.io/v1 and kind Policy',
+    );
   }
   if (!Array.isArray(policy.rules) || policy.rules.length === 0) {
-    throw new AuditPolicyError('rules: loaded illegal policy with 0 rules');
+    throw new FieldError('rules', 'loaded illegal policy with 0 rules');
   }
   const checkStages = (stages: readonly string[] | undefined, field: string): void => {
     for (const [index, stage] of (stages ?? []).entries()) {
       if ((auditStages as readonly string[]).includes(stage)) continue;
-      throw new AuditPolicyError(
-        `${field}[${index}]: Invalid value: ${JSON.stringify(stage)}: allowed stages are ${auditStages.join(',')}`,
+      throw new FieldError(
+        `${field}[${index}]`,
+        `Invalid value: ${JSON.stringify(stage)}: allowed stages are ${auditStages.join(',')}`,
       );
     }
   };
@@ -92,16 +90,18 @@ function validated(policy: AuditPolicy & { apiVersion?: string; kind?: string })
   for (const [index, rule] of policy.rules.entries()) {
     const field = `rules[${index}]`;
     if (!auditLevels.includes(rule.level)) {
-      throw new AuditPolicyError(
-        `${field}.level: Unsupported value: ${JSON.stringify(rule.level ?? '')}: supported values: ${auditLevels.map((level) => JSON.stringify(level)).join(', ')}`,
+      throw new FieldError(
+        `${field}.level`,
+        `Unsupported value: ${JSON.stringify(rule.level ?? '')}: supported values: ${auditLevels.map((level) => JSON.stringify(level)).join(', ')}`,
       );
     }
     if (
       (rule.nonResourceURLs ?? []).length > 0 &&
       ((rule.resources ?? []).length > 0 || (rule.namespaces ?? []).length > 0)
     ) {
-      throw new AuditPolicyError(
-        `${field}.nonResourceURLs: rules cannot apply to both regular resources and non-resource URLs`,
+      throw new FieldError(
+        `${field}.nonResourceURLs`,
+        'rules cannot apply to both regular resources and non-resource URLs',
       );
     }
     checkStages(rule.omitStages, `${field}.omitStages`);

@@ -8,11 +8,24 @@ function fieldsOf(line: string): string[] {
   );
 }
 
+/** Cuts off ` # comment` after the user name. A `#` in quotes or at the start of a word, as in `team #1`, is data. */
+function withoutComment(line: string): string {
+  let commas = 0;
+  for (const { 0: token, index } of line.matchAll(/"[^"]*"|,|\s#(?!\S)/g)) {
+    if (token === ',') commas++;
+    else if (token.endsWith('#') && commas >= 2) return line.slice(0, index).trimEnd();
+  }
+  return line;
+}
+
 /** Tokens of a file: `token,user,uid,"group1,group2"` in each line. Throws on a line that is none. */
 export function staticTokens(text: string, path: string): TokenSource {
   const users = new Map<string, TokenUser>();
-  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
-    if (/^[\s,]*$/.test(line) || line.startsWith('#')) continue;
+  for (const [index, line] of text
+    .split(/\r\n?|\n/)
+    .map(withoutComment)
+    .entries()) {
+    if (/^[\s,]*$/.test(line) || line.trimStart().startsWith('#')) continue;
     if (line.split('"').length % 2 === 0) throw new Error(`${path}:${index + 1}: a quote is not closed`);
     const [token = '', name = '', uid = '', groups = ''] = fieldsOf(line);
     if (name === '' || fieldsOf(line).length < 3) {

@@ -1,5 +1,6 @@
+import { lineOfField } from '../../apimachinery/source-lines.ts';
 import { InputError } from '../../apimachinery/text-file.ts';
-import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
+import { type Dialect, readSingleMap } from '../../apimachinery/yaml-reader.ts';
 import { checkShape, FieldError, oneOf, type Shape } from './shape.ts';
 
 /** One of kube-apiserver's kinds of configuration. */
@@ -25,11 +26,16 @@ export function checkKind<T>(document: unknown, { kind, apiVersions, fields }: C
   return document as T;
 }
 
-/** Parses the YAML or JSON `text` and returns what `read` makes of it. Every error is an InputError that names `file`. */
-export function parseConfigFile<T>(text: string, file: string, read: (document: unknown) => T): T {
+/** Parses the YAML or JSON `text` and returns what `read` makes of it. Every error is an InputError that names file, line and field. */
+export function parseConfigFile<T>(
+  text: string,
+  file: string,
+  read: (document: unknown) => T,
+  dialect: Dialect = 'kubernetes',
+): T {
   try {
-    return read(readSingleMap(text, file, 'kubernetes'));
+    return read(readSingleMap(text, file, dialect));
   } catch (error) {
-    throw error instanceof FieldError ? new InputError(file, undefined, error.message) : error;
+    throw error instanceof FieldError ? new InputError(file, lineOfField(text, error.field), error.message) : error;
   }
 }

@@ -6,9 +6,11 @@ export type Shape = 'string' | 'number' | 'boolean' | 'any' | readonly [Shape] |
 /** A field of a configuration file that breaks a rule. */
 export class FieldError extends Error {
   override readonly name = 'FieldError';
+  readonly field: string;
 
   constructor(field: string, rule: string) {
     super(field === '' ? rule : `${field}: ${rule}`);
+    this.field = field;
   }
 }
 

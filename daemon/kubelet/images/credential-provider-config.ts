@@ -1,7 +1,8 @@
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDuration } from '../../apimachinery/duration.ts';
-import { readTextFile } from '../../apimachinery/text-file.ts';
+import { lineOfField } from '../../apimachinery/source-lines.ts';
+import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
 import { readSingleMap } from '../../apimachinery/yaml-reader.ts';
 import { errorMessage } from '../../lib/errors.ts';
 
@@ -36,8 +37,9 @@ function isExecutable(path: string): boolean {
   }
 }
 
-function provider(written: Record<string, unknown>, where: string, binDir: string): ProviderConfig {
-  const invalid = (field: string, rule: string): Error => new Error(`${where}.${field} ${rule}`);
+type Invalid = (field: string, rule: string) => Error;
+
+function provider(written: Record<string, unknown>, invalid: Invalid, binDir: string): ProviderConfig {
   for (const key of Object.keys(written)) {
     if (key === 'tokenAttributes')
       throw invalid(key, "is not supported: remove it, and let the provider use the node's own identity");
@@ -63,10 +65,17 @@ function provider(written: Record<string, unknown>, where: string, binDir: strin
 /** Parses the text of one CredentialProviderConfig. */
 export function parseProviderConfig(text: string, file: string, binDir: string): ProviderConfig[] {
   const { apiVersion, kind, providers } = readSingleMap(text, file, 'kubernetes') ?? {};
+  const invalid: Invalid = (field, rule) => new InputError(file, lineOfField(text, field), `${field} ${rule}`);
   if (kind !== 'CredentialProviderConfig' || !configVersions.includes(String(apiVersion)))
-    throw new Error(`${file} must have apiVersion: ${configVersions[0]} and kind: CredentialProviderConfig`);
-  if (!Array.isArray(providers) || providers.length === 0) throw new Error(`${file}: providers must list at least one`);
-  return providers.map((one, index) => provider(Object(one), `${file}: providers[${index}]`, binDir));
+    throw new InputError(
+      file,
+      lineOfField(text, kind === 'CredentialProviderConfig' ? 'apiVersion' : 'kind'),
+      `must have apiVersion: ${configVersions[0]} and kind: CredentialProviderConfig`,
+    );
+  if (!Array.isArray(providers) || providers.length === 0) throw invalid('providers', 'must list at least one');
+  return providers.map((one, index) =>
+    provider(Object(one), (field, rule) => invalid(`providers[${index}].${field}`, rule), binDir),
+  );
 }
 
 function filesAt(path: string): string[] {

@@ -114,5 +114,5 @@ t.test('the auth file is checked at the start, and read at each pull', async (t)
   writeFileSync(authFile, JSON.stringify({ auths: { 'https://index.docker.io/v1/': { auth: btoa('u:p') } } }));
   t.same(await lookUp('nginx:1'), { auths: [{ username: 'u', password: 'p' }], problems: [] });
   writeFileSync(authFile, 'hunter2');
-  t.same(await lookUp('nginx:1'), { auths: [], problems: [`--registry-auth-file: ${authFile} is not JSON`] });
+  t.same(await lookUp('nginx:1'), { auths: [], problems: [`--registry-auth-file: ${authFile}:1: not valid JSON`] });
 });

@@ -1,4 +1,5 @@
-import { readTextFile } from '../../apimachinery/text-file.ts';
+import { lineOfField, lineOfJsonError } from '../../apimachinery/source-lines.ts';
+import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
 import type { CredentialPaths } from '../../config/kubelet-settings.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -27,13 +28,17 @@ function readAuthFile(path: string): Entries {
   try {
     auths = Object(JSON.parse(text)).auths;
   } catch {
-    throw new Error(`${path} is not JSON`); // The parser's message would quote the credentials.
+    throw new InputError(path, lineOfJsonError(text), 'not valid JSON'); // The parser's message would quote the credentials.
   }
   if (typeof auths !== 'object' || auths === null)
-    throw new Error(`${path} has no "auths", as docker login writes them`);
+    throw new InputError(path, lineOfField(text, 'auths'), 'has no "auths", as docker login writes them');
   for (const [registry, entry] of Object.entries(auths))
     if (!loginFields.some((field) => typeof entry?.[field] === 'string' && entry[field] !== ''))
-      throw new Error(`${path} has no password for ${registry}: log in without "credsStore" and "credHelpers"`);
+      throw new InputError(
+        path,
+        lineOfField(text, ['auths', registry]),
+        `auths has no password for ${registry}: log in without "credsStore" and "credHelpers"`,
+      );
   return auths as Entries;
 }
 
