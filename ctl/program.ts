@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { warnOfReplacedFlags, warnOnStderr } from '../daemon/config/repeated-flags.ts';
 import { buildVersion } from '../daemon/lib/version.ts';
 import { addApply } from './commands/apply.ts';
 import { addCa } from './commands/ca.ts';
@@ -85,3 +86,4 @@ for (const add of [
 ])
   add(program);
 for (const command of program.commands) for (const each of [command, ...command.commands]) each.exitOverride();
+warnOfReplacedFlags(program, warnOnStderr);

@@ -7,7 +7,9 @@ import { leave } from './cluster/leave.ts';
 import { doNotRestart, LeftClusterError, rejoinAdvice } from './cluster/left-cluster.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
-import { addConfigOptions, type Config, ConfigError, loadConfig } from './config/config.ts';
+import { addConfigOptions, type Config, ConfigError, resolveConfig } from './config/config.ts';
+import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
+import { commentsInVariables, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
 import { errorMessage } from './lib/errors.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
@@ -23,8 +25,12 @@ import { startNode } from './node/node.ts';
 const stopTimeoutMs = 30_000;
 
 let flags: Record<string, unknown> = {};
+let given: GivenOptions = new Map();
+/** Held until the options have said how to log. */
+const warnings = new Set(commentsInVariables(process.env));
+const warn = (warning: string): void => void warnings.add(warning);
 
-const command = addCleanOptions(addConfigOptions(new Command('balsad')))
+const command = addCleanOptions(addConfigOptions(new Command('balsad'), warn))
   .addOption(
     new Option(
       '--cluster-reset',
@@ -45,14 +51,14 @@ const command = addCleanOptions(addConfigOptions(new Command('balsad')))
     flags = command.opts();
   });
 
-addConfigOptions(command.command('join <server>'))
+addConfigOptions(command.command('join <server>'), warn)
   .description('Runs one node and makes it part of the cluster of <server>, host[:port]: short for --join <server>.')
   .exitOverride()
   .action((server: string, own: Record<string, unknown>) => {
     flags = { ...command.opts(), ...own, join: server };
   });
 
-addConfigOptions(command.command('leave'))
+addConfigOptions(command.command('leave'), warn)
   .description(
     'Takes this node out of its cluster for good: its pods go elsewhere, and the balsad that runs here ends.',
   )
@@ -62,7 +68,7 @@ addConfigOptions(command.command('leave'))
   });
 
 function fail(message: string, code = 1): never {
-  process.stderr.write(`balsad: ${message}\n`);
+  process.stderr.write(`balsad: ${withSources(message, given)}\n`);
   process.exit(code);
 }
 
@@ -88,12 +94,15 @@ async function move(config: Config, file: string, logger: Logger): Promise<void>
 }
 
 async function run(): Promise<void> {
+  warnOfReplacedFlags(command, warn);
   command.parse();
-  let config = loadConfig(flags, process.env);
+  given = givenOptions(flags, process.env);
+  let config = resolveConfig(given);
   requirePrivileges(config, (['leave', 'clean'] as const).find((name) => flags[name] === true) ?? 'start');
   if (flags['leave'] === true) {
     if (flags['clusterReset'] === true) throw new ConfigError('leave cannot be used with --cluster-reset');
     if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
+    for (const warning of warnings) warnOnStderr(warning);
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
     process.stdout.write(
       `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state and leaves its volumes\n`,
@@ -102,6 +111,7 @@ async function run(): Promise<void> {
   }
   const release = claimRunDir(config.runDir);
   const logger = createLogger(undefined, config.logLevel);
+  for (const warning of warnings) logger.warn(warning);
   const manager = connectServiceManager(process.env, logger);
   if (flags['clean'] === true) {
     await clean(config, logger, flags);
@@ -110,7 +120,7 @@ async function run(): Promise<void> {
   }
   if (finishReplacement(config.dataDir)) {
     logger.warn('finished a restore or reset that was interrupted');
-    config = loadConfig(flags, process.env);
+    config = resolveConfig(given);
   }
   if (flags['clusterReset'] === true) {
     await reset(config, logger);

@@ -11,7 +11,7 @@ const formats: Readonly<Record<OptionKind, string>> = {
   port: '0 to 65535',
   integer: 'a whole number, 0 or more',
   number: 'a decimal number, 0 or more',
-  list: 'comma-separated values; in the file, also a YAML list. A repeated flag replaces the earlier one',
+  list: 'comma-separated values; in the file, also a YAML list',
   map: 'comma-separated `key=value` pairs, or `signal<quantity` for thresholds; in the file, also a YAML map',
   boolean: '`true`, `yes`, `on`, `false`, `no` or `off`; the flag needs a value too',
   duration: 'a Go duration, such as `1m30s`',
@@ -30,7 +30,10 @@ function table(header: readonly string[], rows: readonly (readonly string[])[]):
 }
 
 /** Sets the flags, absolute paths and patterns of a help text as code. */
-const markdown = (help: string): string => help.replace(/(?<=^|\s)(--[a-z0-9-]+|\/[a-z][\w/]*|\S+\*)/g, code);
+const markdown = (help: string): string =>
+  help.replace(/`[^`]*`|(?<=^|\s)(\S+\*|--[a-z0-9-]+|\/[a-z](?:[\w/.-]*\w)?)/g, (text, bare?: string) =>
+    bare === undefined ? text : code(text),
+  );
 
 /** Uses only the table, never a loaded configuration, so that the page is the same on every host. */
 function optionCells(row: OptionRow): string[] {
@@ -60,10 +63,19 @@ Every option of \`balsad\` can be given as a flag, an environment variable or a 
 
 The systemd service reads variables from \`/etc/default/balsad\`, and \`balsactl install\` writes its flags there. Options are read at
 start: restart \`balsad\` after a change. An unknown flag or key, or an invalid value, stops the start. An unknown variable is ignored.
+In \`/etc/default/balsad\`, put comments on lines of their own: systemd makes a trailing one part of the value, and \`balsad\` warns of it.
+
+## Repeated flags
+
+List and map flags add up: \`--tls-san a --tls-san b\` is \`--tls-san a,b\`. In these cases the last value wins, with a warning:
+
+- \`--role\`, and flags of any other type, such as \`--pod-cidr\`.
+- The same key again in a map, in \`--node-label\` or in \`--oidc-required-claim\`.
+- \`--authorization-mode\` after one with \`AlwaysAllow\`.
 
 ## Precedence
 
-For each option, the first of these that sets it wins. Lists are not merged.
+For each option, the first of these that sets it wins. Lists from different sources are not merged.
 
 1. The flag.
 2. The environment variable.
@@ -73,8 +85,8 @@ For each option, the first of these that sets it wins. Lists are not merged.
 
 A node that has joined a cluster keeps the \`--role\` that it joined with. It takes \`--pod-cidr\`, \`--node-cidr-mask-size\`, \`--service-cidr\`,
 \`--node-port-range\`, \`--cluster-domain\` and \`--cluster-dns\` from the cluster and ignores its own values, except for added IPv6 ranges
-([dual-stack](../guide/networking.md)). Apart from these and \`--api-address\`, options are not shared: give every server the same API server,
-authentication and controller options.
+([dual-stack](../guide/networking.md)). It also inherits \`--api-address\` and \`--disable\`, and \`--network-encryption\` applies to the whole
+cluster. Other options are not shared: give every server the same API server, authentication and controller options.
 
 ## Commands
 

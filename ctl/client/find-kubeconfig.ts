@@ -1,16 +1,19 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from 'yaml';
+import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
+import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { defaultKubeconfigPath, type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
 
 const defaultDataDir = '/var/lib/balsa';
 
+const readMap = (file: string): Record<string, unknown> => readSingleMap(readTextFile(file), file, 'plain') ?? {};
+
 /** The data directory of this host's balsad, from the same sources and in the same order as balsad reads it. */
 function localDataDir(environment: NodeJS.ProcessEnv, optionsFile: string): string {
   const variables = { ...readOptions(optionsFile), ...environment };
   const configFile = variables['BALSA_CONFIG'];
-  const fromConfig = (file: string) => (parse(readFileSync(file, 'utf8')) as { dataDir?: string } | null)?.dataDir;
+  const fromConfig = (file: string) => readMap(file)['dataDir'] as string | undefined;
   return (
     variables['BALSA_DATA_DIR'] ?? (configFile === undefined ? undefined : fromConfig(configFile)) ?? defaultDataDir
   );
@@ -32,7 +35,7 @@ function localKubeconfig(
 }
 
 function currentClusterName(path: string): string | undefined {
-  const file = parse(readFileSync(path, 'utf8')) as {
+  const file = readMap(path) as {
     'current-context'?: string;
     contexts?: { name?: string; context?: { cluster?: string } }[];
   };

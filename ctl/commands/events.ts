@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
+import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import {
   type ControlClient,
   GetRequest_Format,
@@ -36,7 +37,7 @@ export function addEvents(program: Command): void {
     .option('-n, --namespace <name>', 'namespace (default: default)')
     .option('-A, --all-namespaces', 'events in all namespaces')
     .option('--for <kind/name>', 'only events of this object, such as pod/web-0')
-    .option('--types <types>', 'only these types, comma-separated: Normal, Warning')
+    .addOption(new ListOption('--types <types>', 'only these types, comma-separated: Normal, Warning'))
     .option('-w, --watch', 'keep watching for new events')
     .addOption(jsonOption())
     .action(async (flags: EventsFlags) => {

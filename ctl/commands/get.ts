@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type KubernetesObject, type ObjectList, withItemTypes } from '../../daemon/apimachinery/resource.ts';
 import type { Table, TableRow } from '../../daemon/apimachinery/table.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
+import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import {
   type ControlClient,
   type GetRequest,
@@ -77,7 +78,11 @@ export function addGet(program: Command): void {
     .option('-o, --output <format>', 'json, yaml, wide, name or jsonpath=<template>')
     .option('--no-headers', 'do not print the header row')
     .option('--show-labels', 'show labels as the last column')
-    .option('-L, --label-columns <labels>', 'labels to show as columns, comma-separated', (text) => text.split(','))
+    .addOption(
+      new ListOption('-L, --label-columns <labels>', 'labels to show as columns, comma-separated').argParser(
+        (text, earlier: string[] = []) => [...earlier, ...text.split(',')],
+      ),
+    )
     .option('--show-managed-fields', 'keep managedFields in json and yaml output')
     .option('-w, --watch', 'keep watching for changes')
     .action((resource: string, names: readonly string[], flags: GetFlags) => {

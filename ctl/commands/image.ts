@@ -3,6 +3,7 @@ import { createReadStream, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { ImagesClient, type ImagesResponse, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
 import { call, withServer } from '../client/call.ts';
@@ -138,10 +139,11 @@ export function addImage(program: Command): void {
     image
       .command(name)
       .description(description)
-      .option('--node <name>', 'only this node; may be repeated (default: all)', (node, others: string[] = []) => [
-        ...others,
-        node,
-      ])
+      .addOption(
+        new ListOption('--node <name>', 'only this node; may be repeated (default: all)').argParser(
+          (node, earlier: string[] = []) => [...earlier, node],
+        ),
+      )
       .addOption(jsonOption());
 
   subcommand('import', 'load the images of docker or OCI archives, plain or compressed')

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import fc from 'fast-check';
 import t from 'tap';
-import { readVariables, withVariables } from './environment-file.ts';
+import { readVariables, withVariables } from '../../daemon/config/environment-file.ts';
 import { variablesOf } from './service-options.ts';
 
 const before = '# Options of balsad\n# BALSA_TOKEN=example\nBALSA_ROLE=agent\nBALSA_TOKEN=secret\n';

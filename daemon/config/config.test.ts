@@ -55,7 +55,10 @@ t.test('a bad value names its source and the rule', async (t) => {
     t.throws(() => configFromArguments(args, environment), { name: 'ConfigError', message });
   const file = join(t.testdir(), 'balsad.yaml');
   writeFileSync(file, 'apiport: 1\n');
-  t.throws(() => configFromArguments(['--config', file]), new ConfigError(`${file}: unknown option "apiport"`));
+  t.throws(
+    () => configFromArguments(['--config', file]),
+    new ConfigError(`${file}:1: unknown option "apiport": write apiPort`),
+  );
 });
 
 t.test('a config file means the same however it was saved', async (t) => {

@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { InputError, readTextFile } from '../apimachinery/text-file.ts';
-import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 import { AddressPool } from '../lib/address-pool.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { nthAddress, parsePrefix } from '../lib/ip.ts';
@@ -10,42 +8,32 @@ import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir } from './host-facts.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from './node-options.ts';
-import { type Config, environmentName, kebab, type OptionRow, optionRows } from './options.ts';
+import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
 import { isDisabled } from './parts.ts';
-import { readRestoredOptions, restoredOptionsName, type WrittenOptions } from './restored-options.ts';
+import { ListOption, mergeRepeated, type Warn, warnOnStderr } from './repeated-flags.ts';
+import { readRestoredOptions, restoredOptionsName } from './restored-options.ts';
 import { usesS3, validateS3Options } from './s3-options.ts';
+import { type GivenOptions, givenOptions, withSources } from './sources.ts';
 
 export type { Config } from './options.ts';
 export { ConfigError } from './parse.ts';
 
 const rows: readonly OptionRow[] = optionRows;
 
-/** Adds every option of `balsad` to a command. */
-export function addConfigOptions(command: Command): Command {
+/** Adds every option of `balsad` to a command. `warn` is told when a repeated list or map flag drops a value. */
+export function addConfigOptions(command: Command, warn: Warn = warnOnStderr): Command {
   command.option('--config <file>', 'YAML file of options (camelCase keys)');
   for (const row of rows) {
     const shown = row.fallback === undefined ? '' : ` (default: ${[row.fallback].flat().join(',') || 'none'})`;
-    const option = new Option(`--${kebab(row.name)} <${row.kind}>`, row.help + shown);
-    if (row.repeatable) option.argParser((value, before?: string) => (before ? `${before},${value}` : value));
-    command.addOption(option);
+    const flag = `--${kebab(row.name)}`;
+    const [usage, help] = [`${flag} <${row.kind}>`, row.help + shown];
+    const addsUp = row.kind === 'list' || row.kind === 'map';
+    command.addOption(
+      addsUp ? new ListOption(usage, help).argParser(mergeRepeated(row, flag, warn)) : new Option(usage, help),
+    );
   }
   return command;
-}
-
-function readFile(path: string): Record<string, unknown> {
-  let parsed: Record<string, unknown>;
-  try {
-    parsed = readSingleMap(readTextFile(path), path, 'plain') ?? {};
-  } catch (error) {
-    const { message } = error as Error;
-    throw new ConfigError(error instanceof InputError ? message : `--config: cannot read ${path}: ${message}`);
-  }
-  const known = new Set(rows.map((row) => row.name));
-  for (const key of Object.keys(parsed))
-    if (!known.has(key)) throw new ConfigError(`${path}: unknown option ${JSON.stringify(key)}`);
-  // A key without a value sets nothing, as in a manifest.
-  return Object.fromEntries(Object.entries(parsed).filter(([, value]) => value !== null));
 }
 
 /**
@@ -53,26 +41,23 @@ function readFile(path: string): Record<string, unknown> {
  * Throws ConfigError, which names the source and the rule that is broken.
  */
 export function loadConfig(flags: Record<string, unknown>, environment: NodeJS.ProcessEnv): Config {
-  const file = flags['config'] ?? environment['BALSA_CONFIG'];
-  const fromFile = file === undefined ? {} : readFile(String(file));
+  return resolveConfig(givenOptions(flags, environment));
+}
+
+/** Completes the user's options with restored ones and defaults, and validates them. Throws ConfigError. */
+export function resolveConfig(options: GivenOptions): Config {
+  const given = new Map(options);
+  const saysRole = given.has('role');
   const values: Record<string, unknown> = {};
-  let restored: WrittenOptions = {};
   for (const row of rows) {
-    const variable = environmentName(row.name);
-    if (flags[row.name] !== undefined) values[row.name] = parseOption(row, `--${kebab(row.name)}`, flags[row.name]);
-    else if (environment[variable] !== undefined) values[row.name] = parseOption(row, variable, environment[variable]);
-    else if (fromFile[row.name] !== undefined)
-      values[row.name] = parseOption(row, `${file}: ${row.name}`, fromFile[row.name]);
-    else if (restored[row.name] !== undefined)
-      values[row.name] = parseOption(row, `${restoredOptionsName}: ${row.name}`, restored[row.name]);
-    else if (row.fallback !== undefined) values[row.name] = parseOption(row, 'default', row.fallback);
+    const { source, value } = given.get(row.name) ?? { source: 'default', value: row.fallback };
+    if (value !== undefined) values[row.name] = parseOption(row, source, value);
     // The first row.
-    if (row.name === 'dataDir') restored = readRestoredOptions(String(values['dataDir']));
+    if (row.name === 'dataDir')
+      for (const [name, value] of Object.entries(readRestoredOptions(String(values['dataDir']))))
+        if (!given.has(name)) given.set(name, { value, source: `${restoredOptionsName}: ${name}` });
   }
   // A joining node defaults to agent; the server role must be explicit. A node that has a store is a server already.
-  const saysRole = [flags['role'], environment[environmentName('role')], fromFile['role']].some(
-    (role) => role !== undefined,
-  );
   const hasStore = ['store', 'external-etcd.json'].some((name) => existsSync(join(String(values['dataDir']), name)));
   if (values['join'] !== '' && !saysRole && !hasStore) values['role'] = ['agent'];
   values['nodeName'] ??= defaultNodeName();
@@ -81,7 +66,11 @@ export function loadConfig(flags: Record<string, unknown>, environment: NodeJS.P
   values['cniBinDir'] ??= defaultCniBinDir();
   values['podLogsDir'] ??= defaultPodLogsDir(String(values['dataDir']));
   values['clusterDns'] ??= nthAddress(String(values['serviceCidr']).split(',')[0]!, 10);
-  return validate(values as Config);
+  try {
+    return validate(values as Config);
+  } catch (error) {
+    throw error instanceof ConfigError ? new ConfigError(withSources(error.message, given)) : error;
+  }
 }
 
 function validate(config: Config): Config {

@@ -1,0 +1,49 @@
+import type { OptionGroups } from './row.ts';
+
+export const controllerOptions = {
+  Controllers: [
+    {
+      name: 'nodeMonitorGracePeriod',
+      kind: 'duration',
+      fallback: '50s',
+      help: 'how long a node may miss heartbeats before it is marked unhealthy',
+    },
+    { name: 'nodeMonitorPeriod', kind: 'duration', fallback: '5s', help: 'interval between node health checks' },
+    {
+      name: 'nodeStartupGracePeriod',
+      kind: 'duration',
+      fallback: '1m',
+      help: 'how long a new node may miss heartbeats before it is marked unhealthy',
+    },
+    {
+      name: 'nodeEvictionRate',
+      kind: 'number',
+      fallback: 0.1,
+      help: 'failed nodes per second whose pods are evicted in a healthy zone',
+    },
+    {
+      name: 'secondaryNodeEvictionRate',
+      kind: 'number',
+      fallback: 0.01,
+      help: 'failed nodes per second whose pods are evicted in a large unhealthy zone; a small one evicts none',
+    },
+    {
+      name: 'unhealthyZoneThreshold',
+      kind: 'number',
+      fallback: 0.55,
+      help: 'fraction of NotReady nodes (at least 3 nodes) at which a zone is unhealthy',
+    },
+    {
+      name: 'largeClusterSizeThreshold',
+      kind: 'integer',
+      fallback: 50,
+      help: 'number of nodes above which a zone is large',
+    },
+    {
+      name: 'terminatedPodGcThreshold',
+      kind: 'integer',
+      fallback: 12_500,
+      help: 'number of finished pods to keep before the oldest are deleted; 0 keeps all',
+    },
+  ],
+} as const satisfies OptionGroups;

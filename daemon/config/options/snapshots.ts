@@ -1,0 +1,40 @@
+import type { OptionGroups } from './row.ts';
+
+export const snapshotOptions = {
+  'Snapshots in S3': [
+    {
+      name: 'etcdS3Endpoint',
+      kind: 'string',
+      fallback: '',
+      help: 'S3-compatible server for snapshots, as host[:port] or a URL; only an http:// URL turns TLS off',
+    },
+    { name: 'etcdS3Bucket', kind: 'string', fallback: '', help: 'bucket for snapshots; it must exist, and be private' },
+    { name: 'etcdS3Folder', kind: 'string', fallback: '', help: 'folder in the bucket' },
+    { name: 'etcdS3Region', kind: 'string', fallback: 'us-east-1', help: 'region of the bucket' },
+    {
+      name: 'etcdS3CredentialsFile',
+      kind: 'path',
+      fallback: '',
+      help: 'file with aws_access_key_id and aws_secret_access_key, in the format of ~/.aws/credentials',
+    },
+    { name: 'etcdS3EndpointCa', kind: 'path', fallback: '', help: 'CA certificate that verifies the S3 server' },
+    {
+      name: 'etcdS3BucketLookupType',
+      kind: 'choice',
+      fallback: 'auto',
+      choices: ['auto', 'path', 'dns'],
+      help: 'whether URLs have the bucket in their path or in their host name (dns); auto is dns for Amazon S3, and otherwise path',
+    },
+    {
+      name: 'etcdS3Timeout',
+      kind: 'duration',
+      fallback: '1m0s',
+      help: 'how long a request to S3 may make no progress',
+    },
+    {
+      name: 'etcdS3Retention',
+      kind: 'integer',
+      help: 'scheduled snapshots that each server keeps in S3; 0 keeps all (default: as many as the schedule keeps)',
+    },
+  ],
+} as const satisfies OptionGroups;

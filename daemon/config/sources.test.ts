@@ -1,0 +1,33 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { loadConfig, resolveConfig } from './config.ts';
+import { commentsInVariables, givenOptions } from './sources.ts';
+
+t.test('an error in the configuration file names file, line and key', async (t) => {
+  const config = join(t.testdir(), 'balsad.yaml');
+  for (const line of [
+    'nodeName: Not_A_Name',
+    'apiPort: many',
+    'nodeTaint: [a]',
+    'role: []',
+    'loadBalancerPool: x',
+    'evictionHard: {a: 1}',
+    'etcdS3Bucket: b',
+    'podCidr: 10.244.0.0/16,fd00::/56',
+  ]) {
+    writeFileSync(config, `\uFEFF# A node\r\nmaxPods: 5 # few\r\n${line}\r\n`);
+    t.throws(() => loadConfig({ config }, {}), { message: `${config}:3: ${line.split(':')[0]}` });
+  }
+  writeFileSync(config, 'nodeName: good\n');
+  t.throws(() => loadConfig({ config, nodeName: '_' }, {}), { message: /^--node-name: / });
+});
+
+t.test('a variable is traced to the environment file only if that set it', async (t) => {
+  const file = join(t.testdir({ balsad: '# Options\nBALSA_NODE_NAME="A"\r\nBALSA_TLS_SAN="a" # b\n' }), 'balsad');
+  const load = (name: string) => () => resolveConfig(givenOptions({}, { BALSA_NODE_NAME: name }, file));
+  t.throws(load('A'), { message: `${file}:2: BALSA_NODE_NAME: "A" is not` });
+  t.throws(load('B'), { message: /^BALSA_NODE_NAME: "B" is not/ });
+  t.match(commentsInVariables({ BALSA_TLS_SAN: 'a# b' }, file), [`${file}:3: BALSA_TLS_SAN: the text after #`]);
+  t.strictSame(commentsInVariables({ BALSA_OIDC_USERNAME_PREFIX: 'issuer#' }, file), []);
+});

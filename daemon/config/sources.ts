@@ -1,0 +1,97 @@
+import { readFileSync } from 'node:fs';
+import { lineOfField } from '../apimachinery/source-lines.ts';
+import { InputError, readTextFile } from '../apimachinery/text-file.ts';
+import { readSingleMap } from '../apimachinery/yaml-reader.ts';
+import { errorMessage } from '../lib/errors.ts';
+import { lineOfVariable, serviceOptionsFile } from './environment-file.ts';
+import { environmentName, kebab, optionRows } from './options.ts';
+import { ConfigError } from './parse.ts';
+
+export interface GivenOption {
+  readonly value: unknown;
+  /** Where the user wrote it: a flag, a variable, or `file:line: key`. */
+  readonly source: string;
+}
+
+/** By the name of the option. */
+export type GivenOptions = ReadonlyMap<string, GivenOption>;
+
+const spelling = (key: string): string => key.toLowerCase().replace(/^balsa_|[-_]/g, '');
+
+function unknownKey(key: string): string {
+  const meant = optionRows.find(({ name }) => spelling(name) === spelling(key));
+  return `unknown option ${JSON.stringify(key)}${meant === undefined ? '' : `: write ${meant.name}`}`;
+}
+
+function readConfigFile({ value, source }: GivenOption): GivenOptions {
+  const path = String(value);
+  const given = new Map<string, GivenOption>();
+  try {
+    const text = readTextFile(path);
+    for (const [key, value] of Object.entries(readSingleMap(text, path, 'plain') ?? {})) {
+      const line = lineOfField(text, [key]);
+      if (!optionRows.some(({ name }) => name === key)) throw new InputError(path, line, unknownKey(key));
+      // A key without a value sets nothing, as in a manifest.
+      if (value !== null) given.set(key, { value, source: `${path}:${line}: ${key}` });
+    }
+  } catch (error) {
+    throw new ConfigError(
+      error instanceof InputError ? error.message : `${source}: cannot read ${path}: ${errorMessage(error)}`,
+    );
+  }
+  return given;
+}
+
+function sourceOfVariable(name: string, value: string, environmentFile: string): string {
+  try {
+    const line = lineOfVariable(readFileSync(environmentFile, 'utf8'), name, value);
+    return line === undefined ? name : `${environmentFile}:${line}: ${name}`;
+  } catch {
+    return name; // A file that is absent, or closed to this user, did not set it.
+  }
+}
+
+/**
+ * Returns what flags, environment and configuration file set, in that order of precedence. `environmentFile` sets nothing: it
+ * only gives variables their lines. Throws ConfigError.
+ */
+export function givenOptions(
+  flags: Readonly<Record<string, unknown>>,
+  environment: NodeJS.ProcessEnv,
+  environmentFile: string = serviceOptionsFile,
+): GivenOptions {
+  const flagOrVariable = (name: string): GivenOption | undefined => {
+    if (flags[name] !== undefined) return { value: flags[name], source: `--${kebab(name)}` };
+    const variable = environmentName(name);
+    const value = environment[variable];
+    return value === undefined ? undefined : { value, source: sourceOfVariable(variable, value, environmentFile) };
+  };
+  const file = flagOrVariable('config');
+  const given = new Map(file === undefined ? [] : readConfigFile(file));
+  for (const { name } of optionRows) {
+    const option = flagOrVariable(name);
+    if (option !== undefined) given.set(name, option);
+  }
+  return given;
+}
+
+/** A message about options starts with their flags. Returns it with the places where the user set them instead. */
+export function withSources(message: string, given: GivenOptions): string {
+  const sources = new Map([...given].map(([name, { source }]) => [`--${kebab(name)}`, source]));
+  return message.replace(/^--[\w-]+( and --[\w-]+)*/, (flags) =>
+    flags.replace(/--[\w-]+/g, (flag) => sources.get(flag) ?? flag),
+  );
+}
+
+/** Warns of variables that seem to end in a comment. It is not cut off: the value may name a directory that holds data. */
+export function commentsInVariables(
+  environment: NodeJS.ProcessEnv,
+  environmentFile: string = serviceOptionsFile,
+): string[] {
+  return optionRows.flatMap(({ name }) => {
+    const variable = environmentName(name);
+    const value = environment[variable] ?? '';
+    if (!/\s#|#\s/.test(value)) return [];
+    return `${sourceOfVariable(variable, value, environmentFile)}: the text after # is part of the value; put a comment on a line of its own`;
+  });
+}
