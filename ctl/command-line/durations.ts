@@ -1,12 +1,12 @@
+import { parseNanos } from '../../daemon/apimachinery/duration.ts';
 import { UsageError } from './usage-error.ts';
 
-const unitSeconds: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
+const second = 1_000_000_000n;
 
-/** `90s`, `24h`, `1h30m`: seconds. Throws an Error that names the flag. */
-export function parseDuration(flag: string, text: string): number {
-  const parts = [...text.matchAll(/(\d+)([smhd])/g)];
-  const seconds = parts.reduce((sum, [, count, unit]) => sum + Number(count) * (unitSeconds[unit ?? ''] ?? 0), 0);
-  if (parts.map(([part]) => part).join('') !== text || seconds === 0)
+/** The whole seconds of a flag's value such as `90s`, `1h30m` or `7d`. Throws an error that names the flag. */
+export function flagSeconds(flag: string, text: string): number {
+  const nanos = parseNanos(text, { allowsDays: true }) ?? 0n;
+  if (nanos <= 0n || nanos % second !== 0n)
     throw new UsageError(`${flag} ${text}: expected a duration such as 30m, 24h or 7d`);
-  return seconds;
+  return Number(nanos / second);
 }

@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
-import { parseDuration } from '../command-line/durations.ts';
+import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../objects/pod-logs.ts';
@@ -67,7 +67,7 @@ export function addLogs(program: Command): void {
         sinceSeconds:
           flags.since === undefined || since !== undefined
             ? wholeNumber('--since', since)
-            : BigInt(parseDuration('--since', flags.since)),
+            : BigInt(flagSeconds('--since', flags.since)),
       };
       const namespace = flags.namespace ?? '';
       await withServer(program, async (client) => {

@@ -20,7 +20,7 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '../cluster/snapshot-bucket.ts';
-import { parseDuration } from '../command-line/durations.ts';
+import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
@@ -213,7 +213,7 @@ export function addSnapshot(program: Command): void {
     .action((flags: OutputFlags & { every?: string; keep: string; directory: string; off?: boolean }) => {
       if ((flags.every === undefined) === (flags.off !== true)) throw new UsageError('say --every <time>, or --off');
       if (!/^[1-9]\d*$/.test(flags.keep)) throw new Error(`--keep ${flags.keep}: expected a whole number, at least 1`);
-      const everySeconds = BigInt(flags.every === undefined ? 0 : parseDuration('--every', flags.every));
+      const everySeconds = BigInt(flags.every === undefined ? 0 : flagSeconds('--every', flags.every));
       const wanted = { everySeconds, keep: Number(flags.keep), directory: flags.directory };
       return withServer(program, async (client) => {
         const set = await call<SnapshotSchedule>((done) => client.scheduleSnapshots(wanted, done));

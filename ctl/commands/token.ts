@@ -5,7 +5,7 @@ import type {
   ListTokensResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
-import { parseDuration } from '../command-line/durations.ts';
+import { flagSeconds } from '../command-line/durations.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
@@ -22,7 +22,7 @@ export function addToken(program: Command): void {
     .addOption(jsonOption())
     .action(async (flags: OutputFlags & { role: string; ttl: string; description: string }) => {
       const { role, description } = flags;
-      const ttlSeconds = BigInt(parseDuration('--ttl', flags.ttl));
+      const ttlSeconds = BigInt(flagSeconds('--ttl', flags.ttl));
       const client = connected();
       const reply = await new Promise<CreateTokenResponse>((resolve, reject) =>
         client.createToken({ role, ttlSeconds, description }, (error, value) =>

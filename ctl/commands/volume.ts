@@ -18,7 +18,7 @@ import {
   PatchRequest_Type,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
-import { parseDuration } from '../command-line/durations.ts';
+import { flagSeconds } from '../command-line/durations.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list, patch } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
@@ -135,7 +135,7 @@ export function addVolume(program: Command): void {
     .option('--timeout <time>', 'how long to wait for the node', '1m')
     .addOption(jsonOption())
     .action((name: string, flags: OutputFlags & { node?: string; timeout: string }) => {
-      const seconds = parseDuration('--timeout', flags.timeout);
+      const seconds = flagSeconds('--timeout', flags.timeout);
       return withServer(program, async (client) => {
         const volumes = await listVolumes(client);
         const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name);

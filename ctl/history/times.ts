@@ -1,4 +1,4 @@
-import { parseDuration } from '../command-line/durations.ts';
+import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 /** What `--at` names. Times are milliseconds since 1970. */
@@ -14,7 +14,7 @@ const isDate = (date: string): boolean => new Date(date).toJSON()?.startsWith(da
 export function parseMoment(text: string, now: Date = new Date()): Moment {
   if (/^[1-9]\d{0,14}$/.test(text)) return { revision: Number(text) };
   const [, duration] = /^((?:\d+[smhd])+)(?: ago)?$/.exec(text) ?? [];
-  if (duration !== undefined) return { agoMs: parseDuration('--at', duration) * 1000 };
+  if (duration !== undefined) return { agoMs: flagSeconds('--at', duration) * 1000 };
   const [, hours, minutes, seconds = '0'] = clock.exec(text) ?? [];
   if (hours !== undefined) {
     const time = new Date(now);

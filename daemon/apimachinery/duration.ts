@@ -5,13 +5,15 @@ const unitNanos: Readonly<Record<string, bigint>> = {
   s: 1_000_000_000n,
   m: 60_000_000_000n,
   h: 3_600_000_000_000n,
+  d: 86_400_000_000_000n,
 };
 /** Longer ones are beyond Go's range, or all zeros. */
 const longestDuration = 200;
 
-/** Nanoseconds of a Go duration such as `1h30m`, `1.5s` or `-2ms`; undefined when `text` is none. */
-export function parseNanos(text: string): bigint | undefined {
-  if (text.length > longestDuration || !/^[+-]?(0|((\d+(\.\d*)?|\.\d+)([nuµμm]?s|m|h))+)$/u.test(text))
+/** Nanoseconds of a Go duration such as `1h30m`, `1.5s` or `-2ms`; undefined when `text` is none. Go has no unit for days. */
+export function parseNanos(text: string, { allowsDays = false }: { allowsDays?: boolean } = {}): bigint | undefined {
+  if (!allowsDays && text.includes('d')) return undefined;
+  if (text.length > longestDuration || !/^[+-]?(0|((\d+(\.\d*)?|\.\d+)([nuµμm]?s|m|h|d))+)$/u.test(text))
     return undefined;
   let nanos = 0n;
   for (const [, whole, fraction = '', unit = ''] of text.matchAll(/(\d*)(?:\.(\d*))?([^\d.+-]+)/g))

@@ -1,3 +1,4 @@
+import { parseDuration } from '../apimachinery/duration.ts';
 import type {
   GatewayListener,
   HeaderModifier,
@@ -77,11 +78,9 @@ export function filtersOf(filters: readonly RouteFilter[], match: PathMatch, lis
   return { ...others, requestHeaders, responseHeaders };
 }
 
-const unitMs: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
-
+/** Gateway API allows a subset of Go's durations. */
 function durationMs(text: string): number {
-  const parts = checked(text, /^(\d{1,5}(h|ms|m|s)){1,4}$/, 'duration').matchAll(/(\d+)(\D+)/g);
-  return [...parts].reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitMs[unit] ?? 0), 0);
+  return parseDuration(checked(text, /^(\d{1,5}(h|ms|m|s)){1,4}$/, 'duration'))!;
 }
 
 /** A request is sent once, so the shorter timeout decides. */
