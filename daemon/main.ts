@@ -14,7 +14,7 @@ import { errorMessage } from './lib/errors.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
-import { catchUncaught, onUncaught } from './lib/uncaught-errors.ts';
+import { catchUncaught } from './lib/uncaught-errors.ts';
 import { buildVersion } from './lib/version.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
@@ -160,15 +160,6 @@ async function run(): Promise<void> {
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
   catchUncaught(logger);
-  // An exception here may have cut off the delivery of committed writes, after which caches and answers could be wrong.
-  onUncaught(
-    ['store/embedded/raft-thread.ts', 'store/embedded/embedded-store.ts', 'store/embedded/native'],
-    (uncaught) => {
-      logger.error(uncaught, 'uncaught error in the store');
-      if (uncaught.origin === 'uncaught exception') failWith(uncaught.err);
-      return true;
-    },
-  );
 
   const waited = await waitForPlausibleClock((status) => {
     logger.warn(status);

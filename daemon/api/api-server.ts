@@ -116,6 +116,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     env: { options, phase },
     logger,
     logField: 'part',
+    onUncaught: 'escalate',
   });
   await parts.start(options.signal);
   const host = isWildcard(options.listen.host) ? options.advertiseAddress : options.listen.host;

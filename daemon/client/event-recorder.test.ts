@@ -4,7 +4,7 @@ import type { Event } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
-import { recordingLogger } from '../lib/testing/recording-logger.ts';
+import { limitedRecordingLogger } from '../lib/testing/recording-logger.ts';
 import { createEventRecorder, type EventRecorderOptions } from './event-recorder.ts';
 import { FakeClient } from './testing/fake-client.ts';
 
@@ -159,17 +159,17 @@ t.test('a flood of normal events does not hide a warning', async (t) => {
   t.ok((await stored()).some(({ reason }) => reason === 'FailedCreate'));
 });
 
-t.test('a full queue sheds with a counter and one log line', async (t) => {
-  const { logger, lines } = recordingLogger();
+t.test('a full queue sheds with a counter and five log lines', async (t) => {
+  const { logger, lines } = limitedRecordingLogger(new ManualClock());
   const { recorder } = setUp({ component: 'flooder', logger });
   for (let i = 0; i < 1500; i++) recorder.event(pod, 'Normal', 'A', 'm');
   t.match(await droppedOf('flooder'), { queue_full: 500 });
-  t.equal(lines.length, 1);
+  t.equal(lines.length, 5);
   await recorder.flush();
 });
 
-t.test('events in a deleted namespace are no loss; other rejections are logged once', async (t) => {
-  const { logger, lines } = recordingLogger();
+t.test('events in a deleted namespace are no loss; other rejections are logged', async (t) => {
+  const { logger, lines } = limitedRecordingLogger(new ManualClock());
   const { client, recorder } = setUp({ component: 'late', logger });
   const errors = [
     apiError('Forbidden', 'being terminated', { causes: [{ reason: 'NamespaceTerminating' }] }),
@@ -185,7 +185,7 @@ t.test('events in a deleted namespace are no loss; other rejections are logged o
   await recorder.flush();
   t.same(
     lines.map(({ err }) => err.message),
-    ['bad'],
+    ['bad', 'bad'],
   );
   t.same(await droppedOf('late'), { rejected: 2 });
 });

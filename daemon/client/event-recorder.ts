@@ -6,7 +6,6 @@ import { formatMicroTime, formatTime } from '../apimachinery/time.ts';
 import type { Event, ObjectReference } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
-import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { RequestAbortedError } from './abortable-client.ts';
@@ -72,7 +71,7 @@ class CorrelatingRecorder implements EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #clock: Clock;
   readonly #correlator: EventCorrelator;
-  readonly #log: LimitedLog;
+  readonly #logger: Logger | undefined;
   readonly #queue: Event[] = [];
   #writing: Promise<void> | undefined;
   /** From a failed write until its retry. */
@@ -85,7 +84,7 @@ class CorrelatingRecorder implements EventRecorder {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#correlator = new EventCorrelator(this.#clock);
-    this.#log = new LimitedLog(options.logger, this.#clock, 1);
+    this.#logger = options.logger;
   }
 
   event(
@@ -97,12 +96,12 @@ class CorrelatingRecorder implements EventRecorder {
   ): void {
     const reference = referenceTo(object);
     if (reference.kind === undefined) {
-      this.#log.error({ reason, name: reference.name }, 'event about an object of unknown kind');
+      this.#logger?.error({ reason, name: reference.name }, 'event about an object of unknown kind');
       return;
     }
     if (this.#queue.length >= queueLimit) {
       this.#countDropped('queue_full');
-      this.#log.warn({ reason, name: reference.name }, 'too many unwritten events; dropping new ones');
+      this.#logger?.warn({ reason, name: reference.name }, 'too many unwritten events; dropping new ones');
       return;
     }
     this.#queue.push(this.#make(reference, type, reason, message, details));
@@ -166,7 +165,7 @@ class CorrelatingRecorder implements EventRecorder {
         await this.#record(event);
       } catch (error) {
         this.#countDropped('unreachable');
-        this.#log.error({ err: error, reason: event.reason }, 'event could not be recorded');
+        this.#logger?.error({ err: error, reason: event.reason }, 'event could not be recorded');
       }
     }
     this.#writing = undefined;
@@ -218,7 +217,7 @@ class CorrelatingRecorder implements EventRecorder {
     // Nothing is lost if the event is there already, or would be deleted with its namespace.
     const isLost = error.reason !== 'AlreadyExists' && !isNamespaceDeleted(error);
     if (isLost) this.#countDropped('rejected');
-    if (isLost && error.reason !== 'Forbidden') this.#log.warn(fields, 'event rejected');
+    if (isLost && error.reason !== 'Forbidden') this.#logger?.warn(fields, 'event rejected');
     else this.#options.logger?.debug(fields, 'event rejected');
   }
 

@@ -9,6 +9,7 @@ import {
 } from 'node:http2';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
 
 export interface Http2PoolOptions {
   /** Such as `https://10.0.0.1:6443`; asked in order, the next when one cannot be reached. */
@@ -143,18 +144,18 @@ export class Http2Pool {
 
   #adopt(session: ClientHttp2Session, server: string): void {
     this.#sessions.add(session);
-    const { every, timeout } = this.#options.ping ?? defaultPing;
+    const { every: intervalMs, timeout } = this.#options.ping ?? defaultPing;
     const replace = (): void => {
       if (this.#open !== session) return;
       this.#open = undefined;
       this.#session = undefined;
     };
     const end = (): void => {
-      clearInterval(pinging);
+      void pinging.stop();
       this.#sessions.delete(session);
       replace();
     };
-    const pinging = setInterval(() => {
+    const pinging = every(intervalMs, { logger: this.#options.logger }, () => {
       // It closes only when its socket does, and a link that is cut never tells.
       if (session.destroyed) return end();
       const timer = setTimeout(() => {
@@ -165,8 +166,7 @@ export class Http2Pool {
       }, timeout);
       timer.unref();
       session.ping(() => clearTimeout(timer));
-    }, every);
-    pinging.unref();
+    });
     this.#open = session;
     this.#openTo = server;
     session.on('close', end);

@@ -1,6 +1,8 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 
 export interface InformerHandler<T> {
+  /** Logs what this handler throws, where components share the informer. Default: the informer's logger. */
+  readonly logger?: { error(fields: object, message: string): void };
   onAdd?(object: T): void;
   onUpdate?(object: T, old: T): void;
   /** `object` is the last state seen; it may be stale when the deletion itself was missed. */

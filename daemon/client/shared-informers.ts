@@ -81,7 +81,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   addHandler(handler: InformerHandler<T>): () => void {
     this.#handlers.add(handler);
     for (const object of this.lister.list()) {
-      this.#call(() => handler.onAdd?.(object));
+      this.#call(handler, () => handler.onAdd?.(object));
     }
     return () => this.#handlers.delete(handler);
   }
@@ -245,19 +245,19 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     const old = this.lister.set(keyOf(object), object);
     if (old === undefined) {
       for (const handler of this.#handlers) {
-        this.#call(() => handler.onAdd?.(object));
+        this.#call(handler, () => handler.onAdd?.(object));
       }
       return;
     }
     if (old.metadata?.uid !== object.metadata?.uid) {
       // Deleted and created anew, unseen in between: whoever counts by identity must see both.
       for (const handler of this.#handlers) {
-        this.#call(() => handler.onDelete?.(old));
-        this.#call(() => handler.onAdd?.(object));
+        this.#call(handler, () => handler.onDelete?.(old));
+        this.#call(handler, () => handler.onAdd?.(object));
       }
     } else if (old.metadata?.resourceVersion !== object.metadata?.resourceVersion) {
       for (const handler of this.#handlers) {
-        this.#call(() => handler.onUpdate?.(object, old));
+        this.#call(handler, () => handler.onUpdate?.(object, old));
       }
     }
   }
@@ -266,16 +266,18 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     const old = this.lister.delete(keyOf(object));
     if (old !== undefined) {
       for (const handler of this.#handlers) {
-        this.#call(() => handler.onDelete?.(object.kind === undefined ? { ...object, kind: old.kind } : object));
+        this.#call(handler, () =>
+          handler.onDelete?.(object.kind === undefined ? { ...object, kind: old.kind } : object),
+        );
       }
     }
   }
 
-  #call(handle: () => void): void {
+  #call({ logger = this.#logger }: InformerHandler<T>, handle: () => void): void {
     try {
       handle();
     } catch (error) {
-      this.#logger.error({ resource: this.#resource.resource, err: error }, 'informer handler failed');
+      logger.error({ resource: this.#resource.resource, err: error }, 'informer handler failed');
     }
   }
 }

@@ -3,7 +3,7 @@ import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { storageLimitCause } from '../apimachinery/storage-limit-error.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
-import { recordingLogger } from '../lib/testing/recording-logger.ts';
+import { limitedRecordingLogger } from '../lib/testing/recording-logger.ts';
 import { createWorkQueue } from './work-queue.ts';
 
 /** Lets everything that is ready to run do so. */
@@ -177,8 +177,8 @@ t.test('a key that the storage limit has refused rests, however often it is adde
 });
 
 async function failingQueue(t, error) {
-  const { logger, lines } = recordingLogger();
   const clock = new ManualClock();
+  const { logger, lines } = limitedRecordingLogger(clock);
   const queue = createWorkQueue('test', { logger, clock, baseDelayMs: 60_000 });
   t.teardown(() => queue.shutDown());
   let failures = 0;
@@ -190,18 +190,18 @@ async function failingQueue(t, error) {
     while (failures < count) await turn();
     await turn();
   };
-  for (let i = 0; i < 30; i++) queue.add(`key-${i}`);
-  await failed(30);
+  for (let i = 0; i < 50; i++) queue.add(`key-${i}`);
+  await failed(50);
   return { clock, lines, failed };
 }
 
-t.test('many failing keys cost ten lines a minute, and the rest is counted', async (t) => {
+t.test('many failing keys cost thirty lines a minute, and the rest is counted', async (t) => {
   const { clock, lines, failed } = await failingQueue(t, new Error('broken'));
-  t.equal(lines.length, 10);
+  t.equal(lines.length, 30);
   clock.advance(60_000);
-  await failed(60);
-  t.equal(lines.length, 20);
-  t.match(lines[10], { msg: 'reconcile failed', suppressed: 20 });
+  await failed(100);
+  t.equal(lines.length, 61);
+  t.match(lines[30], { msg: 'reconcile failed', suppressed: 20 });
 });
 
 t.test('a namespace that is being deleted causes no warning', async (t) => {

@@ -4,7 +4,6 @@ import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
 import type { BackgroundWork } from '../lib/background-work.ts';
 import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
-import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { RequestAbortedError } from './abortable-client.ts';
@@ -84,7 +83,6 @@ const storageFullBackoff = { initialMs: 1000, maxMs: 15_000 };
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
   readonly #logger: Logger | undefined;
-  readonly #warnings: LimitedLog;
   readonly #clock: Clock;
   readonly #backoff: BackoffLimits;
   readonly #background: WorkQueueOptions['background'];
@@ -113,7 +111,6 @@ class KeyedWorkQueue implements WorkQueue {
     this.#logger = options.logger;
     this.#background = options.background;
     this.#clock = options.clock ?? systemClock;
-    this.#warnings = new LimitedLog(this.#logger, this.#clock);
     this.#backoff = { initialMs: options.baseDelayMs ?? 5, maxMs: options.maxDelayMs ?? 1_000_000 };
   }
 
@@ -253,7 +250,7 @@ class KeyedWorkQueue implements WorkQueue {
       const fields = { queue: this.#name, key, err: error, failures };
       if (wasStale || error instanceof RequestAbortedError || isNamespaceDeleted(error))
         this.#logger?.debug(fields, 'reconcile failed');
-      else this.#warnings.warn(fields, 'reconcile failed');
+      else this.#logger?.warn(fields, 'reconcile failed');
       if (isStorageLimitError(error)) this.#pause(key, failures);
       else this.addRateLimited(key);
     }

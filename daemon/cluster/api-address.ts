@@ -1,5 +1,6 @@
 import { fullPrefix } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
+import { every, type Periodic } from '../lib/periodic.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { uplinkOf } from '../netlink/uplink.ts';
@@ -44,16 +45,16 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
         if (!isNetlinkError(error, 'EADDRNOTAVAIL')) throw error;
       });
   };
-  let insisting: NodeJS.Timeout | undefined;
+  let insisting: Periodic | undefined;
   const insist = (index: number): void => {
     const until = performance.now() + holdSeconds * 1000;
-    clearInterval(insisting);
-    insisting = setInterval(() => {
-      if (!leads || performance.now() > until) return clearInterval(insisting);
+    void insisting?.stop();
+    insisting = every(insistMs, { logger }, () => {
+      if (!leads || performance.now() > until) return void insisting?.stop();
       netlink
         .addressAnnounce({ index, address })
         .catch((error: unknown) => logger.debug({ err: error, address }, "cannot announce the API's virtual IP"));
-    }, insistMs).unref();
+    });
   };
   let leads = false;
   const loop = new SyncLoop({
@@ -79,7 +80,7 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
   return {
     async stop() {
       unsubscribe();
-      clearInterval(insisting);
+      void insisting?.stop();
       await loop.stop();
       await release();
     },

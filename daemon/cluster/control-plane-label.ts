@@ -5,6 +5,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Mutex } from '../lib/mutex.ts';
+import { every } from '../lib/periodic.ts';
 
 /** By this `kubectl get nodes` names a node's role, and workloads choose servers. Kubelets may not set it (NodeRestriction). */
 const label = 'node-role.kubernetes.io/control-plane';
@@ -45,13 +46,12 @@ export function labelServers(options: {
       })
       .catch((error: unknown) => logger.warn({ err: error }, 'cannot label the control-plane nodes yet'));
   };
-  const unsubscribe = informer.addHandler({ onAdd: settle });
-  const timer = setInterval(settle, everyMs);
-  timer.unref();
+  const unsubscribe = informer.addHandler({ logger, onAdd: settle });
+  const timer = every(everyMs, { logger }, settle);
   return {
     async stop() {
       unsubscribe();
-      clearInterval(timer);
+      void timer.stop();
       await settling.idle();
     },
   };

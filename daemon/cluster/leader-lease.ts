@@ -7,6 +7,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Mutex } from '../lib/mutex.ts';
+import { every } from '../lib/periodic.ts';
 
 /** The Leases that people and dashboards look at to see who leads, and whom the event of a change comes from. */
 const eventSources = { 'kube-controller-manager': 'kube-controller-manager', 'kube-scheduler': 'default-scheduler' };
@@ -58,11 +59,10 @@ export function showLeader(
       .catch((error: unknown) => logger.warn({ err: error }, 'cannot update the leader Leases'));
   };
   renew();
-  const timer = setInterval(renew, renewMs);
-  timer.unref();
+  const timer = every(renewMs, { logger }, renew);
   return {
     async stop() {
-      clearInterval(timer);
+      void timer.stop();
       await writing.idle();
     },
   };

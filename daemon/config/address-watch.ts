@@ -1,3 +1,4 @@
+import { every } from '../lib/periodic.ts';
 import { defaultNodeIp, defaultRouteLink, type HostAddress, hostAddresses } from './host-facts.ts';
 
 const pollMs = 1000;
@@ -39,13 +40,13 @@ export function watchNodeIp(nodeIp: string, onChange: (nodeIp: string) => void):
   };
   let last: string | undefined;
   let polls = 0;
-  const timer = setInterval(() => {
+  const timer = every(pollMs, {}, () => {
     const next = successor();
     polls = next?.address === last ? polls + 1 : 1;
     last = next?.address;
     if (next === undefined || polls < next.polls) return;
-    clearInterval(timer);
+    void timer.stop();
     onChange(next.address);
-  }, pollMs).unref();
-  return () => clearInterval(timer);
+  });
+  return () => void timer.stop();
 }

@@ -73,7 +73,7 @@ export class RunningController implements ControllerContext {
     let unsubscribe: (() => void) | undefined;
     let stopped = false;
     queueMicrotask(() => {
-      if (!stopped) unsubscribe = informer.addHandler(handler);
+      if (!stopped) unsubscribe = informer.addHandler({ ...handler, logger: this.logger });
     });
     this.onStop(() => {
       stopped = true;

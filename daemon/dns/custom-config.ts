@@ -5,6 +5,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
 import { type ClusterNames, type CustomRules, customRules } from './custom-rules.ts';
 
 const namespace = 'kube-system';
@@ -25,10 +26,13 @@ export function followCustomConfig(
   const informer = informers.informer(configmaps, { namespace, fieldSelector: `metadata.name=${name}` });
   const tell = (configMap?: ConfigMap): void => onRules(customRules(configMap?.data ?? {}, options), configMap);
   informer.addHandler({ onAdd: tell, onUpdate: tell, onDelete: () => tell() });
-  void informers.start().then(() => {
-    // An informer that is stopped stops waiting too.
-    if (informer.hasSynced() && informer.lister.size === 0) tell();
-  });
+  inBackground(
+    options.logger,
+    informers.start().then(() => {
+      // An informer that is stopped stops waiting too.
+      if (informer.hasSynced() && informer.lister.size === 0) tell();
+    }),
+  );
   return { stop: () => informers.stop() };
 }
 

@@ -14,6 +14,7 @@ import type { Informer, InformerOptions, SharedInformers } from '../client/infor
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { onChange, sameSpec } from '../haproxy/referenced-objects.ts';
 import type { Logger } from '../lib/logger.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
 
 const plurals = {
   Gateway: 'gateways',
@@ -103,7 +104,7 @@ export class GatewayObjects {
       grants: list('ReferenceGrant'),
       labelsOf: (namespace) => labelled?.lister.get(namespace)?.metadata.labels ?? {},
     };
-    void this.#keepOnly(used);
+    inBackground(this.#logger, this.#keepOnly(used));
     return synced ? snapshot : undefined;
   }
 
@@ -117,7 +118,7 @@ export class GatewayObjects {
     const informer = informers.informer(resource, options);
     onChange(informer, this.#changed, resource.group === gatewayGroup && !this.#followsStatus ? sameSpec : undefined);
     this.#watches.set(key, { informers, informer });
-    void informers.start().then(this.#changed);
+    inBackground(this.#logger, informers.start().then(this.#changed));
     return informer;
   }
 

@@ -8,6 +8,7 @@ import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
 import { createCa, issue } from '../transport/tls/certificate.ts';
 import { ExternalNames } from './external-names.ts';
 import { Haproxy, type HaproxyOptions, NotInstalled } from './haproxy.ts';
@@ -113,7 +114,7 @@ export class Router {
     this.#informers = createSharedInformers(client, logger);
     this.#nodes = this.#informers.informer(nodes, { labelSelector: servingLabel });
     onChange(this.#nodes, changed, servesTheSame);
-    void this.#informers.start();
+    inBackground(this.#options.logger, this.#informers.start());
   }
 
   /** A source calls this when it would return another routing. */

@@ -2,6 +2,7 @@ import { classNameOf } from '../apimachinery/ingress-class.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Router } from '../haproxy/router.ts';
 import type { Logger } from '../lib/logger.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
 import { readHostRecord } from './host-owners.ts';
 import { IngressObjects } from './ingress-objects.ts';
 import { ingressRouting } from './routing.ts';
@@ -21,7 +22,7 @@ export function startIngress({ client, router, httpPort, httpsPort, logger }: In
   stop(): Promise<void>;
 } {
   const objects = new IngressObjects(client, logger, router.changed);
-  void objects.informers.start().then(router.changed);
+  inBackground(logger, objects.informers.start().then(router.changed));
   const remove = router.addSource('ingress', (references) => {
     const read = objects.read();
     if (read === undefined) return undefined;

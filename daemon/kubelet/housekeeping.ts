@@ -1,3 +1,4 @@
+import { every, type Periodic } from '../lib/periodic.ts';
 import type { QosTiers } from './container/qos-tiers.ts';
 import type { KubeletContext } from './context.ts';
 import { namesIn, removeTree } from './files.ts';
@@ -50,8 +51,7 @@ export interface HousekeepingOptions {
 /** What has to be done now and then: remains of pods, old images, long logs, and relief when the node runs short. */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
-  readonly #timers: NodeJS.Timeout[] = [];
-  readonly #running = new Set<Promise<void>>();
+  readonly #timers: Periodic[] = [];
   /** Pods whose remains could not be removed. */
   readonly #stuck = new Set<string>();
   readonly #stopping = new AbortController();
@@ -115,28 +115,13 @@ export class Housekeeping {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
-    for (const timer of this.#timers) clearTimeout(timer);
-    await Promise.all(this.#running);
+    await Promise.all(this.#timers.map((timer) => timer.stop()));
   }
 
   #repeat(chore: Chore): void {
-    const again = (): void => {
-      if (this.#stopping.signal.aborted) return;
-      const timer = setTimeout(() => {
-        const run = chore
-          .run()
-          .catch((err: unknown) => this.#options.context.logger.warn({ err, chore: chore.name }, 'housekeeping failed'))
-          .finally(() => {
-            this.#running.delete(run);
-            this.#timers.splice(this.#timers.indexOf(timer), 1);
-            again();
-          });
-        this.#running.add(run);
-      }, chore.everyMs);
-      timer.unref();
-      this.#timers.push(timer);
-    };
-    again();
+    const { logger } = this.#options.context;
+    const failed = (err: unknown): void => logger.warn({ err, chore: chore.name }, 'housekeeping failed');
+    this.#timers.push(every(chore.everyMs, { logger }, () => chore.run().catch(failed)));
   }
 
   #userOf(directory: string): string | undefined {

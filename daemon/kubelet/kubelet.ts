@@ -81,6 +81,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     env: { options, settings: options.settings ?? defaultKubeletSettings() },
     logger,
     logField: 'part',
+    onUncaught: 'escalate',
   });
   await parts.start(options.signal);
   const { port } = parts.get('node');

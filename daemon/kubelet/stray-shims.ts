@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import type { Logger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
 
 const LOOK_MS = 30_000;
 
@@ -60,14 +61,13 @@ export function endShim(pid: number): void {
  */
 export function removeStrayShims(socket: string, logger: Logger): () => void {
   let suspects: readonly number[] = [];
-  const timer = setInterval(() => {
+  const timer = every(LOOK_MS, { logger }, () => {
     const found = findStrayShims(socket);
     for (const pid of found.filter((one) => suspects.includes(one))) {
       logger.info({ pid }, 'killing an orphaned containerd shim');
       endShim(pid);
     }
     suspects = found;
-  }, LOOK_MS);
-  timer.unref();
-  return () => clearInterval(timer);
+  });
+  return () => void timer.stop();
 }

@@ -56,8 +56,7 @@ export function limitRepeats(write: (line: string) => void, clock: Clock = syste
     const subject = subjectOf(fields);
     const repeats = message.linesBySubject.get(subject) ?? 0;
     if (isFull || message.lines >= limits.message || repeats >= limits.subject) {
-      // A LimitedLog's line stands for those that it has left out, too.
-      message.suppressed += 1 + (typeof fields['suppressed'] === 'number' ? fields['suppressed'] : 0);
+      message.suppressed++;
       message.lastSuppressed = fields;
       return;
     }

@@ -1,35 +1,77 @@
+import type { Logger } from './logger.ts';
+import { guarded } from './uncaught-errors.ts';
+
+export interface Periodic {
+  /** Cancels the timer at once. Resolves when the run in flight has ended, and never rejects. */
+  stop(): Promise<void>;
+}
+
+export interface PeriodicOptions {
+  /** Its owner gets the errors of the task. Without one they are uncaught. */
+  readonly logger?: Logger | undefined;
+  /** Whether the timer keeps the process alive. Default: no. */
+  readonly keepsAlive?: boolean;
+}
+
+/** Node fires a longer interval every millisecond. */
+const maxIntervalMs = 2 ** 31 - 1;
+
+/** Runs `task` every `intervalMs`, also after it has failed. If it returns a promise, the next interval begins when that settles. */
+export function every(intervalMs: number, { logger, keepsAlive }: PeriodicOptions, task: () => unknown): Periodic {
+  const ticksPerRun = Math.max(1, Math.ceil(intervalMs / maxIntervalMs));
+  let ticks = 0;
+  let isStopped = false;
+  let running: Promise<void> | undefined;
+  const ended = (): void => {
+    running = undefined;
+    if (!isStopped) timer = start();
+  };
+  const tick = guarded(logger, () => {
+    if (++ticks % ticksPerRun !== 0) return undefined;
+    const result = task();
+    if (result instanceof Promise) {
+      clearInterval(timer);
+      running = result.then(ended, ended);
+    }
+    return result;
+  });
+  const start = (): NodeJS.Timeout => {
+    const started = setInterval(tick, Number.isFinite(intervalMs) ? intervalMs / ticksPerRun : maxIntervalMs);
+    if (keepsAlive !== true) started.unref();
+    return started;
+  };
+  let timer = start();
+  return {
+    async stop() {
+      isStopped = true;
+      clearInterval(timer);
+      await running;
+    },
+  };
+}
+
 /** How far the clock may run ahead of the time that has passed, or behind it, before it counts as set. */
 const setByMs = 10_000;
 const tickMs = 2000;
 const retryMs = 10_000;
 
 /**
- * Calls `look` every so often, sooner again when that yields false, and soon after this host's clock was set or the host has slept:
- * certificates and tokens that were good for long may have expired meanwhile, or not be valid yet. `everyMs` Infinity: only then.
+ * Calls `check` every so often, sooner again when it fails or returns false, and soon after this host's clock was set or the host has
+ * slept: certificates and tokens may have expired meanwhile, or not be valid yet. `everyMs` Infinity: only then.
  */
-export function startPeriodicCheck(everyMs: number, look: () => Promise<boolean>): { stop(): Promise<void> } {
+export function startPeriodicCheck(everyMs: number, logger: Logger, check: () => Promise<boolean>): Periodic {
   const clockAhead = (): number => Date.now() - performance.now();
   let known = clockAhead();
   let dueAt = performance.now() + everyMs;
-  let looking: Promise<void> | undefined;
-  const lookNow = async (): Promise<void> => {
+  return every(Math.min(everyMs, tickMs), { logger }, async () => {
+    const wasSet = Math.abs(clockAhead() - known) > setByMs;
+    if (!wasSet && performance.now() < dueAt) return;
     known = clockAhead();
-    const isWell = await look();
-    dueAt = performance.now() + (isWell ? everyMs : Math.min(everyMs, retryMs));
-    looking = undefined;
-  };
-  const timer = setInterval(
-    () => {
-      const wasSet = Math.abs(clockAhead() - known) > setByMs;
-      if (wasSet || performance.now() >= dueAt) looking ??= lookNow();
-    },
-    Math.min(everyMs, tickMs),
-  );
-  timer.unref();
-  return {
-    async stop() {
-      clearInterval(timer);
-      await looking;
-    },
-  };
+    let hasPassed = false;
+    try {
+      hasPassed = await check();
+    } finally {
+      dueAt = performance.now() + (hasPassed ? everyMs : Math.min(everyMs, retryMs));
+    }
+  });
 }

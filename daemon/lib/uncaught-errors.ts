@@ -1,5 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+// Errors are caught where a timer, a listener or a background task is called, and go to the owner of the caller's logger.
+// Every component already passes its logger to all of its code, whereas AsyncLocalStorage would slow every request.
+
+import type { EventEmitter } from 'node:events';
 import type { Logger } from './logger.ts';
 
 export interface Uncaught {
@@ -7,65 +9,62 @@ export interface Uncaught {
   readonly origin: 'uncaught exception' | 'unhandled rejection';
 }
 
-/** Returns false for an error that is not this handler's to deal with. */
-type Handler = (uncaught: Uncaught) => boolean;
+const owner = Symbol.for('balsa.uncaughtErrorOwner');
+type OwnedLogger = Logger & { [owner]?: (uncaught: Uncaught) => void };
 
-/** By the start of the path below `daemon/` of the code that an error came from. */
-const handlers = new Map<string, Handler>();
+/** Returns a logger that writes as `logger` does. Errors that are caught with it, or with a child of it, go to `handle`. */
+export function ownedLogger(logger: Logger, handle: (uncaught: Uncaught) => void): Logger {
+  // pino's children inherit from their parent in the same way.
+  const owned: OwnedLogger = Object.create(logger);
+  owned[owner] = handle;
+  return owned;
+}
 
-/** Has `handle` called for uncaught errors from the sources below `paths`, such as `kubelet/`. Returns the undo. */
-export function onUncaught(paths: readonly string[], handle: Handler): () => void {
-  for (const path of paths) handlers.set(path, handle);
-  return () => {
-    for (const path of paths) if (handlers.get(path) === handle) handlers.delete(path);
+/** Hands an error to the logger's owner. Throws it if there is none, as in a worker thread or a unit test. */
+export function reportUncaught(logger: OwnedLogger | undefined, uncaught: Uncaught): void {
+  const handle = logger?.[owner];
+  if (handle === undefined) throw uncaught.err;
+  handle(uncaught);
+}
+
+/** Lets `task` run without waiting for it, and reports its rejection. */
+export function inBackground(logger: Logger | undefined, task: Promise<unknown>): void {
+  task.catch((err: unknown) => reportUncaught(logger, { err, origin: 'unhandled rejection' }));
+}
+
+/** Wraps the callback of a timer or a listener, and reports what it throws or rejects with. */
+export function guarded<Args extends unknown[]>(
+  logger: Logger | undefined,
+  callback: (...args: Args) => unknown,
+): (...args: Args) => void {
+  return (...args) => {
+    try {
+      const result = callback(...args);
+      if (result instanceof Promise) inBackground(logger, result);
+    } catch (err) {
+      reportUncaught(logger, { err, origin: 'uncaught exception' });
+    }
   };
 }
 
-/** By bundle: the first line of each source in it, which esbuild marks with a comment. Read at the first failure. */
-const bundleIndexes = new Map<string, readonly { line: number; path: string }[]>();
-
-function sourceInBundle(bundle: string, line: number): string | undefined {
-  let index = bundleIndexes.get(bundle);
-  if (index === undefined) {
-    index = readFileSync(bundle, 'utf8')
-      .split('\n')
-      .flatMap((text, at) => (/^\/\/ \S+\.[cm]?[jt]s$/.test(text) ? [{ line: at + 1, path: text.slice(3) }] : []));
-    bundleIndexes.set(bundle, index);
-  }
-  return index.findLast((source) => source.line <= line)?.path;
+/** Reports what any listener of a server or a socket throws. Returns `emitter`. */
+export function guardListeners<T extends EventEmitter>(logger: Logger, emitter: T): T {
+  const emit = emitter.emit.bind(emitter);
+  emitter.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    try {
+      return emit(event, ...args);
+    } catch (err) {
+      // An `error` event without a listener may be the peer's doing, which must not restart anything.
+      if (event === 'error' && err === args[0]) logger.error({ err }, 'unhandled error event');
+      else reportUncaught(logger, { err, origin: 'uncaught exception' });
+      return true;
+    }
+  };
+  return emitter;
 }
 
-/** Returns the files below `daemon/` that an error's stack passes through, innermost first. */
-export function sourcesOf(error: unknown, bundleUrl: string = import.meta.url): string[] {
-  const stack = error instanceof Error ? (error.stack ?? '') : '';
-  return [...stack.matchAll(/^ {4}at (?:.* \()?(?:async )?(.+):(\d+):\d+\)?$/gm)].flatMap(([, file = '', line]) => {
-    const inBundle = file === bundleUrl && !file.endsWith('.ts');
-    const path = inBundle ? sourceInBundle(fileURLToPath(file), Number(line)) : file;
-    return /(?:^|.*\/)daemon\/(.+\.ts)$/.exec(path ?? '')?.[1] ?? [];
-  });
-}
-
-/**
- * Hands an error to the owner of the code that it came from, or logs it. The stack says whose it is: following every callback with
- * AsyncLocalStorage instead would cost every request.
- */
-export function dispatchUncaught(uncaught: Uncaught, logger: Logger): void {
-  let sources: string[] = [];
-  try {
-    sources = sourcesOf(uncaught.err);
-  } catch (cause) {
-    logger.warn({ err: cause }, 'cannot tell which component has failed');
-  }
-  // The outermost frame is the callback's owner; those within may be shared code, or another component's helper.
-  for (const source of sources.reverse()) {
-    const [path] = [...handlers.keys()].filter((one) => source.startsWith(one)).sort((a, b) => b.length - a.length);
-    if (path !== undefined && handlers.get(path)?.(uncaught) === true) return;
-  }
-  logger.error(uncaught, 'uncaught error');
-}
-
-/** Keeps the process alive through errors that nothing caught. */
+/** Logs the errors that reach no owner, and keeps the process alive. */
 export function catchUncaught(logger: Logger): void {
-  process.on('uncaughtException', (err) => dispatchUncaught({ err, origin: 'uncaught exception' }, logger));
-  process.on('unhandledRejection', (err) => dispatchUncaught({ err, origin: 'unhandled rejection' }, logger));
+  process.on('uncaughtException', (err) => logger.error({ err, origin: 'uncaught exception' }, 'uncaught error'));
+  process.on('unhandledRejection', (err) => logger.error({ err, origin: 'unhandled rejection' }, 'uncaught error'));
 }

@@ -5,6 +5,7 @@ import { type BackoffLimits, backoffMs } from './backoff.ts';
 import type { ComponentStatus } from './components/component.ts';
 import { errorMessage } from './errors.ts';
 import type { Logger } from './logger.ts';
+import { guarded } from './uncaught-errors.ts';
 
 export interface FoundFile {
   /** Relative to the directory. */
@@ -77,7 +78,11 @@ export class WatchedDirectory {
 
   #schedule(ms: number): void {
     clearTimeout(this.#timer);
-    if (!this.#stopping.signal.aborted) this.#timer = setTimeout(() => this.#run(false), ms).unref();
+    if (!this.#stopping.signal.aborted)
+      this.#timer = setTimeout(
+        guarded(this.#options.logger, () => this.#run(false)),
+        ms,
+      ).unref();
   }
 
   #changed(): void {

@@ -5,6 +5,7 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { AddressPool } from '../lib/address-pool.ts';
 import { fullPrefix } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { uplinkOf } from '../netlink/uplink.ts';
@@ -141,9 +142,9 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
   });
   const changed = (): void => loop.request();
   const peers = new PeerHealth({ port: options.healthPort, onChange: changed, logger });
-  const repeat = setInterval(() => {
+  const repeat = every(repeatMs, { logger }, () => {
     if (held > 0) changed();
-  }, repeatMs).unref();
+  });
   const handler = { onAdd: changed, onUpdate: changed, onDelete: changed };
   const stops = [
     serviceInformer.addHandler(handler),
@@ -157,7 +158,7 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
     async stop() {
       // Services go on without the daemon, and so do their addresses.
       for (const stop of stops) stop();
-      clearInterval(repeat);
+      void repeat.stop();
       clearTimeout(insist);
       peers.stop();
       await loop.stop();

@@ -135,6 +135,7 @@ export async function startLoadBalancerController(
     release(key, addresses);
   };
   const unsubscribe = informer.addHandler({
+    logger,
     onAdd: (service) => queue.add(keyOf(service)),
     onUpdate: (service) => queue.add(keyOf(service)),
     onDelete: (service) => queue.add(keyOf(service)),

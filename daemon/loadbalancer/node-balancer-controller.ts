@@ -100,7 +100,7 @@ export async function startNodeBalancerController(
     const changed = (...states: T[]): void => {
       if (states.some(matters)) queue.addAfter(everything, batchMs);
     };
-    unsubscribe.push(informer.addHandler({ onAdd: changed, onUpdate: changed, onDelete: changed }));
+    unsubscribe.push(informer.addHandler({ logger, onAdd: changed, onUpdate: changed, onDelete: changed }));
   }
   /** A cluster without LoadBalancer Services pays for none of this. */
   function followTheRest(): void {

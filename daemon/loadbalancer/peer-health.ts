@@ -1,5 +1,7 @@
 import { request } from 'node:http';
 import type { Logger } from '../lib/logger.ts';
+import { every, type Periodic } from '../lib/periodic.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
 
 /**
  * What became of one question to a node. `healthy`: its service proxy says that it takes traffic. `alive`: its kernel answers,
@@ -44,7 +46,7 @@ export class PeerHealth {
   readonly #ask: (address: string, port: number) => Promise<Answer>;
   readonly #now: () => number;
   readonly #peers = new Map<string, Peer>();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Periodic | undefined;
 
   constructor(options: PeerHealthOptions) {
     this.#options = options;
@@ -61,7 +63,9 @@ export class PeerHealth {
       this.#peers.set(name, { address, heard: false, unheard: 0, silent: false, healthySince: undefined });
     }
     if (this.#peers.size > 0 && this.#timer === undefined)
-      this.#timer = setInterval(() => void this.round(), periodMs).unref();
+      this.#timer = every(periodMs, { logger: this.#options.logger }, () =>
+        inBackground(this.#options.logger, this.round()),
+      );
     if (this.#peers.size === 0) this.stop();
   }
 
@@ -74,7 +78,7 @@ export class PeerHealth {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#timer?.stop();
     this.#timer = undefined;
   }
 

@@ -1,4 +1,6 @@
 import type { Logger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
+import { guarded } from '../lib/uncaught-errors.ts';
 import type { KernelEvent, Netlink } from './netlink.ts';
 
 export interface KernelWatchOptions {
@@ -38,11 +40,11 @@ export function watchKernel(options: KernelWatchOptions): KernelWatch {
   const changed = (): void => {
     if (stopped) return;
     pending ??= setTimeout(
-      () => {
+      guarded(logger, () => {
         pending = undefined;
         lastChangeAt = performance.now();
         onChange();
-      },
+      }),
       Math.max(settleMs, lastChangeAt + minChangeIntervalMs - performance.now()),
     ).unref();
   };
@@ -51,14 +53,14 @@ export function watchKernel(options: KernelWatchOptions): KernelWatch {
   });
   const poller =
     poll &&
-    setInterval(async () => {
+    every(pollIntervalMs, { logger }, async () => {
       const text = await poll().catch((error: unknown) => {
         logger.debug({ err: error }, 'polling the kernel failed');
         return String(error);
       });
       if (text !== polled) changed();
       polled = text;
-    }, pollIntervalMs).unref();
+    });
   return {
     wrote() {
       polled = undefined;
@@ -66,7 +68,7 @@ export function watchKernel(options: KernelWatchOptions): KernelWatch {
     stop() {
       stopped = true;
       unsubscribe();
-      clearInterval(poller);
+      void poller?.stop();
       clearTimeout(pending);
     },
   };

@@ -19,7 +19,7 @@ export async function startCheckpoint(
     return writer;
   }
   discardCheckpoint(undefined, { config, logger });
-  const check = startPeriodicCheck(memberCheckMs, async () => {
+  const check = startPeriodicCheck(memberCheckMs, logger, async () => {
     try {
       if ((await store.running.store.members()).length === 1) return true;
       writer.start();

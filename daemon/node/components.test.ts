@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { EventEmitter } from 'node:events';
 import t from 'tap';
 import { apiComponents } from '../api/server/components.ts';
 import { withMembership } from '../cluster/join/membership-file.ts';
@@ -6,14 +6,59 @@ import { configFromArguments } from '../config/config.ts';
 import { kubeletComponents } from '../kubelet/components/table.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import { createLogger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
+import { until } from '../lib/testing/eventually.ts';
+import { guardListeners, inBackground } from '../lib/uncaught-errors.ts';
 import { nodeComponents } from './components.ts';
+import { offlineComponents } from './offline-components.ts';
 
 const logger = createLogger('test', 'silent');
 
-t.test('every source that a row names exists', async (t) => {
-  const rows = [nodeComponents, apiComponents, kubeletComponents].flatMap((table) => Object.values(table));
-  for (const source of rows.flatMap(({ sources = [] }) => sources))
-    t.ok(existsSync(new URL(`../${source}`, import.meta.url)), source);
+const callers = {
+  timer(logger, fail) {
+    const timer = every(1, { logger }, () => {
+      void timer.stop();
+      fail();
+    });
+  },
+  listener: (logger, fail) => guardListeners(logger, new EventEmitter()).on('event', fail).emit('event'),
+  task: (logger, fail) => inBackground(logger, Promise.resolve().then(fail)),
+};
+
+/** Runs `table` with starts that do nothing, has a callback of the row `name` throw, and returns who is blamed. */
+async function blamed(table, name: string, call) {
+  const loggers = new Map();
+  const idle = Object.entries(table).map(([key, { needs, onUncaught, ignores }]) => [
+    key,
+    { needs, onUncaught, ignores, start: (_, context) => void loggers.set(key, context.logger) },
+  ]);
+  const backoff = { initialMs: 60_000, maxMs: 60_000 };
+  const manager = new ComponentManager(Object.fromEntries(idle), { env: {}, logger, backoff });
+  await manager.start();
+  call(loggers.get(name).child({ pod: 'web' }), () => {
+    throw 'a value without a stack';
+  });
+  const failed = () => manager.status().filter(({ message }) => message === 'a value without a stack');
+  await until(() => failed().length > 0, 1);
+  const found = failed().map((row) => `${row.name} ${row.state}`);
+  await manager.stop();
+  return found;
+}
+
+t.test('an uncaught error is attributed to its row, for every row', async (t) => {
+  const keepRunning = ['plugins', 'certificates', 'store', 'leader-requests', 'snapshot-schedule'];
+  for (const table of [nodeComponents, apiComponents, kubeletComponents, offlineComponents])
+    for (const [caller, call] of Object.entries(callers)) {
+      const names = Object.keys(table);
+      const found = [];
+      for (const name of names) found.push(...(await blamed(table, name, call)));
+      const stateOf = (name) => (table === nodeComponents && keepRunning.includes(name) ? 'running' : 'unhealthy');
+      t.same(
+        found,
+        names.map((name) => `${name} ${stateOf(name)}`),
+        caller,
+      );
+    }
 });
 
 t.test('where components run', async (t) => {

@@ -22,6 +22,7 @@ import type {
   Stoppable,
 } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
+import { ownedLogger, reportUncaught } from '../lib/uncaught-errors.ts';
 import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import * as agent from './agent.ts';
@@ -45,7 +46,7 @@ export interface NodeEnv {
   readonly startup: Startup;
   /** The URLs of the cluster's API servers; kept up to date in place. */
   readonly servers: string[];
-  /** Returns a logger with another `component` than the row's name. */
+  /** Returns a logger with another `component` than the row's name. Its uncaught errors are still the row's. */
   readonly log: (component: string) => Logger;
   readonly node: {
     isLeader: boolean;
@@ -114,7 +115,12 @@ function on<Value, Needs extends keyof NodeParts = never>(
 ): Component<NodeParts, NodeEnv, Value> & { readonly place: keyof typeof places } {
   const enabled = (env: NodeEnv): boolean =>
     places[place](env) && (when?.(env.config) ?? true) && (part === undefined || !isDisabled(env.config, part));
-  return { ...row, place, enabled, ...(place === 'leader' ? { mode: 'background', fencedBy: 'leader' } : {}) };
+  const start: typeof row.start = (needs, context) =>
+    row.start(needs, {
+      ...context,
+      log: (component) => ownedLogger(context.log(component), (uncaught) => reportUncaught(context.logger, uncaught)),
+    });
+  return { ...row, start, place, enabled, ...(place === 'leader' ? { mode: 'background', fencedBy: 'leader' } : {}) };
 }
 
 const startsOffline = (config: Config): boolean => config.offlineStart;
@@ -131,7 +137,6 @@ export const nodeComponents = {
   containerd: on('agent', {
     when: (config) => config.containerRuntimeEndpoint === '',
     mode: 'parallel',
-    sources: ['kubelet/containerd.ts'],
     start: agent.startOwnContainerd,
   }),
 
@@ -141,12 +146,15 @@ export const nodeComponents = {
   plugins: on('server', {
     when: hasPlugins,
     mode: 'parallel',
+    // Each plug-in restarts by itself, and none may take the API down.
+    onUncaught: 'report',
     start: startPlugins,
     children: (host) => host.components(),
   }),
-  certificates: on('server', { start: store.openCertificates }),
+  // A restart of this row or of `store` would take the member out of its quorum. A store that fails ends the process.
+  certificates: on('server', { onUncaught: 'report', start: store.openCertificates }),
   'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
-  store: on('server', { needs: ['certificates'], start: store.startStore }),
+  store: on('server', { onUncaught: 'report', needs: ['certificates'], start: store.startStore }),
   // Runs the pods while the rows below wait for a quorum or a server.
   offline: on('agent', {
     when: startsOffline,
@@ -161,12 +169,12 @@ export const nodeComponents = {
   snapshots: on('server', {
     when: embedsStore,
     needs: ['store'],
-    sources: ['cluster/backup/snapshot-schedule.ts'],
     start: control.startSnapshots,
     health: (schedule) => schedule.problem(),
   }),
   'early-control': on('server', {
     needs: ['certificates', 'secrets-encryption', 'store', 'snapshots'],
+    ignores: isApiError,
     start: control.startEarlyControl,
   }),
   'membership-check': on('server', { needs: ['certificates', 'store'], start: store.checkServerMembership }),
@@ -174,8 +182,6 @@ export const nodeComponents = {
   online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
   api: on('server', {
     needs: ['plugins', 'certificates', 'store', 'secrets-encryption'],
-    // The state that all requests share. The API server's own table restarts its other parts.
-    sources: ['api/watchcache/', 'api/flowcontrol/', 'api/customresources/custom-resources.ts'],
     ignores: isApiError,
     start: api.startApi,
     children: (server) => server.components(),
@@ -188,7 +194,6 @@ export const nodeComponents = {
   'api-address': on('server', {
     when: (config) => config.apiAddress !== undefined,
     needs: ['store', 'api'],
-    sources: ['cluster/api-address.ts'],
     start: api.startApiAddress,
   }),
   'server-list': on('server', { needs: ['certificates', 'api'], start: api.followServerList }),
@@ -206,14 +211,12 @@ export const nodeComponents = {
   'leader-leases': on('leader', { needs: ['store', 'leader'], start: leader.startLeaderLeases }),
   scheduler: on('leader', {
     needs: ['plugins', 'leader'],
-    sources: ['scheduler/'],
     start: leader.startLeaderScheduler,
   }),
   informers: on('leader', { needs: ['leader'], start: leader.createControllerInformers }),
   'server-labels': on('leader', { needs: ['store', 'leader', 'informers'], start: leader.startServerLabels }),
   controllers: on('leader', {
     needs: ['certificates', 'api', 'leader', 'informers'],
-    sources: ['controllers/'],
     start: leader.startLeaderControllers,
   }),
   'plugin-controllers': on('leader', {
@@ -224,20 +227,17 @@ export const nodeComponents = {
   'ingress-status': on('leader', {
     when: routes.servesIngress,
     needs: ['leader'],
-    sources: ['ingress/ingress-status.ts'],
     start: leader.startLeaderIngressStatus,
   }),
   'gateway-status': on('leader', {
     when: routes.servesGateway,
     needs: ['leader'],
-    sources: ['gateway/gateway-status.ts'],
     start: leader.startLeaderGatewayStatus,
   }),
   'load-balancer': on('leader', {
     part: 'load-balancer',
     when: hasPool,
     needs: ['leader', 'informers'],
-    sources: ['loadbalancer/load-balancer-controller.ts'],
     start: leader.startLoadBalancer,
   }),
   'disabled-objects': on('leader', {
@@ -250,11 +250,14 @@ export const nodeComponents = {
   'node-load-balancer': on('leader', {
     when: agent.balancesOnNodes,
     needs: ['api', 'leader', 'informers'],
-    sources: ['loadbalancer/node-balancer-controller.ts'],
     start: leader.startNodeLoadBalancer,
   }),
   // The last of the leader's components, so that it stops first.
-  'leader-requests': on('leader', { needs: ['leader'], start: ({ leader }) => ({ stop: leader.drainRequests }) }),
+  'leader-requests': on('leader', {
+    onUncaught: 'report',
+    needs: ['leader'],
+    start: ({ leader }) => ({ stop: leader.drainRequests }),
+  }),
   // Below the leader's components, so that a server that stops hands over the lead first.
   leadership: on('server', {
     needs: ['store'],
@@ -265,6 +268,7 @@ export const nodeComponents = {
   'control-access': on('server', { needs: ['store', 'api'], start: control.provideApi }),
   // These two started early, without the API. They stop here, before it.
   'snapshot-schedule': on('server', {
+    onUncaught: 'report',
     when: embedsStore,
     needs: ['snapshots'],
     start({ snapshots }) {
@@ -274,7 +278,6 @@ export const nodeComponents = {
   }),
   control: on('server', {
     needs: ['early-control'],
-    sources: ['cluster/control/'],
     ignores: isApiError,
     async start({ 'early-control': server }) {
       await server.open();
@@ -283,12 +286,10 @@ export const nodeComponents = {
   }),
   join: on('server', {
     needs: ['certificates', 'secrets-encryption', 'store', 'api', 'certificate-changes'],
-    sources: ['cluster/join/join-server.ts'],
     start: control.startJoin,
   }),
   manifests: on('server', {
     needs: ['certificates', 'api'],
-    sources: ['cluster/manifests/'],
     start: control.startManifests,
     children: (manifests) => manifests.failures(),
   }),
@@ -314,7 +315,7 @@ export const nodeComponents = {
     needs: ['agent-certificates', 'access'],
     start: access.followServersRemotely,
   }),
-  'api-relay': on('agent', { needs: ['access'], sources: ['cluster/join/api-relay.ts'], start: access.startApiRelay }),
+  'api-relay': on('agent', { needs: ['access'], start: access.startApiRelay }),
   'agent-online': on('agent-only', { needs: ['access'], start: waitForServer }),
 
   addresses: on('agent', { start: (_, { config }) => agent.nodeIpsOf(config) }),
@@ -322,12 +323,10 @@ export const nodeComponents = {
   'network-policy': on('agent', {
     part: 'network-policy',
     needs: ['access'],
-    sources: ['network/policy/'],
     start: agent.startPolicyEnforcement,
   }),
   kubelet: on('agent', {
     needs: ['access', 'addresses', 'containerd', 'checkpoint'],
-    sources: ['kubelet/'],
     start: agent.startNodeKubelet,
     health: (kubelet) => kubelet.problem(),
     children: (kubelet) => kubelet.failedImports(),
@@ -336,7 +335,6 @@ export const nodeComponents = {
     part: 'network',
     mode: 'parallel',
     needs: ['access'],
-    sources: ['network/'],
     start: (needs, context) => agent.startPodNetwork(needs, context),
     health: (network) => network.problem(),
   }),
@@ -344,14 +342,12 @@ export const nodeComponents = {
     part: 'proxy',
     mode: 'parallel',
     needs: ['access', 'addresses'],
-    sources: ['proxy/', 'loadbalancer/node-balancer.ts'],
     start: agent.startServiceProxy,
   }),
   dns: on('agent', {
     part: 'dns',
     mode: 'parallel',
     needs: ['access'],
-    sources: ['dns/', 'netlink/service-address.ts'],
     start: agent.startClusterDns,
     health: (dns) => dns.problem(),
   }),
@@ -360,26 +356,22 @@ export const nodeComponents = {
     part: 'load-balancer',
     when: hasPool,
     needs: ['access', 'addresses', 'proxy'],
-    sources: ['loadbalancer/'],
     start: agent.startAddressAnnouncer,
   }),
   haproxy: on('agent', {
     when: routes.runsHaproxy,
     needs: ['access'],
-    sources: ['haproxy/'],
     start: routes.startRouter,
     health: (router) => router.problem(),
   }),
   ingress: on('agent', {
     when: routes.servesIngress,
     needs: ['access', 'haproxy'],
-    sources: ['ingress/'],
     start: routes.startIngressRoutes,
   }),
   gateway: on('agent', {
     when: routes.servesGateway,
     needs: ['access', 'haproxy'],
-    sources: ['gateway/'],
     start: routes.startGatewayRoutes,
   }),
   // HAProxy outlives balsad, and would keep the ports from another Ingress controller.

@@ -2,6 +2,7 @@ import { backoffMs } from '../lib/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
+import { guarded } from '../lib/uncaught-errors.ts';
 import type { Store } from '../store/store.ts';
 
 const checkPeriodMs = 5000;
@@ -61,10 +62,13 @@ export class LeaderWatchdog {
   start(): void {
     if (this.#term !== undefined) return;
     const schedule = (): (() => void) =>
-      this.#options.clock.after(checkPeriodMs, () => {
-        term.cancelTimer = schedule();
-        this.#check();
-      });
+      this.#options.clock.after(
+        checkPeriodMs,
+        guarded(this.#options.logger, () => {
+          term.cancelTimer = schedule();
+          this.#check();
+        }),
+      );
     const term = { cancelTimer: schedule() };
     this.#term = term;
   }

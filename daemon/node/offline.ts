@@ -83,7 +83,12 @@ export class OfflineMode {
     logger.warn(this.status);
     startup.onWaiting?.(this.status);
     const env = { config, client, containerd };
-    const manager = new ComponentManager(offlineComponents, { env, logger, logField: 'offline' });
+    const manager = new ComponentManager(offlineComponents, {
+      env,
+      logger,
+      logField: 'offline',
+      onUncaught: 'escalate',
+    });
     await manager.start(signal);
     return manager;
   }

@@ -9,6 +9,7 @@ import type {
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
 import { type ClientSource, serveApiCalls } from './api-calls.ts';
 import { CallTimeoutError, Channel } from './channel.ts';
 import { type Fault, locate, PluginError } from './fault.ts';
@@ -98,7 +99,7 @@ export class PluginProcess {
     });
     this.#socket.setEncoding('utf8').on('data', (text: string) => this.#channel.receive(text));
     this.#followOutput();
-    const timer = setInterval(() => this.#tick(), tickMs);
+    const timer = every(tickMs, { logger: this.#options.logger }, () => this.#tick());
     child.once('spawn', () => {
       try {
         exposeToOomKiller(child.pid!);
@@ -114,7 +115,7 @@ export class PluginProcess {
     });
     this.ended = new Promise((resolve) => {
       child.once('close', (code, signal) => {
-        clearInterval(timer);
+        void timer.stop();
         this.#ending.abort();
         const fault = this.#causeOfEnd(signal ?? `code ${code}`);
         this.#channel.close(new PluginError(fault));

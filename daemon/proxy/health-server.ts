@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Logger } from '../lib/logger.ts';
+import { guardListeners } from '../lib/uncaught-errors.ts';
 import type { HealthCheck } from './service-rules.ts';
 
 /** How old the state of the kernel may get before the proxy calls itself unhealthy, in milliseconds. */
@@ -88,7 +89,13 @@ export class HealthCheckServers {
   }
 
   #listen(port: number, check: HealthCheck): void {
-    const entry = { check, server: createServer((request, response) => this.#answer(entry.check, request, response)) };
+    const entry = {
+      check,
+      server: guardListeners(
+        this.#logger,
+        createServer((request, response) => this.#answer(entry.check, request, response)),
+      ),
+    };
     entry.server.on('error', (error) => {
       this.#logger.warn(
         { err: error, port, namespace: check.namespace, name: check.name },

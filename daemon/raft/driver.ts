@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { every, type Periodic } from '../lib/periodic.ts';
 import { Applier, type ApplierEvents } from './applier.ts';
 import type { ConfigChange } from './config-change.ts';
 import { DiskBudget } from './disk-budget.ts';
@@ -69,7 +70,7 @@ export class RaftDriver implements PeerHandler {
   #nextHandOver = 0;
   #handOvers = 0;
   #state: MemberState | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Periodic | undefined;
   #lastTick: number;
   #isStarted = false;
   #stopped = false;
@@ -134,7 +135,7 @@ export class RaftDriver implements PeerHandler {
   async stop(): Promise<void> {
     if (!this.#stopped) await this.handOver();
     this.#stopped = true;
-    clearInterval(this.#timer);
+    void this.#timer?.stop();
     await this.#writing.catch(() => {
       // Reported when it happened.
     });
@@ -316,7 +317,7 @@ export class RaftDriver implements PeerHandler {
   #fail(error: unknown): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    clearInterval(this.#timer);
+    void this.#timer?.stop();
     this.#options.onFatal(error);
   }
 
@@ -326,11 +327,13 @@ export class RaftDriver implements PeerHandler {
     const { raft } = this.node;
     const isAlone = raft.role === 'leader' && raft.tracker.progress.size === 1;
     if (isAlone && this.#state?.leading === true && this.#stalled === undefined && this.#proposals.isEmpty) {
-      clearInterval(this.#timer);
+      void this.#timer?.stop();
       this.#timer = undefined;
     } else if (this.#timer === undefined) {
       this.#lastTick = performance.now();
-      this.#timer = setInterval(() => this.#guarded(() => this.#tick()), this.#options.heartbeatInterval);
+      this.#timer = every(this.#options.heartbeatInterval, { keepsAlive: true }, () =>
+        this.#guarded(() => this.#tick()),
+      );
     }
   }
 

@@ -1,5 +1,6 @@
 import { PeerLocation } from '../../proto/generated/raft/messages.ts';
 import type { Logger } from '../lib/logger.ts';
+import { every, type Periodic } from '../lib/periodic.ts';
 import { GrpcSession } from '../transport/grpc/client.ts';
 
 const tickMs = 250;
@@ -34,7 +35,7 @@ interface PeerDiscoveryOptions extends DiscoveryOptions {
  */
 export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Periodic;
   #recorded: ReadonlyMap<number, string> = new Map();
   readonly #found = new Map<number, string>();
   /** URLs that others have named, to be tried in the next search. */
@@ -49,9 +50,9 @@ export class PeerDiscovery {
 
   constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => {
+    this.#timer = every(tickMs, { logger: this.#options.logger }, () => {
       if (!this.#searching && performance.now() >= this.#dueAt) void this.search();
-    }, tickMs).unref();
+    });
   }
 
   urlOf(id: number): string | undefined {
@@ -118,7 +119,7 @@ export class PeerDiscovery {
 
   stop(): void {
     this.#stopped = true;
-    clearInterval(this.#timer);
+    void this.#timer.stop();
   }
 
   #location(): PeerLocation {

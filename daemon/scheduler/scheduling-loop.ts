@@ -8,8 +8,8 @@ import type { EventRecorder } from '../client/event-recorder.ts';
 import { isNamespaceDeleted } from '../client/namespace-errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { LimitedLog } from '../lib/limited-log.ts';
 import type { Logger } from '../lib/logger.ts';
+import { guarded, inBackground } from '../lib/uncaught-errors.ts';
 import { fitMessage, noNodesMessage } from './fit-error.ts';
 import { countAlgorithm, countAttempt, countPreemption, countScheduledPod, setCacheSize } from './metrics.ts';
 import type { NodeInfo } from './node-info.ts';
@@ -54,7 +54,7 @@ export class SchedulingLoop {
   readonly queue: SchedulingQueue;
   readonly #options: SchedulingLoopOptions;
   readonly #status: PodStatusWriter;
-  readonly #log: LimitedLog;
+  readonly #logger: Logger;
   readonly #writes = new Set<Promise<void>>();
   readonly #stopping = new AbortController();
   #binding = 0;
@@ -68,7 +68,7 @@ export class SchedulingLoop {
   constructor(options: SchedulingLoopOptions) {
     this.#options = options;
     setMaxListeners(0, this.#stopping.signal);
-    this.#log = new LimitedLog(options.logger, options.clock);
+    this.#logger = options.logger;
     this.#status = new PodStatusWriter(options.client, options.clock);
     this.queue = new SchedulingQueue(options.plugins, options.clock, () => this.#kick());
     this.queue.onDelete = (uid) => this.#status.forget(uid);
@@ -94,10 +94,12 @@ export class SchedulingLoop {
   #kick(): void {
     if (this.#running && !this.#scheduled && this.#binding < maxBinding) {
       this.#scheduled = true;
-      setImmediate(() => {
-        this.#scheduled = false;
-        this.#slice();
-      });
+      setImmediate(
+        guarded(this.#logger, () => {
+          this.#scheduled = false;
+          this.#slice();
+        }),
+      );
     }
   }
 
@@ -109,7 +111,7 @@ export class SchedulingLoop {
         break;
       }
       const toAsk = this.#options.loadedPlugins?.plugins.filter(({ schedules }) => schedules);
-      if (toAsk?.length) void this.#askAndAttempt(queued, toAsk);
+      if (toAsk?.length) inBackground(this.#logger, this.#askAndAttempt(queued, toAsk));
       else this.#attempt(queued);
       if (performance.now() >= end) {
         this.#kick();
@@ -162,7 +164,7 @@ export class SchedulingLoop {
         this.#decided(cycle, queued, result.node, start);
       }
     } catch (error) {
-      this.#log.error({ pod: queued.info.pod.metadata.name, err: error }, 'scheduling attempt failed');
+      this.#logger.error({ pod: queued.info.pod.metadata.name, err: error }, 'scheduling attempt failed');
       this.#failed(queued, error, start);
     }
   }
@@ -208,7 +210,7 @@ export class SchedulingLoop {
       const fields = { namespace, name, node: nodeName, err: error };
       // The pod was deleted or bound meanwhile, or is about to be deleted with its namespace.
       if (isTooLate(error) || isNamespaceDeleted(error)) logger.debug(fields, 'pod could not be bound');
-      else this.#log.warn(fields, 'pod could not be bound');
+      else this.#logger.warn(fields, 'pod could not be bound');
       await this.#afterFailedBinding(queued, reservations, () => this.#failed(queued, error, start, ''));
     } finally {
       this.#binding--;
@@ -225,10 +227,13 @@ export class SchedulingLoop {
       for (const reservation of reservations) await reservation.readBack?.();
       stored = await readPod(client, pod);
     } catch (error) {
-      this.#log.warn({ pod: pod.metadata.name, err: error }, 'pod could not be read after a failed binding');
-      clock.after(readBackIntervalMs, () => {
-        if (this.#running) this.#track(this.#afterFailedBinding(queued, reservations, retry));
-      });
+      this.#logger.warn({ pod: pod.metadata.name, err: error }, 'pod could not be read after a failed binding');
+      clock.after(
+        readBackIntervalMs,
+        guarded(this.#logger, () => {
+          if (this.#running) this.#track(this.#afterFailedBinding(queued, reservations, retry));
+        }),
+      );
       return;
     }
     const boundTo = stored?.spec.nodeName;
@@ -335,7 +340,7 @@ export class SchedulingLoop {
       const message = `Preempted by pod ${preemptor.uid} on node ${nodeName}`;
       recorder.event(typed(pod), 'Normal', 'Preempted', message, { action: 'Preempting' });
     } catch (error) {
-      if (!isTooLate(error)) this.#log.warn({ namespace, name, err: error }, 'pod could not be preempted');
+      if (!isTooLate(error)) this.#logger.warn({ namespace, name, err: error }, 'pod could not be preempted');
       cache.preempted.delete(uid);
       // Any pod that is nominated to the node may be waiting for this victim.
       for (const waiting of this.#options.nominated.on(nodeName)) this.queue.writeFailed(waiting.uid);
@@ -372,7 +377,7 @@ export class SchedulingLoop {
   #writeStatus({ pod, uid, namespace }: PodInfo, change: PodStatusChange): void {
     if (!this.queue.has(uid)) return;
     const write = this.#status.writePending(pod, change).catch((error: unknown) => {
-      this.#log.warn({ namespace, name: pod.metadata.name, err: error }, 'pod status could not be written');
+      this.#logger.warn({ namespace, name: pod.metadata.name, err: error }, 'pod status could not be written');
       this.queue.writeFailed(uid);
     });
     this.#track(write);
@@ -380,7 +385,10 @@ export class SchedulingLoop {
 
   #track(write: Promise<void>): void {
     this.#writes.add(write);
-    void write.finally(() => this.#writes.delete(write));
+    inBackground(
+      this.#logger,
+      write.finally(() => this.#writes.delete(write)),
+    );
   }
 }
 

@@ -1,9 +1,11 @@
 // The process in which one plug-in runs. balsad starts it (daemon/plugins/spawn.ts) and calls it over descriptor 3.
+
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import { relative } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { inspect } from 'node:util';
 import type { AdmissionHookName, AdmissionQuestion } from '../../daemon/apimachinery/plugin-hooks.ts';
+import { every } from '../../daemon/lib/periodic.ts';
 import { Channel } from '../../daemon/plugins/channel.ts';
 import { type Fault, locate, PluginError } from '../../daemon/plugins/fault.ts';
 import {
@@ -156,8 +158,8 @@ process.on('uncaughtExceptionMonitor', (error, origin) => {
 });
 process.on('exit', (code) => reportEnd(faultOf(new Error(`called process.exit(${code})`))));
 
-setInterval(() => {
+every(heartbeatMs, { keepsAlive: true }, () => {
   const isLarge = manifest !== undefined && process.memoryUsage.rss() > (manifest.memoryLimitMiB / 2) * 2 ** 20;
   const allocator = isLarge ? locate(largestAllocator(Object.keys(files)), Object.keys(files), directory) : '';
   channel.notify('alive', { allocator });
-}, heartbeatMs);
+});

@@ -8,6 +8,8 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
 import { byteText } from '../codec/byte-text.ts';
@@ -67,7 +69,7 @@ export class Aggregator {
   readonly #documents = new Map<string, ForeignVersion>();
   readonly #described = new Map<string, ForeignDocuments>();
   #stops: (() => void)[] = [];
-  #resync: NodeJS.Timeout | undefined;
+  #resync: Periodic | undefined;
   #settle: NodeJS.Timeout | undefined;
   #running: Promise<void> | undefined;
   #wanted = false;
@@ -89,10 +91,13 @@ export class Aggregator {
 
   start(): void {
     const changed = () => {
-      this.#settle ??= setTimeout(() => {
-        this.#settle = undefined;
-        void this.#check();
-      }, settleMs);
+      this.#settle ??= setTimeout(
+        guarded(this.#logger, () => {
+          this.#settle = undefined;
+          inBackground(this.#logger, this.#check());
+        }),
+        settleMs,
+      );
     };
     const follow = (group: string, resource: string, always: boolean) =>
       this.#registry.hub.cacheOf(this.#registry.require(group, 'v1', resource)).subscribe(() => {
@@ -103,15 +108,14 @@ export class Aggregator {
       follow('', 'services', false),
       follow('discovery.k8s.io', 'endpointslices', false),
     ];
-    this.#resync = setInterval(() => void this.#check(), resyncMs);
-    this.#resync.unref();
-    void this.#check();
+    this.#resync = every(resyncMs, { logger: this.#logger }, () => inBackground(this.#logger, this.#check()));
+    inBackground(this.#logger, this.#check());
   }
 
   stop(): void {
     this.#stopped = true;
     for (const stop of this.#stops) stop();
-    clearInterval(this.#resync);
+    void this.#resync?.stop();
     clearTimeout(this.#settle);
     for (const { agent } of this.#extensions.values()) agent.destroy();
   }

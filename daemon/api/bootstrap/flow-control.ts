@@ -6,6 +6,8 @@ import { apiVersionOf } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every } from '../../lib/periodic.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
 import { autoUpdateAnnotation, mandatory, suggested } from '../flowcontrol/default-objects.ts';
 import { changesSpec } from '../flowcontrol/priority-and-fairness.ts';
 import { applyServerSide } from '../patch/apply.ts';
@@ -49,15 +51,14 @@ export async function maintainFlowControl(registry: Registry, logger: Logger): P
     isRepairing = false;
   };
   await again();
-  const timer = setInterval(() => void again(), repairMs);
-  timer.unref();
+  const timer = every(repairMs, { logger }, () => again());
   const stops = ['prioritylevelconfigurations', 'flowschemas'].map((resource) =>
     registry.hub.cacheOf(registry.require(group, 'v1', resource)).subscribe((events) => {
-      if (changesSpec(events)) void again();
+      if (changesSpec(events)) inBackground(logger, again());
     }),
   );
   return () => {
-    clearInterval(timer);
+    void timer.stop();
     for (const stop of stops) stop();
   };
 }

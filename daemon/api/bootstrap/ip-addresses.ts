@@ -3,6 +3,8 @@ import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
+import { every } from '../../lib/periodic.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { Registry } from '../registry/registry.ts';
 import { clusterIpsOf } from '../resources/service-allocation.ts';
 import { selfWrite } from './bootstrap.ts';
@@ -62,21 +64,27 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
     logger.warn({ err: errors[0], count: errors.length }, 'cannot reconcile the IPAddress objects of Services');
   };
   const look = (): void => {
-    gathering ??= setTimeout(() => {
-      void settling.run(() => {
-        // What changes from here on is seen by the next look.
-        gathering = undefined;
-        return settle();
-      });
-    }, gatherMs).unref();
+    gathering ??= setTimeout(
+      guarded(logger, () => {
+        inBackground(
+          logger,
+          settling.run(() => {
+            // What changes from here on is seen by the next look.
+            gathering = undefined;
+            return settle();
+          }),
+        );
+      }),
+      gatherMs,
+    ).unref();
   };
-  const timer = setInterval(look, repairMs).unref();
+  const timer = every(repairMs, { logger }, look);
   const stops = [services, addresses].flatMap((cache) => [cache.subscribe(look), cache.onReset(look)]);
   stops.push(registry.store.onLeadership(look));
   look();
   return () => {
     isStopped = true;
-    clearInterval(timer);
+    void timer.stop();
     clearTimeout(gathering);
     for (const stop of stops) stop();
   };

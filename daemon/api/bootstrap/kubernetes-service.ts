@@ -5,6 +5,7 @@ import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { nthAddress } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every } from '../../lib/periodic.ts';
 import type { Registry } from '../registry/registry.ts';
 import { setOrDelete } from '../resources/status-separation.ts';
 import { ensure, reconcile } from './bootstrap.ts';
@@ -67,10 +68,9 @@ export async function maintainKubernetesService(
     );
   let publishing = publish();
   await publishing;
-  const timer = setInterval(() => {
+  const timer = every(repairMs, { logger }, () => {
     publishing = publishing.then(publish);
-  }, repairMs);
-  timer.unref();
+  });
   return {
     async forget(advertiseAddress) {
       try {
@@ -84,7 +84,7 @@ export async function maintainKubernetesService(
       }
     },
     async stop() {
-      clearInterval(timer);
+      void timer.stop();
       // What is under way must not put this server back.
       await publishing;
       await withdrawKubernetesService(registry, leases, address.port).catch((error: unknown) =>

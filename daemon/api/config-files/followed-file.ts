@@ -1,5 +1,6 @@
 import { readTextFile } from '../../apimachinery/text-file.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every } from '../../lib/periodic.ts';
 
 /** As often as kube-apiserver polls its configuration files. */
 const pollMs = 60_000;
@@ -43,7 +44,7 @@ export class FollowedFile<T> {
 
   /** Polls the file from now on, and returns how to stop. */
   follow(): () => void {
-    const timer = setInterval(() => this.reload(), pollMs).unref();
-    return () => clearInterval(timer);
+    const timer = every(pollMs, { logger: this.#logger }, () => this.reload());
+    return () => void timer.stop();
   }
 }

@@ -6,8 +6,8 @@ import type {
   CustomResourceDefinition,
   CustomResourceDefinitionCondition,
 } from '../../apimachinery/types/apiextensions-v1.ts';
-import { LimitedLog } from '../../lib/limited-log.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -64,7 +64,7 @@ export class CustomResources {
   readonly #openApi: OpenApi;
   readonly #client: WebhookClient;
   readonly #onRows: (rows: readonly ResourceDescriptor[]) => void;
-  readonly #log: LimitedLog;
+  readonly #logger: Logger;
   readonly #scope = String(++scopes);
   readonly #installed = new Map<string, Installed>();
   /** The names that CRDs hold, so that reconciling one does not decode the others again. */
@@ -90,7 +90,7 @@ export class CustomResources {
     this.#registry = registry;
     this.#openApi = openApi;
     this.#onRows = onRows;
-    this.#log = new LimitedLog(logger);
+    this.#logger = logger;
   }
 
   /** Resolves when everything that is defined now is served. */
@@ -103,11 +103,11 @@ export class CustomResources {
     this.#stops = [
       cache.subscribe((events) => {
         for (const { object } of events) this.#dirty.add(object.name);
-        void this.#drain();
+        inBackground(this.#logger, this.#drain());
       }),
       cache.onReset(() => {
         all();
-        void this.#drain();
+        inBackground(this.#logger, this.#drain());
       }),
     ];
     all();
@@ -171,7 +171,7 @@ export class CustomResources {
         } catch (error) {
           if (this.#stopped) return;
           if (!isApiError(error, 'Conflict')) {
-            this.#log.warn({ err: error, crd: name }, 'cannot reconcile a CRD; will retry');
+            this.#logger.warn({ err: error, crd: name }, 'cannot reconcile a CRD; will retry');
           }
           this.#again(name);
         }
@@ -181,11 +181,14 @@ export class CustomResources {
   }
 
   #again(name: string): void {
-    const timer = setTimeout(() => {
-      this.#timers.delete(timer);
-      this.#dirty.add(name);
-      void this.#drain();
-    }, retryMs);
+    const timer = setTimeout(
+      guarded(this.#logger, () => {
+        this.#timers.delete(timer);
+        this.#dirty.add(name);
+        inBackground(this.#logger, this.#drain());
+      }),
+      retryMs,
+    );
     this.#timers.add(timer);
   }
 

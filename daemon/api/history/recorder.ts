@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { discardedUpTo, historyMarkKey } from '../../store/history-mark.ts';
 import type { Store, WatchEvent, Watcher } from '../../store/store.ts';
 import type { WriteObserver } from '../registry/object-store.ts';
@@ -185,7 +186,11 @@ export class HistoryRecorder implements WriteObserver {
   #resumeLater(afterMs = retryMs): void {
     this.#pause();
     clearTimeout(this.#retryTimer);
-    if (!this.#isStopped) this.#retryTimer = setTimeout(() => void this.start(), afterMs).unref();
+    if (!this.#isStopped)
+      this.#retryTimer = setTimeout(
+        guarded(this.#logger, () => this.start()),
+        afterMs,
+      ).unref();
   }
 
   #onCancel(compactRevision: number | undefined): void {
@@ -237,14 +242,17 @@ export class HistoryRecorder implements WriteObserver {
 
   #flushSoon(): void {
     if (this.#isStopped) return;
-    this.#flushTimer ??= setTimeout(() => {
-      this.#inBackground(async () => {
-        this.#flushes++;
-        await this.#flush(false);
-        this.#flushTimer = undefined;
-        if (this.#pending.length > 0) this.#flushSoon();
-      });
-    }, flushDelayMs).unref();
+    this.#flushTimer ??= setTimeout(
+      guarded(this.#logger, () => {
+        this.#inBackground(async () => {
+          this.#flushes++;
+          await this.#flush(false);
+          this.#flushTimer = undefined;
+          if (this.#pending.length > 0) this.#flushSoon();
+        });
+      }),
+      flushDelayMs,
+    ).unref();
   }
 
   #inBackground(task: () => Promise<void>): void {

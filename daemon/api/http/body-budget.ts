@@ -1,3 +1,5 @@
+import { every, type Periodic } from '../../lib/periodic.ts';
+
 /** Memory for one large request body, from before it is read until its response has been sent. */
 export interface BodyClaim {
   /** Resolves true when the body may be read; false when the request has to come again, or was released meanwhile. */
@@ -40,7 +42,7 @@ export class BodyBudget {
   readonly #users = new Map<string, User>();
   readonly #entries = new Set<Entry>();
   #heldBytes = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Periodic | undefined;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -57,7 +59,7 @@ export class BodyBudget {
       user.queue.add(entry);
       if (user.queue.size > maxQueuedPerUser) this.#remove(entry);
     });
-    this.#timer ??= setInterval(() => this.#tick(), 1000).unref();
+    this.#timer ??= every(1000, {}, () => this.#tick());
     this.#admit();
     const isHeld = (): boolean => entry.state !== 'queued' && entry.state !== 'released';
     return {
@@ -108,7 +110,7 @@ export class BodyBudget {
     entry.resolve(false);
     if (user.heldBytes === 0 && user.queue.size === 0) this.#users.delete(user.name);
     if (this.#entries.size > 0) return;
-    clearInterval(this.#timer);
+    void this.#timer?.stop();
     this.#timer = undefined;
   }
 

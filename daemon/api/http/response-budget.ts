@@ -1,3 +1,4 @@
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import { tooManyRequests } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
@@ -37,7 +38,7 @@ export class ResponseBudget {
   /** Those with a timeout come first. */
   readonly #queues = [new Set<Waiter>(), new Set<Waiter>()] as const;
   #bytes = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Periodic | undefined;
 
   constructor(maxBytes: number, stalledMs: number) {
     this.#maxBytes = maxBytes;
@@ -74,7 +75,7 @@ export class ResponseBudget {
   #hold({ client, bytes }: Waiter): ResponseClaim {
     const holder = { client, bytes, progressAt: performance.now() };
     this.#holders.add(holder);
-    this.#timer ??= setInterval(() => this.#evict(), this.#stalledMs / 5).unref();
+    this.#timer ??= every(this.#stalledMs / 5, {}, () => this.#evict());
     this.#bytes += bytes;
     return {
       progress: () => {
@@ -106,7 +107,7 @@ export class ResponseBudget {
     }
     this.#admit();
     if (this.#holders.size > 0) return;
-    clearInterval(this.#timer);
+    void this.#timer?.stop();
     this.#timer = undefined;
   }
 }

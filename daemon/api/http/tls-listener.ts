@@ -6,6 +6,8 @@ import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import { backgroundWork } from '../../lib/background-work.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
+import { every } from '../../lib/periodic.ts';
+import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
@@ -58,13 +60,16 @@ const backlog = 0xffff;
 /** One TLS port for HTTP/1.1 and HTTP/2, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { logger } = options;
-  const http1 = createHttp1Server({
-    keepAliveTimeout: 180_000,
-    headersTimeout: 60_000,
-    requestTimeout: 0,
-    maxHeaderSize: maxHttp1HeaderBytes,
-    noDelay: true,
-  });
+  const http1 = guardListeners(
+    logger,
+    createHttp1Server({
+      keepAliveTimeout: 180_000,
+      headersTimeout: 60_000,
+      requestTimeout: 0,
+      maxHeaderSize: maxHttp1HeaderBytes,
+      noDelay: true,
+    }),
+  );
   // It takes its connections from below; from here on it knows which are idle, and which take too long to say what they want.
   http1.emit('listening');
   http1.on('request', (request, response) => options.onExchange(new Http1Exchange(request, response)));
@@ -113,14 +118,17 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     ca: options.tls.clientCa,
     ...publicTlsOptions(options.tlsMinVersion),
   });
-  const tls = createTlsServer({
-    ...context(),
-    requestCert: true,
-    rejectUnauthorized: false,
-    ALPNProtocols: ['h2', 'http/1.1'],
-    noDelay: true,
-    keepAlive: true,
-  });
+  const tls = guardListeners(
+    logger,
+    createTlsServer({
+      ...context(),
+      requestCert: true,
+      rejectUnauthorized: false,
+      ALPNProtocols: ['h2', 'http/1.1'],
+      noDelay: true,
+      keepAlive: true,
+    }),
+  );
   followRenewals(tls, options.tls.renewals, context);
   /** Those too that have not said yet who they are: their host may never be heard of again. */
   const connections = new Set<Socket>();
@@ -131,6 +139,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     socket.on('close', () => connections.delete(socket));
   });
   tls.on('secureConnection', (socket) => {
+    guardListeners(logger, socket);
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
     if (socket.alpnProtocol === 'h2') serveHttp2(socket);
     else http1.emit('connection', socket);
@@ -158,14 +167,14 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       const closed = new Promise<void>((resolve) => tls.close(() => resolve()));
       for (const connection of http2) connection.drain();
       // A client that asked a moment ago keeps its connection for the next question.
-      const idle = setInterval(() => http1.closeIdleConnections(), idleCheckMs);
+      const idle = every(idleCheckMs, { logger }, () => http1.closeIdleConnections());
       const timer = setTimeout(() => {
         for (const connection of http2) connection.close();
         for (const socket of connections) socket.destroy();
       }, graceMs);
       await closed;
       clearTimeout(timer);
-      clearInterval(idle);
+      void idle.stop();
       http1.close();
     },
   };

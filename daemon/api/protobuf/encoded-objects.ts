@@ -1,3 +1,4 @@
+import { every, type Periodic } from '../../lib/periodic.ts';
 import type { ByteText } from '../codec/byte-text.ts';
 import { byteTextOf } from '../codec/byte-text.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
@@ -15,7 +16,7 @@ export class EncodedObjects {
   #recent = new Map<StoredObject, ByteText>();
   #older = new Map<StoredObject, ByteText>();
   #bytes = 0;
-  #forgetting: NodeJS.Timeout | undefined;
+  #forgetting: Periodic | undefined;
 
   constructor(encode: (stored: StoredObject) => Uint8Array, maxBytes: number) {
     this.#encode = encode;
@@ -34,7 +35,7 @@ export class EncodedObjects {
       this.#bytes += encoded.length;
     }
     this.#recent.set(stored, encoded);
-    this.#forgetting ??= setInterval(() => this.#forget(), forgetMs).unref();
+    this.#forgetting ??= every(forgetMs, {}, () => this.#forget());
     return encoded;
   }
 
@@ -43,7 +44,7 @@ export class EncodedObjects {
     this.#older = this.#recent;
     this.#recent = new Map();
     if (this.#older.size > 0) return;
-    clearInterval(this.#forgetting);
+    void this.#forgetting?.stop();
     this.#forgetting = undefined;
   }
 }

@@ -1,4 +1,5 @@
 import type { Logger } from '../../lib/logger.ts';
+import { every } from '../../lib/periodic.ts';
 import type { Store } from '../../store/store.ts';
 
 const compactEveryMs = 5 * 60_000;
@@ -6,13 +7,14 @@ const compactEveryMs = 5 * 60_000;
 /** Forgets what is older than one to two intervals, as kube-apiserver does: long lists and watches have that long. */
 export function compactRegularly(store: Store, logger: Logger): () => void {
   let previous = 0;
-  const timer = setInterval(() => {
-    void (async () => {
+  const timer = every(compactEveryMs, { logger }, async () => {
+    try {
       const { revision } = await store.status();
       if (previous > 0 && store.isLeader()) await store.compact(previous);
       previous = revision;
-    })().catch((error: unknown) => logger.warn({ err: error }, 'cannot compact the store'));
-  }, compactEveryMs);
-  timer.unref();
-  return () => clearInterval(timer);
+    } catch (error) {
+      logger.warn({ err: error }, 'cannot compact the store');
+    }
+  });
+  return () => void timer.stop();
 }

@@ -47,7 +47,7 @@ export type ApiContext = ApiEnv & ComponentContext<ApiParts>;
 
 const row = componentsOf<ApiParts, ApiEnv>();
 
-/** The parts of the API server. One without `sources` is restarted with the whole server, by the node. */
+/** The parts of the API server. One without `onUncaught` is restarted with the whole server, by the node. */
 export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   encryption: row({ start: wrapStore }),
   admission: row({ start: createAdmission }),
@@ -65,7 +65,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   fairness: row({ needs: ['registry'], start: startFairness }),
   listener: row({
     needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness', 'history'],
-    sources: ['api/'],
+    onUncaught: 'restart',
     // An answer such as NotFound that an in-process client has left unhandled.
     ignores: isApiError,
     start: startListener,
@@ -95,7 +95,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   }),
   'ip-addresses': row({
     needs: ['registry'],
-    sources: ['api/bootstrap/ip-addresses.ts'],
+    onUncaught: 'restart',
     start: ({ registry }, { logger, onStop }) => onStop(maintainIpAddresses(registry, logger)),
   }),
   aggregation: row({
@@ -108,12 +108,12 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   }),
   'flow-schemas': row({
     needs: ['registry'],
-    sources: ['api/bootstrap/flow-control.ts'],
+    onUncaught: 'restart',
     start: async ({ registry }, { logger, onStop }) => onStop(await maintainFlowControl(registry, logger)),
   }),
   'policy-status': row({
     needs: ['registry'],
-    sources: ['api/admission/policy/policy-status.ts'],
+    onUncaught: 'restart',
     start: ({ registry }, { logger, onStop }) => onStop(keepPolicyStatus(registry, logger)),
   }),
   'api-services': row({
@@ -130,7 +130,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   }),
   compaction: row({
     needs: ['encryption'],
-    sources: ['api/registry/compaction.ts'],
+    onUncaught: 'restart',
     start: ({ encryption }, { logger, onStop }) => onStop(compactRegularly(encryption.store, logger)),
   }),
 };

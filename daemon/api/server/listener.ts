@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { readTextFile } from '../../apimachinery/text-file.ts';
 import { hostPort } from '../../lib/host-port.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
 import { live } from '../../transport/tls/live.ts';
 import type { ApiServerOptions } from '../api-server.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
@@ -72,7 +73,7 @@ export async function startListener(
       renewals: () => options.tls.renewals,
     }),
     tlsMinVersion: options.tlsMinVersion,
-    onExchange: (exchange) => void chain?.handle(exchange),
+    onExchange: (exchange) => chain && inBackground(logger, chain.handle(exchange)),
     logger,
   });
   // At a restart nobody has ended the watches, and no new connection is accepted while they last.

@@ -1,4 +1,6 @@
 import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../store/store.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import { StoredObject } from '../registry/stored-object.ts';
@@ -58,8 +60,8 @@ export class WatchCaches {
   readonly #waiters: { readonly revision: number; readonly resolve: () => void }[] = [];
   readonly ownWrites: OwnWrites = new OwnWrites();
   readonly usage: CacheUsage;
-  #expiryTimer: NodeJS.Timeout | undefined;
-  #decryptTimer: NodeJS.Timeout | undefined;
+  #expiryTimer: Periodic | undefined;
+  #decryptTimer: Periodic | undefined;
 
   constructor(store: Store, rows: readonly ResourceDescriptor[], logger: Logger, usage: CacheUsage = new CacheUsage()) {
     this.usage = usage;
@@ -152,10 +154,10 @@ export class WatchCaches {
 
   async start(): Promise<void> {
     await this.#load();
-    this.#decryptTimer = setInterval(() => void this.decryptAgain(), decryptAgainMs).unref();
-    this.#expiryTimer = setInterval(() => {
+    this.#decryptTimer = every(decryptAgainMs, { logger: this.#logger }, () => this.decryptAgain());
+    this.#expiryTimer = every(expireHistoryMs, { logger: this.#logger }, () => {
       for (const cache of this.caches()) cache.expireHistory(performance.now());
-    }, expireHistoryMs).unref();
+    });
   }
 
   /** Loads the caches again if a key that was missing is back. One object is tried for each missing key. */
@@ -182,8 +184,8 @@ export class WatchCaches {
   stop(): void {
     this.#stopped = true;
     clearTimeout(this.#reloadTimer);
-    clearInterval(this.#decryptTimer);
-    clearInterval(this.#expiryTimer);
+    void this.#decryptTimer?.stop();
+    void this.#expiryTimer?.stop();
     this.#watcher?.cancel();
   }
 
@@ -311,13 +313,16 @@ export class WatchCaches {
   }
 
   #scheduleReload(delayMs: number): void {
-    this.#reloadTimer = setTimeout(() => {
-      if (this.#stopped) return;
-      this.#load().catch((error: unknown) => {
-        this.#logger.error({ err: error }, 'cannot load the watch caches from the store; will retry');
-        this.#scheduleReload(Math.min(5000, Math.max(reloadDelayMs, delayMs * 2)));
-      });
-    }, delayMs);
+    this.#reloadTimer = setTimeout(
+      guarded(this.#logger, () => {
+        if (this.#stopped) return;
+        this.#load().catch((error: unknown) => {
+          this.#logger.error({ err: error }, 'cannot load the watch caches from the store; will retry');
+          this.#scheduleReload(Math.min(5000, Math.max(reloadDelayMs, delayMs * 2)));
+        });
+      }),
+      delayMs,
+    );
   }
 
   /** Which cache a store key belongs to: `pods/ns/name`, `services/specs/ns/name`, `example.com/widgets/ns/name`. */

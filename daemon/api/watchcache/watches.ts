@@ -1,5 +1,6 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
+import { every } from '../../lib/periodic.ts';
 import { parseRevision, type Reads, requireReadable } from '../registry/reads.ts';
 import {
   beforeConversion,
@@ -96,7 +97,7 @@ export class Watches {
       feed.stop();
       leave();
       leaveUnreadable();
-      clearInterval(bookmarks);
+      void bookmarks?.stop();
       clearTimeout(deadline);
       this.#open.delete(end);
     };
@@ -122,8 +123,8 @@ export class Watches {
       if (!over && feed.isCaughtUp && this.#hub.ready)
         sink.onBookmark(bookmarkObject(selection, this.#hub.revision, false));
     };
-    const bookmarks = query.allowBookmarks ? setInterval(bookmark, bookmarkMs) : undefined;
-    bookmarks?.unref();
+    const bookmarks = query.allowBookmarks ? every(bookmarkMs, {}, bookmark) : undefined;
+
     const seconds =
       query.timeoutSeconds !== undefined && query.timeoutSeconds > 0
         ? query.timeoutSeconds

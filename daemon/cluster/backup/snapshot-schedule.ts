@@ -5,6 +5,7 @@ import type { Config } from '../../config/options.ts';
 import { usesS3 } from '../../config/s3-options.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every } from '../../lib/periodic.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { SnapshotUploads } from './s3/snapshot-uploads.ts';
 import {
@@ -138,7 +139,7 @@ export function startSnapshotSchedule(options: {
       });
   }
 
-  const timer = setInterval(look, pollIntervalMs).unref();
+  const timer = every(pollIntervalMs, { logger }, look);
   look();
   return {
     async list() {
@@ -151,7 +152,7 @@ export function startSnapshotSchedule(options: {
     look,
     async stop() {
       stopping.abort();
-      clearInterval(timer);
+      void timer.stop();
       await working;
     },
   };

@@ -8,6 +8,7 @@ import { type Clock, systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { wasRemoved } from '../left-cluster.ts';
 import { markBehind, markCurrent } from './behind-marker.ts';
 import { Collection } from './collection.ts';
@@ -83,7 +84,10 @@ export class CheckpointWriter implements Recorder {
   addInformer(key: string, informer: StartedInformer): () => void {
     const informers = this.#informers.get(key) ?? new Set();
     this.#informers.set(key, informers.add(informer));
-    void informer.synced.then(() => this.#changed());
+    inBackground(
+      this.#options.logger,
+      informer.synced.then(() => this.#changed()),
+    );
     return () => {
       if (this.#options.signal.aborted || !informers.delete(informer)) return;
       if (informers.size === 0) this.#informers.delete(key);
@@ -139,7 +143,10 @@ export class CheckpointWriter implements Recorder {
   #schedule(): void {
     const debtMs = this.#repaidAt - this.#clock.elapsed() - budget.burstBytes / budget.bytesPerMs;
     const delayMs = this.problem === undefined ? Math.max(debounceMs, debtMs) : retryMs;
-    this.#cancelWrite ??= this.#clock.after(delayMs, () => void this.flush());
+    this.#cancelWrite ??= this.#clock.after(
+      delayMs,
+      guarded(this.#options.logger, () => this.flush()),
+    );
   }
 
   #charge(bytes: number): void {
@@ -225,7 +232,7 @@ export class CheckpointWriter implements Recorder {
     if (this.problem !== undefined) logger.info('the checkpoint is written again');
     this.problem = undefined;
     this.#charge(files.bytesWritten - bytesBefore);
-    void this.#fetchMissing();
+    inBackground(this.#options.logger, this.#fetchMissing());
   }
 
   /** A checkpoint that cannot follow the cluster is removed: it would bring back deleted pods, and lack new NetworkPolicies. */
@@ -266,6 +273,9 @@ export class CheckpointWriter implements Recorder {
     }
     this.#isFetching = false;
     if (!signal.aborted && [...this.#needed().keys()].some((key) => !this.#objects.has(key)))
-      this.#cancelFetch = this.#clock.after(retryMs, () => void this.#fetchMissing());
+      this.#cancelFetch = this.#clock.after(
+        retryMs,
+        guarded(this.#options.logger, () => this.#fetchMissing()),
+      );
   }
 }

@@ -7,6 +7,7 @@ import { leases } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { recordNewLeader } from '../leader-lease.ts';
 
 const key = { namespace: 'kube-system', name: 'kube-controller-manager' };
@@ -96,9 +97,12 @@ export class LeaseElection {
           this.#logger.warn({ err }, 'cannot read or write the leader Lease');
       });
       if (isStopped) return;
-      cancelTimer = this.#clock.after(this.#isLeader ? renewEveryMs : pollEveryMs, () => {
-        running = round();
-      });
+      cancelTimer = this.#clock.after(
+        this.#isLeader ? renewEveryMs : pollEveryMs,
+        guarded(this.#logger, () => {
+          running = round();
+        }),
+      );
     };
     let running = round();
     return {
@@ -146,7 +150,10 @@ export class LeaseElection {
     if (leftMs <= 0) return;
     this.#cancelDeadline();
     // A request that never returns must not keep up a leadership that others have given up on.
-    this.#cancelDeadline = this.#clock.after(leftMs, () => this.#stepDown());
+    this.#cancelDeadline = this.#clock.after(
+      leftMs,
+      guarded(this.#logger, () => this.#stepDown()),
+    );
     if (this.#isLeader) return;
     this.term = Number(written.metadata.resourceVersion);
     recordNewLeader(client, key.name, this.identity, this.#logger);

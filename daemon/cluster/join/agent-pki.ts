@@ -147,7 +147,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
     if (!isGood) await delay(retryMs, undefined, { signal: options.signal });
   }
   // A refusal has been logged; the node may be welcome again.
-  const looking = startPeriodicCheck(checkIntervalMs(lifetimeOf(own())), () => look().catch(() => false));
+  const looking = startPeriodicCheck(checkIntervalMs(lifetimeOf(own())), logger, () => look().catch(() => false));
   return {
     pairs: Object.fromEntries(
       agentLeafRows.map(({ name }) => [name, livePair(() => current.pairs[name])]),

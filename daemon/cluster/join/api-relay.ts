@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { connect, createServer, type Socket } from 'node:net';
 import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { Readiness, type ReadinessOptions } from './server-readiness.ts';
 
 export interface ApiRelayOptions extends ReadinessOptions {
@@ -74,11 +75,14 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
     client.destroy();
   };
   const clients = new Set<Socket>();
-  const listener = createServer({ pauseOnConnect: true, noDelay: true }, (client) => {
-    clients.add(client);
-    client.once('close', () => clients.delete(client));
-    void pass(client);
-  });
+  const listener = guardListeners(
+    logger,
+    createServer({ pauseOnConnect: true, noDelay: true }, (client) => {
+      clients.add(client);
+      client.once('close', () => clients.delete(client));
+      inBackground(logger, pass(client));
+    }),
+  );
   await new Promise<void>((resolve, reject) => {
     listener.once('error', reject);
     listener.listen(options.port, '127.0.0.1', () => {

@@ -1,6 +1,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers } from './ask-servers.ts';
@@ -70,7 +71,11 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     await ask().catch((error: Error) => {
       if (!stopped) logger.warn(`the membership check failed: ${error.message}`);
     });
-    if (!stopped) timer = setTimeout(() => void look(), options.everyMs ?? defaultEveryMs).unref();
+    if (!stopped)
+      timer = setTimeout(
+        guarded(logger, () => look()),
+        options.everyMs ?? defaultEveryMs,
+      ).unref();
   };
   return {
     checked: look(),

@@ -1,4 +1,5 @@
 import { request } from 'node:https';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface ReadinessOptions {
@@ -21,18 +22,17 @@ export class Readiness {
   readonly #options: ReadinessOptions;
   readonly #onLost: (server: string) => void;
   readonly #agent: ReturnType<typeof liveAgent>;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Periodic;
 
   constructor(options: ReadinessOptions, onLost: (server: string) => void) {
     this.#options = options;
     this.#onLost = onLost;
     this.#agent = liveAgent(options.tls);
-    this.#timer = setInterval(() => {
+    this.#timer = every(checkEveryMs, {}, () => {
       // An only server gets every connection, ready or not.
       if (options.servers.length < 2) return;
       for (const server of options.servers) void this.#check(server);
-    }, checkEveryMs);
-    this.#timer.unref();
+    });
   }
 
   isReady(server: string): boolean {
@@ -40,7 +40,7 @@ export class Readiness {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
     this.#agent.destroy();
   }
 

@@ -102,7 +102,7 @@ export async function openPki(
   };
   const renewing = new Mutex();
   const renew = (now: Date): Promise<void> => renewing.run(() => renewOnce(now));
-  const looking = startPeriodicCheck(checkIntervalMs(config.certificateLifetime), async () => {
+  const looking = startPeriodicCheck(checkIntervalMs(config.certificateLifetime), logger, async () => {
     try {
       await renew(new Date());
       return unsaved.size === 0;

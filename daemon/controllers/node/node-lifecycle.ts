@@ -5,7 +5,7 @@ import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { leases, nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
-import { LimitedLog } from '../../lib/limited-log.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { runningTime } from '../../lib/running-time.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
@@ -34,7 +34,7 @@ export function indexPodsByNode(informer: Informer<Pod>): (nodeName: string) => 
 
 class NodeLifecycle {
   readonly #context: ControllerContext;
-  readonly #log: LimitedLog;
+  readonly #logger: Logger;
   readonly #nodes;
   readonly #leases;
   readonly #podsOn: (nodeName: string) => readonly Pod[];
@@ -46,7 +46,7 @@ class NodeLifecycle {
 
   constructor(context: ControllerContext, workers: number) {
     this.#context = context;
-    this.#log = new LimitedLog(context.logger, context.clock);
+    this.#logger = context.logger;
     this.#tainter = new NoExecuteTainter(context);
     this.#nowMs = runningTime(context.clock, context.settings.nodeMonitorPeriodMs);
     const taintQueue = context.reconciler('node_lifecycle_controller', workers, async (name) => {
@@ -87,7 +87,7 @@ class NodeLifecycle {
         if (readinessOf(node) === 'Unknown') await this.#markPodsNotReady(node);
       } catch (err) {
         // One node that cannot be written must not keep the others from being looked after.
-        if (!isTooLate(err)) this.#log.warn({ err, node: node.metadata.name }, 'cannot update node health');
+        if (!isTooLate(err)) this.#logger.warn({ err, node: node.metadata.name }, 'cannot update node health');
       }
       checked.push(node);
     }
@@ -141,7 +141,7 @@ class NodeLifecycle {
         await client.update(pods, { ...pod, status: { ...pod.status, conditions } }, { subresource: 'status' });
         this.#context.event(pods, pod, 'Warning', 'NodeNotReady', 'Node is not ready');
       } catch (err) {
-        if (!isTooLate(err)) this.#log.warn({ err, ...objectKey(pod) }, 'cannot mark a pod as not ready');
+        if (!isTooLate(err)) this.#logger.warn({ err, ...objectKey(pod) }, 'cannot mark a pod as not ready');
       }
     }
   }

@@ -1,6 +1,6 @@
 import type { Node, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
-import { LimitedLog } from '../../lib/limited-log.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { readinessOf } from './node-health.ts';
@@ -11,14 +11,14 @@ import { EvictionLimiter, evictionRates, zoneOf } from './zone-disruption.ts';
 /** Gives nodes that are not ready their NoExecute taint, as fast as the state of their zone allows, and takes it off the others. */
 export class NoExecuteTainter {
   readonly #context: ControllerContext;
-  readonly #log: LimitedLog;
+  readonly #logger: Logger;
   readonly #limiter: EvictionLimiter;
   /** The names of the nodes whose NoExecute taint is from before this controller's start, and not yet confirmed. */
   #inherited: Set<string | undefined> | undefined;
 
   constructor(context: ControllerContext) {
     this.#context = context;
-    this.#log = new LimitedLog(context.logger, context.clock);
+    this.#logger = context.logger;
     this.#limiter = new EvictionLimiter(context.settings.nodeMonitorPeriodMs);
   }
 
@@ -33,7 +33,7 @@ export class NoExecuteTainter {
       // After a power cut, taints from before it must not empty a zone of which most is still off.
       const isSpared = allDown || this.#inherited.has(node.metadata.name);
       await this.#sync(node, rate, isSpared).catch((err: unknown) =>
-        this.#log.warn({ err, node: node.metadata.name }, 'cannot update the taints of a node'),
+        this.#logger.warn({ err, node: node.metadata.name }, 'cannot update the taints of a node'),
       );
     }
   }

@@ -2,7 +2,6 @@ import { isTooLate } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
-import { LimitedLog } from '../../lib/limited-log.ts';
 import { runningTime } from '../../lib/running-time.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -27,7 +26,6 @@ function isOutOfService(node: Node | undefined): boolean {
 export function startPodGarbageCollector(context: ControllerContext): void {
   const podInformer = context.informer(pods);
   const nodeInformer = context.informer(nodes);
-  const log = new LimitedLog(context.logger, context.clock);
   const missingSince = new Map<string, number>();
   const nowMs = runningTime(context.clock, periodMs);
   const readNode = (name: string): Promise<Node | undefined> => readFresh(context.client, nodes, { name });
@@ -113,7 +111,10 @@ export function startPodGarbageCollector(context: ControllerContext): void {
       });
     } catch (error) {
       if (isTooLate(error)) return;
-      log.warn({ err: error, namespace: pod.metadata.namespace, name: pod.metadata.name }, 'cannot delete pod');
+      context.logger.warn(
+        { err: error, namespace: pod.metadata.namespace, name: pod.metadata.name },
+        'cannot delete pod',
+      );
     }
   }
 }

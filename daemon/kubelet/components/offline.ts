@@ -3,7 +3,6 @@ import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { ObjectReference, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
-import { LimitedLog } from '../../lib/limited-log.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import type { ImageManager } from '../images/image-manager.ts';
@@ -66,11 +65,10 @@ export const preferringLocalImages = (images: ImageManager): ImageManager => ({
 
 /** No API takes events, so the log says why a pod does not start. */
 export function eventsToLog(logger: Logger): EventRecorder {
-  const log = new LimitedLog(logger);
   return {
     event(object, type, reason, message) {
       const { kind, namespace, name } = object as ObjectReference;
-      if (type === 'Warning') log.warn({ kind, namespace, name, reason, message }, 'warning event');
+      if (type === 'Warning') logger.warn({ kind, namespace, name, reason, message }, 'warning event');
     },
     flush: async () => {},
   };

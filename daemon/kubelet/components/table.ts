@@ -196,8 +196,8 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   // After the host's clock was set, the tokens in pods' volumes may have expired.
   'clock-changes': row({
     needs: ['pods'],
-    start: ({ pods }) =>
-      startPeriodicCheck(Number.POSITIVE_INFINITY, async () => {
+    start: ({ pods }, { logger }) =>
+      startPeriodicCheck(Number.POSITIVE_INFINITY, logger, async () => {
         pods.workers.renewVolumes();
         return true;
       }),

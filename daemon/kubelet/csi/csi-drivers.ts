@@ -1,5 +1,6 @@
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { CsiDriver } from './csi-driver.ts';
 import type { CsiNodeObject } from './csi-node.ts';
@@ -11,7 +12,7 @@ export class CsiDrivers implements PluginHandler {
   readonly #node: CsiNodeObject;
   readonly #drivers = new Map<string, CsiDriver>();
   readonly #logger: Logger;
-  readonly #limitTimers = new Map<string, { readonly seconds: number; readonly timer: NodeJS.Timeout }>();
+  readonly #limitTimers = new Map<string, { readonly seconds: number; readonly timer: Periodic }>();
 
   constructor(paths: KubeletPaths, node: CsiNodeObject, logger: Logger) {
     this.#logger = logger;
@@ -56,14 +57,14 @@ export class CsiDrivers implements PluginHandler {
     const seconds = this.has(name) ? object?.spec.nodeAllocatableUpdatePeriodSeconds : undefined;
     const running = this.#limitTimers.get(name);
     if (running?.seconds === seconds) return;
-    clearInterval(running?.timer);
+    void running?.timer.stop();
     this.#limitTimers.delete(name);
     if (seconds === undefined) return;
     const update = (): Promise<void> =>
       this.#describe(this.get(name)).catch((err: unknown) =>
         this.#logger.warn({ err, driver: name }, 'cannot update the attach limit of a CSI driver'),
       );
-    this.#limitTimers.set(name, { seconds, timer: setInterval(update, Math.min(seconds * 1000, 2 ** 31 - 1)).unref() });
+    this.#limitTimers.set(name, { seconds, timer: every(seconds * 1000, { logger: this.#logger }, update) });
   }
 
   /** Tells the API again of every driver: the Node was made anew, and what hung on the old one is gone. */
@@ -86,7 +87,7 @@ export class CsiDrivers implements PluginHandler {
   }
 
   close(): void {
-    for (const { timer } of this.#limitTimers.values()) clearInterval(timer);
+    for (const { timer } of this.#limitTimers.values()) void timer.stop();
     for (const driver of this.#drivers.values()) driver.close();
   }
 }

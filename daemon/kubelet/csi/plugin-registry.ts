@@ -4,6 +4,7 @@ import { RegistrationService as Registration } from '../../../proto/generated/pl
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { own } from '../../lib/own-keys.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { connectUnary } from '../unary-client.ts';
 
@@ -64,7 +65,10 @@ export class PluginRegistry {
       )
       .then(() => {
         if (this.#stopped) return;
-        this.#timer = setTimeout(() => this.start(), LOOK_MS);
+        this.#timer = setTimeout(
+          guarded(this.#logger, () => this.start()),
+          LOOK_MS,
+        );
         this.#timer.unref();
       });
   }

@@ -14,6 +14,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PluginHandler } from '../csi/plugin-registry.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
@@ -79,7 +80,7 @@ export class DeviceManager {
         this.#listenLater(failures + 1);
       }
     };
-    this.#retry = setTimeout(retry, backoffMs(failures, listenBackoff)).unref();
+    this.#retry = setTimeout(guarded(this.#options.logger, retry), backoffMs(failures, listenBackoff)).unref();
   }
 
   /** Reads the files at the first use: static pods and plug-ins may come before `start`. */

@@ -2,6 +2,7 @@ import { resourceslices } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import type { PluginHandler, PluginInfo } from '../csi/plugin-registry.ts';
 import { fromCustomary } from '../customary-root.ts';
 import type { KubeletPaths } from '../paths.ts';
@@ -75,7 +76,10 @@ export class DraDrivers implements PluginHandler {
 
   #checkLater(): void {
     if (!this.#isRunning || (this.#hasListed && this.#watched.size === 0)) return;
-    this.#cancelCheck ??= this.#options.clock.after(checkIntervalMs, () => void this.#check());
+    this.#cancelCheck ??= this.#options.clock.after(
+      checkIntervalMs,
+      guarded(this.#options.logger, () => this.#check()),
+    );
   }
 
   async #check(): Promise<void> {

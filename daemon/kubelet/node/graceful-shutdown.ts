@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../lib/backoff.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logind } from '../../lib/systemd/logind.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
 import type { KubeletContext } from '../context.ts';
 import { gracePeriod } from '../pods/kill.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
@@ -81,7 +82,7 @@ export class GracefulShutdown {
     if (!health.isShuttingDown) return;
     health.isShuttingDown = false;
     context.events.node('Normal', 'NodeShutdown', 'Shutdown manager detected shutdown cancellation');
-    void refreshNode();
+    inBackground(this.#options.context.logger, refreshNode());
   }
 
   async #stopPods(): Promise<void> {
@@ -119,9 +120,12 @@ export class GracefulShutdown {
   /** The API may be out of reach. `write` retries and logs by itself. */
   #waitFor(write: Promise<unknown>, deadline: number): Promise<void> {
     let isDone = false;
-    void write.finally(() => {
-      isDone = true;
-    });
+    inBackground(
+      this.#options.context.logger,
+      write.finally(() => {
+        isDone = true;
+      }),
+    );
     return this.#waitUntil(() => isDone, deadline);
   }
 }

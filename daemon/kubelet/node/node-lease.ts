@@ -4,6 +4,7 @@ import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import { leases } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 
 const NAMESPACE = 'kube-node-lease';
 const DURATION_SECONDS = 40;
@@ -51,7 +52,10 @@ export class NodeLease {
 
   #again(ms: number): void {
     if (this.#stopped) return;
-    this.#timer = setTimeout(() => this.#run(), ms);
+    this.#timer = setTimeout(
+      guarded(this.#logger, () => this.#run()),
+      ms,
+    );
     this.#timer.unref();
   }
 

@@ -5,6 +5,7 @@ import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KubeletEvents } from '../events.ts';
 import { architecture } from './host-facts.ts';
 import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
@@ -88,7 +89,10 @@ export class NodeRegistration {
     this.#notReadyChecks = this.#isReady() ? 0 : this.#notReadyChecks + 1;
     // A node may be NotReady for long, as when it has no CNI network yet.
     const whileNotReady = this.#notReadyChecks > 100 ? RETRY_MS : QUICK_CHECK_MS;
-    this.#timer = setTimeout(() => this.#run(), this.#isReady() ? CHECK_MS : whileNotReady);
+    this.#timer = setTimeout(
+      guarded(this.#options.logger, () => this.#run()),
+      this.#isReady() ? CHECK_MS : whileNotReady,
+    );
     this.#timer.unref();
   }
 

@@ -1,4 +1,5 @@
 import type { Logger } from '../../lib/logger.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { labels } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
@@ -88,11 +89,17 @@ export class PodLifecycleEvents {
 
   #schedule(): void {
     if (this.#stopped) return;
-    this.#timer = setTimeout(() => {
-      const isEmpty = this.#pods.size === 0 && !this.#hasWorkers() && !this.#failing;
-      if (!isEmpty || this.age() >= EMPTY_RELIST_MS) this.#current = this.relist();
-      void this.#current.then(() => this.#schedule());
-    }, RELIST_MS);
+    this.#timer = setTimeout(
+      guarded(this.#logger, () => {
+        const isEmpty = this.#pods.size === 0 && !this.#hasWorkers() && !this.#failing;
+        if (!isEmpty || this.age() >= EMPTY_RELIST_MS) this.#current = this.relist();
+        inBackground(
+          this.#logger,
+          this.#current.then(() => this.#schedule()),
+        );
+      }),
+      RELIST_MS,
+    );
     this.#timer.unref();
   }
 

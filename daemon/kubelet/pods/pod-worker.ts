@@ -2,6 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
@@ -324,12 +325,15 @@ export class PodWorker {
     if (this.state.pod.spec?.activeDeadlineSeconds === undefined) return;
     // The first step sets the start time.
     const waitMs = Math.min(this.#untilDeadline() ?? 1000, RESYNC_MS);
-    this.#deadlineTimer = setTimeout(() => {
-      if (this.#stopped || this.#phase !== 'syncing' || this.#shallEnd() || isPodTerminal(this.state.pod)) return;
-      this.#checkDeadline();
-      if (this.#shallEnd()) this.wake();
-      else this.#watchDeadline();
-    }, waitMs).unref();
+    this.#deadlineTimer = setTimeout(
+      guarded(this.#context.logger, () => {
+        if (this.#stopped || this.#phase !== 'syncing' || this.#shallEnd() || isPodTerminal(this.state.pod)) return;
+        this.#checkDeadline();
+        if (this.#shallEnd()) this.wake();
+        else this.#watchDeadline();
+      }),
+      waitMs,
+    ).unref();
   }
 
   #checkDeadline(): void {

@@ -6,6 +6,7 @@ import type { SecureContextOptions } from 'node:tls';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
+import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
@@ -210,13 +211,16 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
     ca: serving.clientCa,
     ...publicTlsOptions(serving.tlsMinVersion),
   });
-  const server = createServer(
-    // Those without a certificate may still show a token; `AccessControl` decides.
-    { ...tlsContext(), requestCert: true, rejectUnauthorized: false, maxHeaderSize: maxHttp1HeaderBytes },
-    (request, response) => void handle(request, response),
+  const server = guardListeners(
+    logger,
+    createServer(
+      // Those without a certificate may still show a token; `AccessControl` decides.
+      { ...tlsContext(), requestCert: true, rejectUnauthorized: false, maxHeaderSize: maxHttp1HeaderBytes },
+      (request, response) => inBackground(logger, handle(request, response)),
+    ),
   );
   followRenewals(server, serving.renewals, tlsContext);
-  server.on('upgrade', (request, socket, head) => void upgrade(request, socket, head));
+  server.on('upgrade', (request, socket, head) => inBackground(logger, upgrade(request, socket, head)));
   server.requestTimeout = 0;
   const sockets = new Set<Duplex>();
   server.on('secureConnection', (socket) => {

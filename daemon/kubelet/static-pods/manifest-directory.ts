@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { type ManifestReader, readManifest } from './manifest.ts';
 
 /** The directory is looked at this often even when the kernel tells of no change; it may not even be there yet. */
@@ -64,9 +65,12 @@ export class ManifestDirectory {
   #lookIn(ms: number): void {
     clearTimeout(this.#timer);
     if (this.#stopped) return;
-    this.#timer = setTimeout(() => {
-      this.#looking = this.#look();
-    }, ms).unref();
+    this.#timer = setTimeout(
+      guarded(this.#options.logger, () => {
+        this.#looking = this.#look();
+      }),
+      ms,
+    ).unref();
   }
 
   async #look(): Promise<void> {

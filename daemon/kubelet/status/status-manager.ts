@@ -3,6 +3,7 @@ import type { Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { uidOf } from '../container/labels.ts';
 import { resizeConditions } from './conditions.ts';
@@ -184,7 +185,10 @@ export class StatusManager {
           entry.inDoubt = true;
           this.#logger.warn({ err: error, namespace, name }, 'cannot write the status of a pod');
           this.#backOff.next(uid);
-          entry.retry = setTimeout(() => this.#write(uid), this.#backOff.remainingSinceFailure(uid));
+          entry.retry = setTimeout(
+            guarded(this.#logger, () => this.#write(uid)),
+            this.#backOff.remainingSinceFailure(uid),
+          );
           entry.retry.unref();
         },
       )

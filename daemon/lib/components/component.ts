@@ -4,6 +4,8 @@ export interface Stoppable {
   stop(): Promise<void> | void;
 }
 
+export type UncaughtPolicy = 'restart' | 'escalate' | 'report';
+
 /** What the manager gives to one start of a component. */
 export interface ComponentContext<Parts> {
   readonly logger: Logger;
@@ -45,8 +47,11 @@ export interface Component<Parts, Env, Value, Needs extends keyof Parts = keyof 
    * A row without which this one can do no harm. When both are stopped, a start or stop of this one that hangs is left behind.
    */
   readonly fencedBy?: keyof Parts;
-  /** Paths below `daemon/`. An uncaught error from this code restarts the component; the longest match wins. */
-  readonly sources?: readonly string[];
+  /**
+   * What follows an error that is caught with the row's logger. `restart`: the row restarts, with those that need it. `escalate`: the
+   * component that owns this table gets the error. `report`: it is only logged and shown in the status. Default: the manager's.
+   */
+  readonly onUncaught?: UncaughtPolicy;
   /** Uncaught errors that say nothing about the component's state. */
   readonly ignores?: (error: unknown) => boolean;
   /** If the value has a `stop` method, the manager calls it. */

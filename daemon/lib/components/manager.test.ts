@@ -3,17 +3,20 @@ import fc from 'fast-check';
 import t from 'tap';
 import { createLogger } from '../logger.ts';
 import { until } from '../testing/eventually.ts';
-import { dispatchUncaught } from '../uncaught-errors.ts';
+import { guarded } from '../uncaught-errors.ts';
 import { ComponentManager } from './manager.ts';
 
 const logger = createLogger('test', 'silent');
 const managerOf = (table, options = {}) =>
   new ComponentManager(table, { env: {}, logger, backoff: { initialMs: 1, maxMs: 4 }, ...options });
 
-const throwIn = (source: string, message = 'boom') => {
-  const err = Object.assign(new Error(message), { stack: `Error\n    at f (/src/daemon/${source}:1:1)` });
-  dispatchUncaught({ err, origin: 'uncaught exception' }, logger);
-};
+/** What the last start of each row was given. */
+const loggers = new Map();
+const throwWith = (logger, message = 'boom') =>
+  guarded(logger, () => {
+    throw new Error(message);
+  })();
+const throwIn = (name: string, message?: string) => throwWith(loggers.get(name), message);
 
 /** Rows that write `+name` when they have started and `-name` when they have stopped. */
 function recorder() {
@@ -21,6 +24,7 @@ function recorder() {
   const row = (name: string, more = {}, start = (_needs, _context): unknown => undefined) => ({
     ...more,
     async start(needs, context) {
+      loggers.set(name, context.logger);
       await start(needs, context);
       log.push(`+${name}`);
       return { name, stop: () => void log.push(`-${name}`) };
@@ -95,24 +99,26 @@ t.test('a start that ignores its signal holds up no stop, and is undone when it 
 t.test('a component that throws restarts with those that need it, and no others', async (t) => {
   const { log, row } = recorder();
   const manager = managerOf({
-    a: row('a', { sources: ['a/'], ignores: (error) => error.message === 'harmless' }),
-    inner: row('inner', { sources: ['a/inner.ts'] }),
+    a: row('a', { ignores: (error) => error.message === 'harmless' }),
+    inner: row('inner'),
     b: row('b', { needs: ['a'] }),
     c: row('c', { needs: ['b'] }),
   });
   await manager.start();
   t.teardown(() => manager.stop());
   log.length = 0;
-  throwIn('a/x.ts', 'harmless');
-  throwIn('nobody/x.ts');
+  throwIn('a', 'harmless');
+  const firstLife = loggers.get('a');
   t.equal(states(manager).a, 'running');
-  throwIn('a/x.ts');
-  throwIn('a/x.ts');
+  throwIn('a');
+  throwIn('a');
   t.same(states(manager), { a: 'unhealthy', inner: 'running', b: 'running', c: 'running' });
   await until(() => log.includes('+c'));
   t.same(log.splice(0), ['-c', '-b', '-a', '+a', '+b', '+c']);
   t.same(manager.status()[0], { name: 'a', state: 'running', restarts: 1, message: 'boom' });
-  throwIn('a/inner.ts');
+  throwWith(firstLife);
+  t.equal(states(manager).a, 'running', 'an earlier life cannot fail this one');
+  throwIn('inner');
   await until(() => log.includes('+inner'));
   t.same(log, ['-inner', '+inner']);
 });
@@ -215,9 +221,9 @@ t.test('whatever fails or is toggled: one instance a row, none outlives a need, 
         const needs = spec.needs.filter((n) => n < index && (spec.leader || !specs[n].leader)).map((n) => `r${n}`);
         table[name] = {
           needs,
-          sources: [`${name}/`],
           ...(spec.leader ? { mode: 'background', enabled: () => leads } : {}),
-          async start(given, { onStop }) {
+          async start(given, { onStop, logger }) {
+            loggers.set(name, logger);
             const check = () => needs.every((n) => live.get(n) === given[n]) || violations.push(`${name}: stale need`);
             if (live.has(name)) violations.push(`${name}: twice`);
             const self = {};
@@ -237,7 +243,7 @@ t.test('whatever fails or is toggled: one instance a row, none outlives a need, 
       const manager = managerOf(table, { abortTimeoutMs: 60_000 });
       await manager.start();
       for (const [event, index] of steps) {
-        if (event === 'throw') throwIn(`r${index}/x.ts`);
+        if (event === 'throw' && loggers.has(`r${index}`)) throwIn(`r${index}`);
         if (event === 'fail start') failNext.add(`r${index}`);
         if (event === 'tick') await ticks(index);
         if (event === 'sleep') await delay(1);

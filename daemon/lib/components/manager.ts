@@ -1,8 +1,8 @@
 import { type BackoffLimits, backoffMs } from '../backoff.ts';
 import { errorMessage } from '../errors.ts';
 import type { Logger } from '../logger.ts';
-import { onUncaught } from '../uncaught-errors.ts';
-import type { Component, ComponentContext, ComponentStatus, ComponentTable } from './component.ts';
+import { ownedLogger, reportUncaught, type Uncaught } from '../uncaught-errors.ts';
+import type { Component, ComponentContext, ComponentStatus, ComponentTable, UncaughtPolicy } from './component.ts';
 import { ComponentInstance } from './instance.ts';
 
 /** A component that has thrown keeps running until its restart. One that could not start is down, so it is tried more often. */
@@ -20,6 +20,8 @@ export interface ManagerOptions<Env> {
   /** How long a stop waits for a row that is fenced. Default: 5 s. */
   readonly fencedTimeoutMs?: number;
   readonly backoff?: BackoffLimits;
+  /** For rows that do not say. Default: `restart`. */
+  readonly onUncaught?: UncaughtPolicy;
 }
 
 interface Row<Parts, Env> {
@@ -148,7 +150,7 @@ export class ComponentManager<Parts, Env> {
     const instance = new ComponentInstance(logger);
     row.instance = instance;
     const context: ComponentContext<Parts> = {
-      logger,
+      logger: ownedLogger(logger, (uncaught) => this.#onUncaught(row, instance, uncaught)),
       signal: instance.signal,
       onStop: instance.onStop,
       restart: () => {
@@ -164,7 +166,7 @@ export class ComponentManager<Parts, Env> {
       .start(() => component.start(needs, { ...this.#options.env, ...context }))
       .then(
         (value) => {
-          if (!instance.signal.aborted) this.#onStarted(row, instance, value);
+          if (!instance.signal.aborted) this.#onStarted(row, value);
         },
         (err: unknown) => {
           if (instance.signal.aborted) logger.debug({ err }, 'the start of the component was given up');
@@ -179,8 +181,7 @@ export class ComponentManager<Parts, Env> {
       );
   }
 
-  #onStarted(row: Row<Parts, Env>, instance: ComponentInstance, value: unknown): void {
-    const { sources = [], ignores } = row.component;
+  #onStarted(row: Row<Parts, Env>, value: unknown): void {
     this.#values.set(row.name, value);
     row.runningSince = performance.now();
     if (row.hasFailed) {
@@ -188,14 +189,21 @@ export class ComponentManager<Parts, Env> {
       row.restarts++;
       row.logger.info('the component runs again');
     }
-    const forget = onUncaught(sources, (uncaught) => {
-      if (ignores?.(uncaught.err) === true) return false;
-      if (row.timer !== undefined || instance.signal.aborted) row.logger.error(uncaught, 'uncaught error');
-      else this.#scheduleRestart(row, uncaught);
-      return true;
-    });
-    instance.onStop(forget);
     this.#reconcile();
+  }
+
+  #onUncaught(row: Row<Parts, Env>, instance: ComponentInstance, uncaught: Uncaught): void {
+    const { ignores, onUncaught = this.#options.onUncaught ?? 'restart' } = row.component;
+    // What an earlier life has left behind says nothing about the current one.
+    const counts = !instance.signal.aborted && row.timer === undefined && ignores?.(uncaught.err) !== true;
+    if (counts && onUncaught === 'restart' && row.runningSince !== undefined) {
+      this.#scheduleRestart(row, uncaught);
+      return;
+    }
+    row.logger.error(uncaught, 'uncaught error');
+    if (!counts) return;
+    row.lastError = errorMessage(uncaught.err);
+    if (onUncaught === 'escalate') reportUncaught(this.#options.logger, uncaught);
   }
 
   #scheduleRestart(row: Row<Parts, Env>, failure: { readonly err: unknown; readonly origin: string }): void {

@@ -1,6 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
 import type { Logger } from '../logger.ts';
+import { guardListeners } from '../uncaught-errors.ts';
 import { processMetricsText } from './metrics.ts';
 
 export interface MetricsServerOptions {
@@ -16,26 +17,29 @@ export interface MetricsServerOptions {
 /** Serves `/metrics` where the dashboards of one component expect it. A port that is not to be had is logged, and nothing is served. */
 export async function serveMetrics(options: MetricsServerOptions): Promise<{ close(): void }> {
   const { host, port, registry, pages = {}, logger } = options;
-  const server: Server = createServer((request, response) => {
-    const path = request.url?.split('?')[0] ?? '';
-    const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
-    if (page !== undefined) {
-      response.end(page());
-    } else if (path === '/metrics') {
-      Promise.all([processMetricsText(), registry.metrics()]).then(
-        (texts) => {
-          response.setHeader('Content-Type', registry.contentType);
-          response.end(texts.join(''));
-        },
-        (error: unknown) => {
-          logger.error({ err: error }, 'metrics cannot be collected');
-          response.writeHead(500).end();
-        },
-      );
-    } else {
-      response.writeHead(404).end('404 page not found\n');
-    }
-  });
+  const server: Server = guardListeners(
+    logger,
+    createServer((request, response) => {
+      const path = request.url?.split('?')[0] ?? '';
+      const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
+      if (page !== undefined) {
+        response.end(page());
+      } else if (path === '/metrics') {
+        Promise.all([processMetricsText(), registry.metrics()]).then(
+          (texts) => {
+            response.setHeader('Content-Type', registry.contentType);
+            response.end(texts.join(''));
+          },
+          (error: unknown) => {
+            logger.error({ err: error }, 'metrics cannot be collected');
+            response.writeHead(500).end();
+          },
+        );
+      } else {
+        response.writeHead(404).end('404 page not found\n');
+      }
+    }),
+  );
   await new Promise<void>((resolve) => {
     server.once('listening', resolve);
     server.on('error', (error) => {

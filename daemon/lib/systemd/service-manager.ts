@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Logger } from '../logger.ts';
 import { Mutex } from '../mutex.ts';
+import { every } from '../periodic.ts';
 
 /** What systemd is told of this process, in the protocol of sd_notify(3). Without systemd every call does nothing. */
 export interface ServiceManager {
@@ -50,7 +51,7 @@ export function connectServiceManager(
       .catch((error: unknown) => logger.warn({ err: error, lines }, 'cannot notify systemd'));
   };
   if (watchdogMicroseconds > 0 && (watchdogPid === undefined || Number(watchdogPid) === process.pid))
-    setInterval(() => notify('WATCHDOG=1'), watchdogMicroseconds / 1000 / pingsPerPeriod).unref();
+    every(watchdogMicroseconds / 1000 / pingsPerPeriod, { logger }, () => notify('WATCHDOG=1'));
   return {
     status: (status) => notify(`STATUS=${status.replaceAll('\n', ' ')}`),
     ready: (status) => notify('READY=1', `STATUS=${status}`),

@@ -1,5 +1,6 @@
 import type { HashAnswer } from '../../../proto/generated/raft/messages.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 
 export interface CorruptionCheckOptions {
   /** Milliseconds. */
@@ -21,16 +22,16 @@ export interface CorruptionCheckOptions {
  */
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Periodic;
   #checking = false;
 
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => void this.#run(), options.interval);
+    this.#timer = every(options.interval, { logger: this.#options.logger }, () => this.#run());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
   }
 
   async #run(): Promise<void> {

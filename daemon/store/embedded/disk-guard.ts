@@ -1,5 +1,6 @@
 import { PutRequest, TxnRequest } from '../../../proto/generated/etcd/messages.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every } from '../../lib/periodic.ts';
 import { diskBytesOf } from '../../raft/disk-budget.ts';
 import { storeError } from '../store-error-table.ts';
 import type { NativeStore, RequestKind } from './native.ts';
@@ -50,14 +51,14 @@ export class DiskGuard {
   /** Logs each change and refills the reserve once there is room, also on an idle server. Returns a function that stops it. */
   monitor(logger: Logger): () => void {
     let last: string | undefined;
-    const timer = setInterval(() => {
+    const timer = every(checkIntervalMs, { logger }, () => {
       const problem = this.problem();
       if (problem === last) return;
       last = problem;
       if (problem === undefined) logger.info({}, 'the disk has free space again: the store accepts all writes');
       else logger.error({}, problem);
-    }, checkIntervalMs).unref();
-    return () => clearInterval(timer);
+    });
+    return () => void timer.stop();
   }
 
   #floorOf(kind: RequestKind, request: Uint8Array): number {

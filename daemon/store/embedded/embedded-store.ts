@@ -5,6 +5,7 @@ import {
   LeaseGrantResponse,
 } from '../../../proto/generated/etcd/messages.ts';
 import { LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { storedConfig } from '../../raft/replica-disk.ts';
 import {
   decodeDeleteRange,
@@ -59,7 +60,7 @@ export class EmbeddedStore implements Store {
   readonly #hub: NativeWatchHub;
   readonly #watches = new Map<number, { readonly handler: WatchHandler; readonly progress: boolean }>();
   readonly #leadershipListeners = new Set<(leader: boolean) => void>();
-  readonly #progressTimer: NodeJS.Timeout;
+  readonly #progressTimer: Periodic;
   readonly membership: MembershipChanges;
   readonly #closeListeners: (() => void)[] = [];
   #closed = false;
@@ -72,11 +73,11 @@ export class EmbeddedStore implements Store {
     this.thread = thread;
     this.memberId = memberId;
     this.clusterId = clusterId;
-    this.#hub = native.createWatchHub();
+    this.#hub = native.createWatchHub((deliver) => thread.failOnThrow(deliver));
     this.membership = new MembershipChanges(thread, clusterId, () => this.members());
-    this.#progressTimer = setInterval(() => {
+    this.#progressTimer = every(progressInterval, {}, () => {
       for (const [id, { progress }] of this.#watches) if (progress) this.#hub.requestProgress(id);
-    }, progressInterval).unref();
+    });
   }
 
   async range(request: RangeRequest): Promise<RangeResult> {
@@ -297,7 +298,7 @@ export class EmbeddedStore implements Store {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    clearInterval(this.#progressTimer);
+    void this.#progressTimer.stop();
     for (const { handler } of this.#watches.values()) handler.onCancel(storeError('unavailable'));
     this.#watches.clear();
     this.#hub.close();

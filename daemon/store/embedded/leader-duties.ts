@@ -1,5 +1,6 @@
 import { AlarmRequest, LeaseCheckpointRequest } from '../../../proto/generated/etcd/messages.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import type { MemberState } from '../../raft/driver.ts';
 import { notLeading } from '../../raft/leader-question.ts';
 import { encodeInteger } from '../etcd-messages.ts';
@@ -26,23 +27,25 @@ interface Surroundings {
 export class LeaderDuties {
   readonly #around: Surroundings;
   readonly #compaction: AutoCompaction | undefined;
-  readonly #timers: NodeJS.Timeout[] = [];
+  readonly #timers: Periodic[] = [];
   #leads = false;
   #lastRevision = 0;
 
   constructor(around: Surroundings) {
     this.#around = around;
-    this.#timers.push(setInterval(() => this.#mindLeases(), leaseInterval));
-    this.#timers.push(setInterval(() => this.#mindSpace(), 2000));
-    this.#timers.push(setInterval(() => this.#dropIdleCaches(), idle.intervalMs));
+    this.#timers.push(every(leaseInterval, { logger: this.#around.logger }, () => this.#mindLeases()));
+    this.#timers.push(every(2000, { logger: this.#around.logger }, () => this.#mindSpace()));
+    this.#timers.push(every(idle.intervalMs, { logger: this.#around.logger }, () => this.#dropIdleCaches()));
     this.#compaction = autoCompaction(around.setup.autoCompaction);
     if (this.#compaction !== undefined) {
-      this.#timers.push(setInterval(() => this.#compactHistory(), this.#compaction.interval));
+      this.#timers.push(
+        every(this.#compaction.interval, { logger: this.#around.logger }, () => this.#compactHistory()),
+      );
     }
   }
 
   stop(): void {
-    for (const timer of this.#timers) clearInterval(timer);
+    for (const timer of this.#timers) void timer.stop();
   }
 
   follow(state: MemberState): void {

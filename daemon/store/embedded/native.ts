@@ -442,8 +442,9 @@ export class NativeStore {
   // --- Watching
 
   /** One per thread; its watchers call back on the thread that made it. */
-  createWatchHub(): NativeWatchHub {
-    return new NativeWatchHub((onReady) => guard(() => this.#raw.createWatchHub(onReady)));
+  /** `run` calls each delivery of events, and so can catch what a watcher throws. */
+  createWatchHub(run: (deliver: () => void) => void = (deliver) => deliver()): NativeWatchHub {
+    return new NativeWatchHub((onReady) => guard(() => this.#raw.createWatchHub(() => run(onReady))));
   }
 
   // --- Maintenance

@@ -4,6 +4,7 @@ import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import { InFlight } from '../../lib/in-flight.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { recentLines } from '../../lib/recent-log-lines.ts';
 import { startWorker } from '../../lib/worker-thread.ts';
 import type { MemberState } from '../../raft/driver.ts';
@@ -61,7 +62,7 @@ export class RaftThread {
   readonly #proposals = new InFlight<number, Pending<AppliedCommand>>();
   readonly #reads = new InFlight<number, Pending<void>>();
   readonly #requests = new InFlight<number, Pending<number>>();
-  readonly #sweep: NodeJS.Timeout;
+  readonly #sweep: Periodic;
   readonly started: Promise<{ readonly host: string; readonly port: number } | undefined>;
   readonly #stopped: Promise<void>;
 
@@ -101,9 +102,9 @@ export class RaftThread {
     this.#worker.on('exit', () => this.#rejectAll(this.#failed ?? storeError('unavailable')));
     this.#worker.on('message', (message: FromRaftThread) => {
       if (!(message instanceof ArrayBuffer) && message.type === 'started') started(message.peerAddress);
-      else this.#receive(message);
+      else this.failOnThrow(() => this.#receive(message));
     });
-    this.#sweep = setInterval(() => this.#giveUp(), 1000).unref();
+    this.#sweep = every(1000, { logger: this.#logger }, () => this.#giveUp());
   }
 
   get state(): MemberState | undefined {
@@ -141,7 +142,7 @@ export class RaftThread {
     this.#hurrying = true;
     afterMicrotasks(() => {
       this.#hurrying = false;
-      this.#flush();
+      this.failOnThrow(() => this.#flush());
     });
   }
 
@@ -189,10 +190,19 @@ export class RaftThread {
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#sweep);
+    void this.#sweep.stop();
     this.#flush();
     this.#worker.postMessage({ type: 'stop' } satisfies ToRaftThread);
     await this.#stopped;
+  }
+
+  /** Runs a step of the delivery of writes. After an exception there, caches and answers could be wrong, so the store fails. */
+  failOnThrow(deliver: () => void): void {
+    try {
+      deliver();
+    } catch (error) {
+      this.#fail(describeFailure(error));
+    }
   }
 
   #refusal(pending: number): StoreError | undefined {
@@ -203,7 +213,7 @@ export class RaftThread {
   #flushSoon(): void {
     if (this.#flushing) return;
     this.#flushing = true;
-    setImmediate(() => this.#flush());
+    setImmediate(() => this.failOnThrow(() => this.#flush()));
   }
 
   #flush(): void {

@@ -1,4 +1,5 @@
 import { own } from '../../lib/own-keys.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import type { Caller, GrpcCall, StreamMethod, UnaryMethod } from '../../transport/grpc/server.ts';
 import type { EmbeddedStore } from '../embedded/embedded-store.ts';
 import { storeError } from '../store-error-table.ts';
@@ -28,12 +29,12 @@ export class LeaderGuard {
   readonly #store: EmbeddedStore;
   /** Streams that end when there has been no leader for a while. */
   readonly #streams = new Set<GrpcCall>();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Periodic | undefined;
   #leaderlessSince: number | undefined;
 
   constructor(store: EmbeddedStore) {
     this.#store = store;
-    store.onClose(() => clearInterval(this.#timer));
+    store.onClose(() => void this.#timer?.stop());
   }
 
   unary(path: string, method: UnaryMethod): UnaryMethod {
@@ -73,7 +74,7 @@ export class LeaderGuard {
   #follow(call: GrpcCall): void {
     this.#streams.add(call);
     call.caller.gone.addEventListener('abort', () => this.#streams.delete(call), { once: true });
-    this.#timer ??= setInterval(() => this.#look(), leaderCheckIntervalMs).unref();
+    this.#timer ??= every(leaderCheckIntervalMs, {}, () => this.#look());
   }
 
   #look(): void {

@@ -1,6 +1,7 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { ResponseHeader, type WatchCreateRequest, WatchRequest } from '../../../proto/generated/etcd/messages.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { frame } from '../../transport/grpc/framing.ts';
 import type { GrpcCall } from '../../transport/grpc/server.ts';
 import { type EmbeddedStore, maxRequestBytes } from '../embedded/embedded-store.ts';
@@ -18,7 +19,7 @@ const progressInterval = 10 * 60 * 1000;
 const fragmentBytes = maxRequestBytes + 512 * 1024;
 
 export function watchMethods(store: EmbeddedStore, gate: AuthGate): ServiceMethods {
-  const hub = store.native.createWatchHub();
+  const hub = store.native.createWatchHub((deliver) => store.thread.failOnThrow(deliver));
   store.onClose(() => hub.close());
   return { stream: { Watch: (call) => new WatchStream(store, hub, gate, call) } };
 }
@@ -47,14 +48,14 @@ class WatchStream {
   #congested = false;
   /** Watches that still owe a report to the progress the client asked for. */
   #owing: Set<bigint> | undefined;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Periodic;
 
   constructor(store: EmbeddedStore, hub: NativeWatchHub, gate: AuthGate, call: GrpcCall) {
     this.#store = store;
     this.#hub = hub;
     this.#gate = gate;
     this.#call = call;
-    this.#timer = setInterval(() => this.#reportIdle(), progressInterval).unref();
+    this.#timer = every(progressInterval, {}, () => this.#reportIdle());
     call.onMessage = (message) => this.#receive(WatchRequest.decode(message));
     call.onEnd = () => {
       // A client that has nothing more to ask still wants its events, until it cancels the call.
@@ -228,7 +229,7 @@ class WatchStream {
   }
 
   #close(): void {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
     for (const watch of this.#watches.values()) this.#hub.cancel(watch.native);
     this.#watches.clear();
   }

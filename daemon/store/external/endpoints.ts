@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { decodeRange, encodeRange } from '../etcd-messages.ts';
 import { type RangeResult, StoreError, type StoreErrorCode } from '../store.ts';
 import { storeError } from '../store-error-table.ts';
@@ -112,9 +113,12 @@ export class Endpoints {
         return connection;
       } catch (error) {
         connection?.close();
-        void delay(redialMs, undefined, { ref: false }).then(() => {
-          endpoint.dialling = undefined;
-        });
+        inBackground(
+          this.#options.logger,
+          delay(redialMs, undefined, { ref: false }).then(() => {
+            endpoint.dialling = undefined;
+          }),
+        );
         const code = error instanceof StoreError ? error.code : 'unavailable';
         throw new StoreError(code, `${endpoint.url}: ${errorMessage(error)}`);
       }
@@ -193,7 +197,10 @@ export class Endpoints {
       this.#problem = problem;
       this.#scheduleCheck();
     };
-    this.#timer = setTimeout(() => void run(), checkEveryMs).unref();
+    this.#timer = setTimeout(
+      guarded(this.#options.logger, () => run()),
+      checkEveryMs,
+    ).unref();
   }
 }
 

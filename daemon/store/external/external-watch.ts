@@ -6,6 +6,7 @@ import type {
   WatchRequest as WireRequest,
 } from '../../../proto/generated/etcd/messages.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { keyValueFromWire } from '../etcd-messages.ts';
 import type { WatchEvent, Watcher, WatchHandler, WatchRequest } from '../store.ts';
 import { StoreError } from '../store.ts';
@@ -62,7 +63,7 @@ export class ExternalWatches {
         failed: reject,
         over: false,
       });
-      if (this.#stream === undefined) void this.#connect();
+      if (this.#stream === undefined) inBackground(this.#logger, this.#connect());
       else this.#create(id);
     });
   }
@@ -84,7 +85,7 @@ export class ExternalWatches {
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();
-    if (this.#watches.size > 0) void this.#connect();
+    if (this.#watches.size > 0) inBackground(this.#logger, this.#connect());
   }
 
   async #connect(): Promise<void> {
@@ -96,7 +97,11 @@ export class ExternalWatches {
       stream = await this.#open();
     } catch (err) {
       this.#logger.debug({ err }, 'cannot open the watch stream');
-      if (!this.#closed) this.#reconnect = setTimeout(() => void this.#connect(), reconnectDelay);
+      if (!this.#closed)
+        this.#reconnect = setTimeout(
+          guarded(this.#logger, () => this.#connect()),
+          reconnectDelay,
+        );
       return;
     } finally {
       this.#isOpening = false;
@@ -110,7 +115,10 @@ export class ExternalWatches {
       this.#stream = undefined;
       if (this.#closed || this.#watches.size === 0) return;
       this.#logger.warn({ reason, watches: this.#watches.size }, 'the watch stream failed; reconnecting');
-      this.#reconnect = setTimeout(() => void this.#connect(), reconnectDelay);
+      this.#reconnect = setTimeout(
+        guarded(this.#logger, () => this.#connect()),
+        reconnectDelay,
+      );
     };
     stream.on('error', (error: ServiceError) => lost(error.message));
     stream.on('end', () => lost('the server has ended it'));

@@ -1,6 +1,7 @@
 import { isIP, connect as netConnect, type Socket } from 'node:net';
 import { connect as tlsConnect } from 'node:tls';
 import { unbracketHost } from '../../lib/host-port.ts';
+import { every } from '../../lib/periodic.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { errorCode } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
@@ -123,9 +124,9 @@ export class GrpcSession {
       connectionWindow: 4 * 1024 * 1024,
       maxStreams: 0,
       // Every call on it fails with the reason.
-      onClose: () => clearInterval(timer),
+      onClose: () => void timer.stop(),
     });
-    const timer = setInterval(() => this.#ping(connection), pingInterval).unref();
+    const timer = every(pingInterval, {}, () => this.#ping(connection));
     this.#connection = connection;
     return connection;
   }

@@ -51,6 +51,7 @@ export function createCluster(
     // A test's plug-ins have the rights of the test, whoever owns their files.
     plugins: { ...nodeComponents.plugins, start: (needs, context) => startPlugins(needs, context, false) },
     certificates: row({
+      onUncaught: 'report',
       start: () => ({
         pki,
         removedNodes: new RemovedNodes(removedNodesFile(config.dataDir), logger),
@@ -58,6 +59,7 @@ export function createCluster(
       }),
     }),
     store: row({
+      onUncaught: 'report',
       start(_, { onStop }) {
         const running = startMemoryStore();
         onStop(() => running.stop());
@@ -80,6 +82,7 @@ export function createCluster(
       },
     }),
     nodes: row({
+      onUncaught: 'report',
       needs: ['api'],
       start: ({ api }, context) => startNodes(request.nodes, { api, ca: pki.cas.ca, listeners }, context),
     }),

@@ -30,16 +30,16 @@ await t.test('a component that throws in a listener is restarted, and the rest g
 
   const components = async () => JSON.parse((await node.balsactl('status', '-o', 'json')).stdout).components;
   // The last three take others with them.
-  for (const [name, source] of [
-    ['scheduler', 'scheduler/scheduling-loop.ts'],
-    ['controllers', 'controllers/job/job-controller.ts'],
-    ['kubelet', 'kubelet/pods/pod-worker.ts'],
-    ['dns', 'dns/zone-writer.ts'],
-    ['control', 'cluster/control/pod-streams.ts'],
-    ['join', 'cluster/join/join-server.ts'],
-    ['snapshots', 'cluster/backup/snapshot-schedule.ts'],
-    ['api/listener', 'api/http/websocket.ts'],
-    ['api', 'api/watchcache/watch-feed.ts'],
+  for (const [name, source = name] of [
+    ['scheduler'],
+    ['controllers'],
+    ['kubelet', 'kubelet/pods'],
+    ['dns'],
+    ['control'],
+    ['join'],
+    ['snapshots'],
+    ['api/listener'],
+    ['api', 'api/registry'],
   ]) {
     writeFileSync(sourceFile, source);
     process.kill(node.pid, 'SIGUSR2');

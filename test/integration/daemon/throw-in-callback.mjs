@@ -4,8 +4,19 @@ import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import { isMainThread } from 'node:worker_threads';
 
-/** If this file names a source below `daemon/`, only the timer throws, with a stack from that source. */
+/** If this file names a row, such as `api/listener`, an error is reported with that row's logger instead. */
 const sourceFile = new URL(import.meta.url).searchParams.get('source');
+
+/** By row: the handler that the manager has put on its logger. */
+const owners = new Map();
+const owner = Symbol.for('balsa.uncaughtErrorOwner');
+Object.defineProperty(Object.prototype, owner, {
+  set(value) {
+    Object.defineProperty(this, owner, { value, writable: true });
+    const { component, part } = this.bindings();
+    owners.set(part === undefined ? component : `${component}/${part}`, value);
+  },
+});
 
 let armed = false;
 if (isMainThread)
@@ -13,9 +24,8 @@ if (isMainThread)
     const source = readFileSync(sourceFile, 'utf8');
     armed = source === '';
     setTimeout(() => {
-      const error = new Error(source === '' ? 'nobody owns this timer' : `thrown in ${source}`);
-      if (source !== '') error.stack = `${error}\n    at callback (/balsa/daemon/${source}:1:1)`;
-      throw error;
+      if (source === '') throw new Error('nobody owns this timer');
+      owners.get(source)({ err: new Error(`thrown in ${source}`), origin: 'uncaught exception' });
     });
   });
 

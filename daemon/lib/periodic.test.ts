@@ -1,0 +1,42 @@
+import { mock } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { createLogger } from './logger.ts';
+import { every, startPeriodicCheck } from './periodic.ts';
+import { until } from './testing/eventually.ts';
+import { ownedLogger } from './uncaught-errors.ts';
+
+t.test('runs do not overlap, and a stop waits for the last', async (t) => {
+  const ends = [];
+  let ticks = 0;
+  const slow = every(1, {}, () => new Promise((resolve) => ends.push(resolve)));
+  const fast = every(1, {}, () => ticks++);
+  t.teardown(fast.stop);
+  await until(() => ticks > 5);
+  const stopped = slow.stop();
+  t.equal(await Promise.race([stopped, nextTurn('waits')]), 'waits');
+  ends[0]();
+  await stopped;
+  ticks = 0;
+  await until(() => ticks > 5);
+  t.equal(ends.length, 1);
+});
+
+t.test('a check that rejects is reported, and runs again', async (t) => {
+  const errors = [];
+  const logger = ownedLogger(createLogger('test', 'silent'), ({ err }) => errors.push(err));
+  t.teardown(startPeriodicCheck(1, logger, () => Promise.reject('broken')).stop);
+  await until(() => errors.length > 1);
+  t.same(errors.slice(0, 2), ['broken', 'broken']);
+});
+
+t.test("an interval beyond the range of Node's timers is kept", async (t) => {
+  const dayMs = 86_400_000;
+  mock.timers.enable({ apis: ['setInterval'] });
+  t.teardown(() => mock.timers.reset());
+  const days = [];
+  let day = 1;
+  every(30 * dayMs, {}, () => days.push(day));
+  for (; day <= 70; day++) mock.timers.tick(dayMs);
+  t.same(days, [30, 60]);
+});
