@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import { Registry } from 'prom-client';
-import type { Service } from '../apimachinery/types/core-v1.ts';
+import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -85,11 +85,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
 
   const health = new ProxyHealth();
   const healthChecks = new HealthCheckServers(logger, health);
-  const recorder = createEventRecorder(client, { component: 'kube-proxy', host: nodeName, logger });
-  const onRefused = (service: Service, what: string): void =>
-    recorder.event(service, 'Warning', 'AddressReserved', `${what} is not served: the cluster itself needs it`);
-  const { reserved } = options;
-  const table = new ServiceTable({ nodeName, zone: '', nodeIps }, reserved && { reserved, onRefused });
+  const table = createServiceTable(options);
   let programmed: ServiceRules = { ports: new Map() };
   let triggers: number[] = [];
   let nodeEligible = true;
@@ -128,12 +124,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
       healthChecks.sync(table.healthChecks());
       await routes.sync(desired, verify);
       const seconds = (performance.now() - start) / 1000;
-      metrics.syncDuration.observe(seconds);
-      (applied.full ? metrics.fullSyncDuration : metrics.partialSyncDuration).observe(seconds);
-      for (const trigger of seen) metrics.programmingDuration.observe(Math.max(0, Date.now() - trigger) / 1000);
-      metrics.lastSync.setToCurrentTime();
-      metrics.endpointChangesPending.set(0);
-      metrics.serviceChangesPending.set(0);
+      observeSync(metrics, seconds, applied.full, seen);
       countLocalPolicies(metrics, desired);
       health.updated();
       if (applied.added + applied.removed > 0) {
@@ -149,12 +140,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
       throw error;
     }
   };
-  const loop = new SyncLoop({
-    sync,
-    minInterval: options.minSyncInterval ?? 20,
-    maxInterval,
-    logger,
-  });
+  const loop = new SyncLoop({ sync, minInterval: options.minSyncInterval ?? 20, maxInterval, logger });
   const watch = watchKernel({
     netlink,
     concerns: (event) => backend.notice(event) || routes.concerns(event),
@@ -173,64 +159,25 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
 
   const informers = options.informers ?? createSharedInformers(client, logger);
   const nodeBalancer = options.nodeBalancer?.(informers, request);
-  const serviceChanged = (change: () => void) => {
-    change();
-    metrics.serviceChangesTotal.inc();
-    metrics.serviceChangesPending.inc();
-    request();
-  };
-  const sliceChanged = (change: () => void) => {
-    change();
-    metrics.endpointChangesTotal.inc();
-    metrics.endpointChangesPending.inc();
-    request();
-  };
   const remember = (slice: EndpointSlice) => {
     const trigger = Date.parse(slice.metadata.annotations?.[changeTriggerAnnotation] ?? '');
     // What happened before the start says nothing about how fast this proxy is.
     if (informersReady && !Number.isNaN(trigger)) triggers.push(trigger);
   };
-  const nodeChanged = (node: Parameters<ServiceTable['setNode']>[0]) => {
-    nodeEligible =
-      node.metadata?.deletionTimestamp === undefined &&
-      (node.spec?.taints ?? []).every((taint) => taint.key !== excludeFromLoadBalancersTaint);
+  const nodeChanged = (node: Node) => {
+    nodeEligible = takesLoadBalancerTraffic(node);
     if (table.setNode(node)) request();
   };
 
   const unsubscribe = [
-    informers.informer(services).addHandler({
-      onAdd: (service: Service) => serviceChanged(() => table.setService(service)),
-      onUpdate: (service: Service) => serviceChanged(() => table.setService(service)),
-      onDelete: (service: Service) => serviceChanged(() => table.deleteService(service)),
-    }),
-    informers.informer(endpointslices).addHandler({
-      onAdd: (slice) =>
-        sliceChanged(() => {
-          table.setSlice(slice);
-          remember(slice);
-        }),
-      onUpdate: (slice, old) =>
-        sliceChanged(() => {
-          table.setSlice(slice, old);
-          remember(slice);
-        }),
-      onDelete: (slice) => sliceChanged(() => table.deleteSlice(slice)),
-    }),
+    ...followServices(informers, table, metrics, { request, remember }),
     informers.informer(nodes, { fieldSelector: `metadata.name=${nodeName}` }).addHandler({
       onAdd: (node) => nodeChanged(node),
       onUpdate: (node) => nodeChanged(node),
     }),
   ];
   const healthServer = await listen(options, health, () => nodeEligible);
-  const metricsServer =
-    options.metricsServer === null
-      ? undefined
-      : await serveMetrics({
-          ...(options.metricsServer ?? { host: '127.0.0.1', port: 10_249 }),
-          registry,
-          pages: { '/proxyMode': () => backend.name, '/healthz': () => 'ok' },
-          logger,
-        });
+  const metricsServer = await listenForMetrics(options, backend.name);
   const started = informers.start().then(
     () => {
       informersReady = true;
@@ -258,6 +205,81 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
       healthServer?.closeAllConnections();
     },
   };
+}
+
+function createServiceTable({ client, nodeName, nodeIps, reserved, logger }: ProxyOptions): ServiceTable {
+  const recorder = createEventRecorder(client, { component: 'kube-proxy', host: nodeName, logger });
+  const onRefused = (service: Service, what: string): void =>
+    recorder.event(service, 'Warning', 'AddressReserved', `${what} is not served: the cluster itself needs it`);
+  return new ServiceTable({ nodeName, zone: '', nodeIps }, reserved && { reserved, onRefused });
+}
+
+const takesLoadBalancerTraffic = (node: Node): boolean =>
+  node.metadata?.deletionTimestamp === undefined &&
+  (node.spec?.taints ?? []).every((taint) => taint.key !== excludeFromLoadBalancersTaint);
+
+/** Keeps `table` up to date with Services and EndpointSlices. Returns the functions that unsubscribe. */
+function followServices(
+  informers: SharedInformers,
+  table: ServiceTable,
+  metrics: ProxyMetrics,
+  { request, remember }: { request(): void; remember(slice: EndpointSlice): void },
+): (() => void)[] {
+  const serviceChanged = (change: () => void) => {
+    change();
+    metrics.serviceChangesTotal.inc();
+    metrics.serviceChangesPending.inc();
+    request();
+  };
+  const sliceChanged = (change: () => void) => {
+    change();
+    metrics.endpointChangesTotal.inc();
+    metrics.endpointChangesPending.inc();
+    request();
+  };
+  return [
+    informers.informer(services).addHandler({
+      onAdd: (service: Service) => serviceChanged(() => table.setService(service)),
+      onUpdate: (service: Service) => serviceChanged(() => table.setService(service)),
+      onDelete: (service: Service) => serviceChanged(() => table.deleteService(service)),
+    }),
+    informers.informer(endpointslices).addHandler({
+      onAdd: (slice) =>
+        sliceChanged(() => {
+          table.setSlice(slice);
+          remember(slice);
+        }),
+      onUpdate: (slice, old) =>
+        sliceChanged(() => {
+          table.setSlice(slice, old);
+          remember(slice);
+        }),
+      onDelete: (slice) => sliceChanged(() => table.deleteSlice(slice)),
+    }),
+  ];
+}
+
+/** `triggers`: the times of the endpoint changes that this sync has programmed. */
+function observeSync(metrics: ProxyMetrics, seconds: number, isFull: boolean, triggers: readonly number[]): void {
+  metrics.syncDuration.observe(seconds);
+  (isFull ? metrics.fullSyncDuration : metrics.partialSyncDuration).observe(seconds);
+  for (const trigger of triggers) metrics.programmingDuration.observe(Math.max(0, Date.now() - trigger) / 1000);
+  metrics.lastSync.setToCurrentTime();
+  metrics.endpointChangesPending.set(0);
+  metrics.serviceChangesPending.set(0);
+}
+
+function listenForMetrics(
+  { metricsServer = { host: '127.0.0.1', port: 10_249 }, logger }: ProxyOptions,
+  mode: string,
+): ReturnType<typeof serveMetrics> | undefined {
+  if (metricsServer === null) return undefined;
+  return serveMetrics({
+    ...metricsServer,
+    registry,
+    pages: { '/proxyMode': () => mode, '/healthz': () => 'ok' },
+    logger,
+  });
 }
 
 /** Takes away everything that any backend ever wrote in this network namespace. */

@@ -1,14 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import {
-  Server,
-  type ServerDuplexStream,
-  type ServerUnaryCall,
-  type ServerWritableStream,
-  type ServiceError,
-  type sendUnaryData,
-  status,
-} from '@grpc/grpc-js';
+import { Server } from '@grpc/grpc-js';
 import {
   type AuthoritiesServer,
   AuthoritiesService,
@@ -36,18 +28,13 @@ import {
   type SecretsEncryptionServer,
   SecretsEncryptionService,
 } from '../../../proto/generated/balsa/control/v1/secrets.ts';
-import { ApiError, apiError } from '../../apimachinery/api-error.ts';
-import type { Identity } from '../../apimachinery/identity.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
-import { errorMessage } from '../../lib/errors.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
-import { StoreError } from '../../store/store.ts';
-import { GrpcError } from '../../transport/grpc/status.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
-import { commonNameOf } from '../../transport/tls/subject.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { type ClusterStore, isExternal, refuseOnTestCluster, requireEmbedded } from '../cluster-store.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
@@ -57,6 +44,7 @@ import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { rotateCas } from './ca-rotation.ts';
+import { type CallAdapters, callAdapters, requireAdministrator } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { importImages, listImages, removeImage } from './images.ts';
@@ -67,7 +55,6 @@ import { exec, portForward } from './pod-streams.ts';
 import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-caller.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
-import { writeReply } from './write-reply.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -89,55 +76,7 @@ export interface ControlServerOptions {
   readonly logger: Logger;
 }
 
-/** HTTP status of the Kubernetes API to the gRPC code that means the same. */
-const grpcCodes: Readonly<Record<number, status>> = {
-  400: status.INVALID_ARGUMENT,
-  401: status.UNAUTHENTICATED,
-  403: status.PERMISSION_DENIED,
-  404: status.NOT_FOUND,
-  409: status.ABORTED,
-  410: status.OUT_OF_RANGE,
-  422: status.INVALID_ARGUMENT,
-  429: status.RESOURCE_EXHAUSTED,
-  503: status.UNAVAILABLE,
-  504: status.DEADLINE_EXCEEDED,
-};
-
-function toServiceError(error: unknown, logger: Logger): Partial<ServiceError> {
-  if (error instanceof ApiError) return { code: grpcCodes[error.code] ?? status.UNKNOWN, details: error.message };
-  if (error instanceof GrpcError || error instanceof StoreError)
-    return { code: status.FAILED_PRECONDITION, details: error.message.replace(/^etcdserver: /, '') };
-  logger.error({ err: error }, 'a control call failed');
-  return { code: status.INTERNAL, details: errorMessage(error) };
-}
-
 const changeMembers = 'change the members of the store';
-
-function requireAdministrator({ name, groups }: Identity, what: string): void {
-  if (!groups.includes('system:masters'))
-    throw apiError('Forbidden', `user ${JSON.stringify(name)} cannot ${what}: that takes the group system:masters`);
-}
-
-interface AuthenticatedCall {
-  getAuthContext(): {
-    sslPeerCertificate?: {
-      subject?: { CN?: string | string[]; O?: string | string[]; OU?: string | string[] };
-      valid_from?: string;
-    };
-  };
-}
-
-/** The caller is the subject of its certificate, as the Kubernetes API reads it. */
-function callerIdentity(call: AuthenticatedCall, isRevoked: ClientTrust['isRevoked']): Identity {
-  const { subject, valid_from: validFrom = '' } = call.getAuthContext().sslPeerCertificate ?? {};
-  const unauthorized = (message: string) => new ApiError({ code: 401, reason: 'Unauthorized', message, metadata: {} });
-  const name = commonNameOf(subject);
-  if (name === undefined) throw unauthorized('the client certificate names no user');
-  const [node] = [subject?.OU ?? []].flat();
-  if (isRevoked?.({ node, validFrom: Date.parse(validFrom) }) === true)
-    throw unauthorized(`the node ${node} was removed from the cluster`);
-  return { name, groups: [...[subject?.O ?? []].flat(), 'system:authenticated'] };
-}
 
 async function* podLogs(caller: RestCaller, request: LogsRequest, signal: AbortSignal): AsyncIterable<Buffer> {
   const path = `/api/v1/namespaces/${encodeURIComponent(request.namespace || 'default')}/pods/${encodeURIComponent(request.pod)}/log`;
@@ -153,86 +92,33 @@ async function* podLogs(caller: RestCaller, request: LogsRequest, signal: AbortS
   for await (const chunk of body) yield chunk as Buffer;
 }
 
-/** Serves `balsa.control.v1` over mTLS. Every call acts as the certificate's subject, through the Kubernetes API. */
-export async function startControlServer(
-  options: ControlServerOptions,
-): Promise<{ port: number; stop(): Promise<void> }> {
-  const { logger, store, version } = options;
-  const callers = createRestCallers(options.api);
-  const callerOf = (call: unknown): Identity => callerIdentity(call as AuthenticatedCall, options.isRevoked);
-  const removal = (): NodeRemoval => {
-    const started = options.removal();
-    if (started === undefined)
-      throw apiError('ServiceUnavailable', 'this server is starting, or waits for a quorum: see balsactl status');
-    return started;
-  };
+function removalOf(options: ControlServerOptions): NodeRemoval {
+  const started = options.removal();
+  if (started === undefined)
+    throw apiError('ServiceUnavailable', 'this server is starting, or waits for a quorum: see balsactl status');
+  return started;
+}
+
+/** For Secrets that hold the keys of the CAs, or lead to them. */
+function requireHiddenFromEtcd({ store, secretsKeys }: ControlServerOptions): void {
+  const { hasProviderConfig, set } = secretsKeys;
+  if (!isExternal(store) || hasProviderConfig || set.active !== '') return;
+  throw apiError(
+    'BadRequest',
+    'whoever reads etcd would get the keys of the CAs, as Secrets are not encrypted: run balsactl secrets-encrypt rotate first',
+  );
+}
+
+function controlHandlers(options: ControlServerOptions, adapters: CallAdapters): ControlServer {
+  const { store, version } = options;
+  const { unary, administrative, streaming, duplex } = adapters;
   const snapshots = (): RunningSchedule => {
     requireEmbedded(store, 'snapshots');
     return options.snapshots!;
   };
-  /** For Secrets that hold the keys of the CAs, or lead to them. */
-  const requireHiddenFromEtcd = (): void => {
-    const { hasProviderConfig, set } = options.secretsKeys;
-    if (!isExternal(store) || hasProviderConfig || set.active !== '') return;
-    throw apiError(
-      'BadRequest',
-      'whoever reads etcd would get the keys of the CAs, as Secrets are not encrypted: run balsactl secrets-encrypt rotate first',
-    );
-  };
   const hash = (): string => caHash(new X509Certificate(options.tls.clientCa));
 
-  const unary =
-    <In, Out>(handle: (caller: RestCaller, request: In) => Promise<Out>) =>
-    (call: ServerUnaryCall<In, Out>, callback: sendUnaryData<Out>): void => {
-      Promise.resolve()
-        .then(() => handle(callers.as(callerOf(call)), call.request))
-        .then(
-          (reply) => callback(null, reply),
-          (error: unknown) => callback(toServiceError(error, logger)),
-        );
-    };
-
-  /** The store knows no users: it is the administrators' business. */
-  const administrative =
-    <In, Out>(what: string, handle: (request: In, caller: RestCaller) => Promise<Out>) =>
-    (call: ServerUnaryCall<In, Out>, callback: sendUnaryData<Out>): void => {
-      unary<In, Out>((caller, request) => {
-        requireAdministrator(caller.identity, what);
-        return handle(request, caller);
-      })(call, callback);
-    };
-
-  const streaming =
-    <In, Out>(handle: (caller: RestCaller, request: In, signal: AbortSignal) => AsyncIterable<Out>) =>
-    async (call: ServerWritableStream<In, Out>): Promise<void> => {
-      const ended = new AbortController();
-      call.on('cancelled', () => ended.abort());
-      try {
-        for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal))
-          await writeReply(call, reply);
-        call.end();
-      } catch (error) {
-        if (!ended.signal.aborted) call.emit('error', toServiceError(error, logger));
-      }
-    };
-
-  /** Both sides speak; a failure is the call's. */
-  const duplex =
-    <In, Out>(handle: (caller: RestCaller, call: ServerDuplexStream<In, Out>) => Promise<void>) =>
-    (call: ServerDuplexStream<In, Out>): void => {
-      // What a client that has gone still sends, or no longer takes, is nobody's failure.
-      call.on('error', () => {});
-      Promise.resolve()
-        .then(() => handle(callers.as(callerOf(call)), call))
-        .then(
-          () => call.end(),
-          (error: unknown) => {
-            if (!call.cancelled) call.emit('error', toServiceError(error, logger));
-          },
-        );
-    };
-
-  const handlers: ControlServer = {
+  return {
     status: unary((caller, request) =>
       clusterStatus(caller, request, store, version, options.components, () => ({
         directory: options.config.pluginDir,
@@ -251,7 +137,7 @@ export async function startControlServer(
     }),
     createToken: unary(async (caller, { role, ttlSeconds, description }) => {
       refuseOnTestCluster(store, 'join port');
-      if (role === 'server') requireHiddenFromEtcd();
+      if (role === 'server') requireHiddenFromEtcd(options);
       const made = await createToken(caller, { role, ttlSeconds: Number(ttlSeconds), description });
       return { token: formatToken({ ...made, caHash: hash() }), address: options.joinAddress };
     }),
@@ -265,7 +151,7 @@ export async function startControlServer(
       await deleteToken(caller, id);
       return {};
     }),
-    removeMember: administrative(changeMembers, ({ member }) => removeMember(removal(), member)),
+    removeMember: administrative(changeMembers, ({ member }) => removeMember(removalOf(options), member)),
     promoteMember: administrative(changeMembers, ({ member }) => promoteMember(store, member)),
     demoteMember: administrative(changeMembers, ({ member }) => demoteMember(store, member)),
     transferLeader: administrative(changeMembers, ({ member }) => transferLeader(store, member)),
@@ -300,16 +186,19 @@ export async function startControlServer(
       return daemonLogs(request, signal);
     }),
   };
+}
 
-  const server = new Server();
-  server.addService(ControlService, handlers);
+/** Nodes, images, the CAs and the keys of Secrets. */
+function addAdministrationServices(server: Server, options: ControlServerOptions, adapters: CallAdapters): void {
+  const { store, listen, secretsKeys: keys } = options;
+  const { callerOf, unary, administrative, streaming, duplex } = adapters;
   const nodes: NodesServer = {
     remove: (call) =>
-      streaming<RemoveNodeRequest, RemoveNodeStep>((_, request) => removeNode(removal(), callerOf(call), request))(
-        call,
-      ),
+      streaming<RemoveNodeRequest, RemoveNodeStep>((_, request) =>
+        removeNode(removalOf(options), callerOf(call), request),
+      )(call),
     drain: administrative('drain nodes', async ({ node, seconds }: DrainNodeRequest) => ({
-      left: [...(await drain(removal().client, node, seconds))],
+      left: [...(await drain(removalOf(options).client, node, seconds))],
     })),
   };
   server.addService(NodesService, nodes);
@@ -320,12 +209,11 @@ export async function startControlServer(
       streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>((_, request, signal) => {
         requireAdministrator(callerOf(call), 'rotate the CAs');
         refuseOnTestCluster(store, 'CA rotation');
-        requireHiddenFromEtcd();
-        return rotateCas(removal().client, store, request, signal);
+        requireHiddenFromEtcd(options);
+        return rotateCas(removalOf(options).client, store, request, signal);
       })(call),
   };
   server.addService(AuthoritiesService, cas);
-  const { tls, listen, secretsKeys: keys } = options;
   const exchange = exchangeKeys(keys, store.memberId, { port: listen.port, tls: options.api.tls });
   const encryption = { store: store.store, keys, exchange };
   const manageKeys = 'manage the keys of Secrets';
@@ -340,6 +228,18 @@ export async function startControlServer(
     ),
   };
   server.addService(SecretsEncryptionService, secretsEncryption);
+}
+
+/** Serves `balsa.control.v1` over mTLS. Every call acts as the certificate's subject, through the Kubernetes API. */
+export async function startControlServer(
+  options: ControlServerOptions,
+): Promise<{ port: number; stop(): Promise<void> }> {
+  const { logger, listen, tls } = options;
+  const callers = createRestCallers(options.api);
+  const adapters = callAdapters(callers, options.isRevoked, logger);
+  const server = new Server();
+  server.addService(ControlService, controlHandlers(options, adapters));
+  addAdministrationServices(server, options, adapters);
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync(hostPort(listen.host, listen.port), serverCredentials(tls), (error, bound) =>
       error === null ? resolve(bound) : reject(error),

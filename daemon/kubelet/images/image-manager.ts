@@ -6,10 +6,10 @@ import { BackOff } from '../back-off.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import type { ContainerRuntime, Image, PodSandboxConfig, RegistryAuth } from '../runtime.ts';
+import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
+import { imageAccess } from './image-access.ts';
 import type { NodeCredentials } from './node-credentials.ts';
-import { anyone, PullRecords, sha256 } from './pull-records.ts';
-import { type PullCredential, pullCredentials } from './pull-secrets.ts';
+import { PullRecords } from './pull-records.ts';
 import { registryOf, withDefaultTag } from './reference.ts';
 
 /** Images of this registry come with the node and are nowhere else: one that is there is used, even where the policy is to pull always. */
@@ -61,14 +61,21 @@ export interface ImageManager {
 
 const quoted = (text: string): string => JSON.stringify(text);
 
-/** Access outlasts a change of the password in the Secret, and is shared by Secrets with the same password. */
-const grantsOf = ({ auth, secretUid }: PullCredential): string[] => [
-  `auth:${sha256(JSON.stringify(auth))}`,
-  `secret:${secretUid}`,
-];
-
-/** A pod that was given an image keeps it, also while its Secret cannot be read. */
-const podGrant = (pod: Pod): string => `pod:${uidOf(pod)}`;
+async function inspectImage(
+  runtime: ContainerRuntime,
+  events: KubeletEvents,
+  pod: Pod,
+  container: Container,
+  image: string,
+): Promise<Image | undefined> {
+  try {
+    return await runtime.imageStatus(image);
+  } catch (error) {
+    const message = `Failed to inspect image ${quoted(image)}: ${errorMessage(error)}`;
+    events.container(pod, container, 'Warning', 'InspectFailed', message);
+    throw new ImageError('ImageInspectError', message);
+  }
+}
 
 export function createImageManager(
   runtime: ContainerRuntime,
@@ -79,6 +86,7 @@ export function createImageManager(
   isImported: (image: string, id: string) => boolean = () => false,
 ): ImageManager {
   const records = new PullRecords(recordsDirectory, runtime);
+  const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
   const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
   const lastErrors = new Map<string, string>();
   // Pods that want the same image take turns, and all but the first find its layers there.
@@ -86,56 +94,6 @@ export function createImageManager(
   const registries = new KeyedSemaphore(PULLS_PER_REGISTRY);
   const inTurn = <T>(image: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> =>
     images.run(image, signal, () => registries.run(registryOf(image), signal, task));
-
-  async function inspect(pod: Pod, container: Container, image: string): Promise<Image | undefined> {
-    try {
-      return await runtime.imageStatus(image);
-    } catch (error) {
-      const message = `Failed to inspect image ${quoted(image)}: ${errorMessage(error)}`;
-      events.container(pod, container, 'Warning', 'InspectFailed', message);
-      throw new ImageError('ImageInspectError', message);
-    }
-  }
-
-  async function credentialsFor(pod: Pod, image: string): Promise<PullCredential[]> {
-    const { credentials, problems } = await pullCredentials(pod, image, config);
-    if (problems.length > 0)
-      events.pod(
-        pod,
-        'Warning',
-        'FailedToRetrieveImagePullSecret',
-        `Unable to use image pull secrets: ${problems.join('; ')}`,
-      );
-    return credentials;
-  }
-
-  /** Whether the pod has shown, or need not show, that it could pull an image that the node has. */
-  async function mayUse(pod: Pod, image: string, id: string): Promise<boolean> {
-    const grants = await records.grantsOf(id);
-    if (grants === undefined || grants.includes(anyone) || grants.includes(podGrant(pod))) return true;
-    const known = (await credentialsFor(pod, image))
-      .map(grantsOf)
-      .find((own) => own.some((one) => grants.includes(one)));
-    if (known !== undefined) await records.grant(id, [...known, podGrant(pod)]);
-    return known !== undefined;
-  }
-
-  /** The credentials to try, with who may use the image afterwards: the pod's, then the node's, which every pod has. */
-  async function* attempts(
-    pod: Pod,
-    image: string,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<{ auth: RegistryAuth | undefined; grants: string[] }> {
-    const credentials = await credentialsFor(pod, image);
-    for (const one of credentials) yield { auth: one.auth, grants: [...grantsOf(one), podGrant(pod)] };
-    const { auths, problems } = await nodeCredentials(image, signal);
-    if (problems.length > 0) {
-      const message = `Unable to use the node's registry credentials (its log says more): ${problems.join('; ')}`;
-      events.pod(pod, 'Warning', 'FailedToRetrieveImagePullSecret', message);
-    }
-    for (const auth of auths) yield { auth, grants: [anyone] };
-    if (credentials.length + auths.length === 0) yield { auth: undefined, grants: [anyone] };
-  }
 
   async function pull(
     pod: Pod,
@@ -181,7 +139,7 @@ export function createImageManager(
       events.container(pod, container, 'Normal', 'Pulling', `Pulling image ${quoted(image)}`);
       try {
         const ref = await pull(pod, container, image, options);
-        const found = await inspect(pod, container, ref);
+        const found = await inspectImage(runtime, events, pod, container, ref);
         const took = formatDuration(Date.now() - began);
         const total = formatDuration(Date.now() - asked);
         const size = found?.size ?? 0n;
@@ -216,7 +174,7 @@ export function createImageManager(
         throw new ImageError('InvalidImageName', message);
       }
       const policy = container.imagePullPolicy ?? (image.endsWith(':latest') ? 'Always' : 'IfNotPresent');
-      const present = await inspect(pod, container, image);
+      const present = await inspectImage(runtime, events, pod, container, image);
       const isLocal = registryOf(image) === LOCAL_REGISTRY || (present !== undefined && isImported(image, present.id));
       if (present !== undefined && (isLocal || (policy !== 'Always' && (await mayUse(pod, image, present.id))))) {
         events.container(

@@ -3,19 +3,19 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { AlarmRequest } from '../../../proto/generated/etcd/messages.ts';
 import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { createLogger } from '../../lib/logger.ts';
+import { createLogger, type Logger } from '../../lib/logger.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { recentLines } from '../../lib/recent-log-lines.ts';
 import { bootstrapEntries } from '../../raft/bootstrap.ts';
 import type { ConfigChange } from '../../raft/config-change.ts';
 import { RaftDriver } from '../../raft/driver.ts';
 import { askUntilAnswered, notLeading } from '../../raft/leader-question.ts';
-import type { PeerServer } from '../../raft/peer-transport.ts';
+import type { connectPeers, PeerServer } from '../../raft/peer-transport.ts';
 import { storeCallStatus, storeError } from '../store-error-table.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import { describeFailure } from './failure.ts';
 import { LeaderDuties } from './leader-duties.ts';
-import { encodeCommand, openStore } from './native.ts';
+import { encodeCommand, type NativeStore, openStore } from './native.ts';
 import { anyMine } from './native-packing.ts';
 import {
   type FromRaftThread,
@@ -28,14 +28,23 @@ import {
   unpackBatch,
 } from './raft-thread-protocol.ts';
 
+// Copied, never transferred: large buffers from the addon are external memory, which cannot change threads.
+const tell = (message: FromRaftThread): void => parentPort?.postMessage(message);
+
+const loadMembers = (store: NativeStore): MemberRecord[] =>
+  store.scanMeta(memberKeyPrefix).map(([, value]) => JSON.parse(value.toString()) as MemberRecord);
+
+const hashKv = async (store: NativeStore, revision: number): Promise<HashAnswer> => {
+  const { hash, compactRevision } = await store.hashKv(revision);
+  return { hash, compactRevision: BigInt(compactRevision) };
+};
+
 /** The store's own thread: Raft, the log and apply, with nothing user-driven in it. */
 async function run(): Promise<void> {
   const port = parentPort;
   if (port === null) throw new Error('the Raft worker is started by the embedded store');
   const setup = workerData as RaftThreadSetup;
   const logger = createLogger('store', setup.logLevel);
-  // Copied, never transferred: large buffers from the addon are external memory, which cannot change threads.
-  const tell = (message: FromRaftThread) => port.postMessage(message);
   recentLines.follow((line) => tell({ type: 'line', line }));
   const store = openStore(setup.dataDir);
 
@@ -44,8 +53,6 @@ async function run(): Promise<void> {
     await store.appendLog(entries, { term: 1, vote: 0n, commit: entries.length });
   }
 
-  const loadMembers = (): MemberRecord[] =>
-    store.scanMeta(memberKeyPrefix).map(([, value]) => JSON.parse(value.toString()) as MemberRecord);
   let peers: PeerServer | undefined;
   let driver: RaftDriver | undefined;
   let duties: LeaderDuties | undefined;
@@ -68,13 +75,8 @@ async function run(): Promise<void> {
     return peers === undefined || leader === 0 || stopping ? notLeading : peers.ask(leader, question);
   };
 
-  const hashKv = async (revision: number): Promise<HashAnswer> => {
-    const { hash, compactRevision } = await store.hashKv(revision);
-    return { hash, compactRevision: BigInt(compactRevision) };
-  };
-
   const setPeers = () => {
-    const recorded = loadMembers();
+    const recorded = loadMembers(store);
     const others = [...setup.knownPeers, ...recorded].filter((member) => member.id !== setup.memberId);
     peers?.setPeers(new Map(others.map((member) => [member.id, member.peerUrls])));
   };
@@ -92,23 +94,9 @@ async function run(): Promise<void> {
         const config = driver!.config;
         return { config, snapshot: store.snapshot() };
       },
-      installSnapshot: () => {
-        const install = store.installSnapshot();
-        return {
-          write: async (chunk) => {
-            if (store.makeRoom(0) === Number.POSITIVE_INFINITY) return install.write(chunk);
-            // The leader sends the snapshot again as soon as this one fails.
-            await sleep(setup.electionTimeout);
-            throw storeError('no_space', `the disk of ${setup.name} is full`);
-          },
-          discard: () => install.abort(),
-          install: async (hardState) => {
-            await install.finish({ ...hardState, vote: BigInt(hardState.vote) });
-          },
-        };
-      },
+      installSnapshot: () => snapshotInstall(store, setup),
       answer: (question) => answerAsLeader(question),
-      hashKv,
+      hashKv: (revision) => hashKv(store, revision),
       statusOf: storeCallStatus,
     });
   }
@@ -153,30 +141,9 @@ async function run(): Promise<void> {
     logger,
     propose: (commands) => driver.propose(commands),
   });
-  const corruption =
-    peers &&
-    new CorruptionCheck({
-      interval: setup.corruptionCheck * 1000,
-      self: setup.memberId,
-      others: () => loadMembers().flatMap(({ id }) => (id === setup.memberId ? [] : [id])),
-      leads: () => driver.node.raft.role === 'leader',
-      revision: () => store.state().revision,
-      hashOf: (member, revision) => (member === setup.memberId ? hashKv(revision) : peers.hashKv(member, revision)),
-      raiseAlarm: (member) => {
-        const alarm = AlarmRequest.encode({ action: 1, memberID: BigInt(member), alarm: 2 });
-        driver.propose([encodeCommand('alarm', alarm.finish())]);
-      },
-      logger,
-    });
+  const corruption = startCorruptionCheck({ setup, driver, peers }, store, logger);
   setPeers();
   driver.start();
-
-  const answer = (request: number, result: Promise<number>) => {
-    result.then(
-      (value) => tell({ type: 'answer', request, error: undefined, value }),
-      (error: unknown) => tell({ type: 'answer', request, error: errorMessage(error), value: 0 }),
-    );
-  };
 
   const stop = async () => {
     if (stopping) return;
@@ -191,7 +158,75 @@ async function run(): Promise<void> {
     port.close();
   };
 
-  port.on('message', (message: ToRaftThread) => {
+  const ask = (question: LeaderQuestion): Promise<number> =>
+    // The caller times out first, with an error of its own.
+    askUntilAnswered(() => askLeader(question), 2 * requestTimeout, life.signal);
+  port.on('message', messageHandler({ setup, driver, peers, ask, stop }));
+  tell({ type: 'started', peerAddress: peers?.address });
+}
+
+function snapshotInstall(
+  store: NativeStore,
+  setup: RaftThreadSetup,
+): ReturnType<Parameters<typeof connectPeers>[0]['installSnapshot']> {
+  const install = store.installSnapshot();
+  return {
+    write: async (chunk) => {
+      if (store.makeRoom(0) === Number.POSITIVE_INFINITY) return install.write(chunk);
+      // The leader sends the snapshot again as soon as this one fails.
+      await sleep(setup.electionTimeout);
+      throw storeError('no_space', `the disk of ${setup.name} is full`);
+    },
+    discard: () => install.abort(),
+    install: async (hardState) => {
+      await install.finish({ ...hardState, vote: BigInt(hardState.vote) });
+    },
+  };
+}
+
+interface Member {
+  readonly setup: RaftThreadSetup;
+  readonly driver: RaftDriver;
+  readonly peers: PeerServer | undefined;
+}
+
+function startCorruptionCheck(
+  { setup, driver, peers }: Member,
+  store: NativeStore,
+  logger: Logger,
+): CorruptionCheck | undefined {
+  if (peers === undefined) return undefined;
+  return new CorruptionCheck({
+    interval: setup.corruptionCheck * 1000,
+    self: setup.memberId,
+    others: () => loadMembers(store).flatMap(({ id }) => (id === setup.memberId ? [] : [id])),
+    leads: () => driver.node.raft.role === 'leader',
+    revision: () => store.state().revision,
+    hashOf: (member, revision) =>
+      member === setup.memberId ? hashKv(store, revision) : peers.hashKv(member, revision),
+    raiseAlarm: (member) => {
+      const alarm = AlarmRequest.encode({ action: 1, memberID: BigInt(member), alarm: 2 });
+      driver.propose([encodeCommand('alarm', alarm.finish())]);
+    },
+    logger,
+  });
+}
+
+interface RunningMember extends Member {
+  readonly ask: (question: LeaderQuestion) => Promise<number>;
+  readonly stop: () => Promise<void>;
+}
+
+/** Returns the listener for the main thread's messages. */
+function messageHandler({ setup, driver, peers, ask, stop }: RunningMember): (message: ToRaftThread) => void {
+  const answer = (request: number, result: Promise<number>) => {
+    result.then(
+      (value) => tell({ type: 'answer', request, error: undefined, value }),
+      (error: unknown) => tell({ type: 'answer', request, error: errorMessage(error), value: 0 }),
+    );
+  };
+
+  return (message: ToRaftThread) => {
     if (message instanceof ArrayBuffer) {
       driver.propose(unpackBatch(message));
       return;
@@ -222,17 +257,12 @@ async function run(): Promise<void> {
         );
         return;
       case 'ask':
-        answer(
-          message.request,
-          // Who asked gives up first, and says so in its own words.
-          askUntilAnswered(() => askLeader(message.question), 2 * requestTimeout, life.signal),
-        );
+        answer(message.request, ask(message.question));
         return;
       default:
         void stop();
     }
-  });
-  tell({ type: 'started', peerAddress: peers?.address });
+  };
 }
 
 /** The member's record comes and goes with its membership. */

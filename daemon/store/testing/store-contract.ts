@@ -72,12 +72,14 @@ class Recorder {
   }
 }
 
+type StoreTest = (name: string, body: (t: Test, store: Store, base: number) => Promise<void>) => Promise<unknown>;
+
 /**
  * What every `Store` must do. Each test gets a store of its own that may hold other data at a higher revision than 1, but
  * no keys; revisions are therefore asserted relative to the first.
  */
 export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>): Promise<void> {
-  const test = (name: string, body: (t: Test, store: Store, base: number) => Promise<void>) =>
+  const test: StoreTest = (name, body) =>
     t.test(name, async (t) => {
       const { store, stop } = await open();
       // A store's own timers and threads may leave the process free to exit; a test under way does not.
@@ -90,6 +92,13 @@ export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>
       }
     });
 
+  await keyValueContract(test);
+  await transactionContract(test);
+  await watchContract(test);
+  await leaseAndStatusContract(test);
+}
+
+async function keyValueContract(test: StoreTest): Promise<void> {
   await test('a put creates, then changes, and each takes a revision', async (t, store, base) => {
     const first = await store.put({ key: bytes('a'), value: bytes('1') });
     t.equal(first.revision, base + 1);
@@ -207,7 +216,9 @@ export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>
     t.equal(await failure(t, store.range({ key: bytes('') })), 'empty_key');
     t.equal(await failure(t, store.deleteRange({ key: bytes('') })), 'empty_key');
   });
+}
 
+async function transactionContract(test: StoreTest): Promise<void> {
   await test('a transaction takes the branch its compares choose', async (t, store, base) => {
     const key = bytes('k');
     const create: TxnRequest = {
@@ -321,7 +332,9 @@ export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>
     };
     t.equal((await store.txn(branches)).succeeded, true, 'branches of which only one runs may overlap');
   });
+}
 
+async function watchContract(test: StoreTest): Promise<void> {
   await test('a watch delivers each change once, in order', async (t, store, base) => {
     const watch = await Recorder.start(store, { key: bytes('a'), rangeEnd: bytes('c') });
     await store.put({ key: bytes('a'), value: bytes('1') });
@@ -431,7 +444,9 @@ export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>
       watch.cancel();
     }
   });
+}
 
+async function leaseAndStatusContract(test: StoreTest): Promise<void> {
   await test('a lease holds keys until it is revoked', async (t, store, base) => {
     const granted = await store.leaseGrant(100, 1234n);
     t.same(granted, { id: 1234n, ttl: 100 });

@@ -7,6 +7,16 @@ import { enoughToMeetAll, Lab, nodeIp, outsideIp } from './lab.ts';
 
 const none: ServiceRules = { ports: new Map() };
 
+const web: ServiceFixture = { name: 'web', spec: { clusterIP: '10.96.1.1' }, pods: [0, 1, 2] };
+const all = ['pod0', 'pod1', 'pod2'];
+
+interface Contract {
+  readonly lab: Lab;
+  readonly apply: (...fixtures: ServiceFixture[]) => ReturnType<RuleBackend['sync']>;
+  readonly seesLocalhost: boolean;
+  readonly tellsClientsApart: boolean;
+}
+
 /**
  * What every `RuleBackend` must make the kernel do, shown with real packets: each backend is put through the same tests.
  */
@@ -27,10 +37,72 @@ export async function proxyContract(
     written = desired;
     return applied;
   };
-  const [pod0, pod1] = lab.pods;
-  const web: ServiceFixture = { name: 'web', spec: { clusterIP: '10.96.1.1' }, pods: [0, 1, 2] };
-  const all = ['pod0', 'pod1', 'pod2'];
+  const [, pod1] = lab.pods;
 
+  const contract = { lab, apply, seesLocalhost, tellsClientsApart };
+  await addressContract(t, contract);
+  await endpointChoiceContract(t, contract);
+
+  await t.test('no connection is lost while other Services come and go', async (t) => {
+    await apply(web);
+    let asking = true;
+    const asked = (async () => {
+      const replies: string[] = [];
+      while (asking) replies.push(...(await pod1!.whoAnswers('10.96.1.1', 80, 4)));
+      return new Set(replies);
+    })();
+    for (let round = 0; round < 30; round++) {
+      const others = Array.from({ length: round % 7 }, (_, index): ServiceFixture => {
+        return { name: `other${index}`, spec: { clusterIP: `10.96.2.${index + 1}` }, pods: [(round + index) % 3] };
+      });
+      await apply({ ...web, pods: round % 2 === 0 ? [0, 1, 2] : [0, 2] }, ...others);
+    }
+    asking = false;
+    t.same(
+      [...(await asked)].filter((name) => !all.includes(name)),
+      [],
+    );
+  });
+
+  await t.test(
+    'a restarted proxy takes over without losing a connection, and removes what is no longer wanted',
+    async (t) => {
+      await apply(web, { name: 'old', spec: { clusterIP: '10.96.1.9' }, pods: [0] });
+      let asking = true;
+      const asked = (async () => {
+        const replies: string[] = [];
+        while (asking) replies.push(...(await pod1!.whoAnswers('10.96.1.1', 80, 4)));
+        return new Set(replies);
+      })();
+      for (let round = 0; round < 3; round++) {
+        backend = await create();
+        t.ok((await apply(web)).full);
+      }
+      asking = false;
+      t.same(
+        [...(await asked)].filter((name) => !all.includes(name)),
+        [],
+      );
+      t.ok((await lab.node.request('10.96.1.9', 80, { timeout: 300 })).error);
+    },
+  );
+
+  await t.test('writing the same again changes nothing; a vanished table is noticed', async (t) => {
+    await apply(web);
+    t.match(await backend.sync(written), { added: 0, removed: 0, full: false });
+    t.ok(await backend.intact());
+  });
+
+  await t.test('cleanup leaves nothing behind', async (t) => {
+    await apply(web);
+    await backend.cleanup();
+    t.ok((await lab.node.request('10.96.1.1', 80, { timeout: 300 })).error);
+    t.notOk(await backend.intact());
+  });
+}
+
+async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract): Promise<void> {
+  const [pod0, pod1] = lab.pods;
   await t.test('a cluster IP reaches every endpoint, from the node, from a pod and from outside', async (t) => {
     await apply(web);
     t.same(await lab.node.whoAnswers('10.96.1.1', 80), all);
@@ -108,7 +180,10 @@ export async function proxyContract(
     t.ok((await lab.outside.request('198.51.100.8', 80, { localAddress: '192.0.2.101' })).name);
     t.ok((await lab.outside.request('10.96.1.1', 80)).name, 'only the load balancer is restricted');
   });
+}
 
+async function endpointChoiceContract(t: Test, { lab, apply, tellsClientsApart }: Contract): Promise<void> {
+  const [pod0] = lab.pods;
   await t.test('clients keep their endpoint under ClientIP affinity, for as long as it is there', async (t) => {
     const sticky: ServiceFixture = {
       ...web,
@@ -203,62 +278,5 @@ export async function proxyContract(
     t.ok((await pod0!.request('10.96.1.3', 53, { ...sticky, timeout: 300 })).error);
     await apply(dns);
     t.ok((await pod0!.request('10.96.1.3', 53, sticky)).name, 'answered once there are endpoints again');
-  });
-
-  await t.test('no connection is lost while other Services come and go', async (t) => {
-    await apply(web);
-    let asking = true;
-    const asked = (async () => {
-      const replies: string[] = [];
-      while (asking) replies.push(...(await pod1!.whoAnswers('10.96.1.1', 80, 4)));
-      return new Set(replies);
-    })();
-    for (let round = 0; round < 30; round++) {
-      const others = Array.from({ length: round % 7 }, (_, index): ServiceFixture => {
-        return { name: `other${index}`, spec: { clusterIP: `10.96.2.${index + 1}` }, pods: [(round + index) % 3] };
-      });
-      await apply({ ...web, pods: round % 2 === 0 ? [0, 1, 2] : [0, 2] }, ...others);
-    }
-    asking = false;
-    t.same(
-      [...(await asked)].filter((name) => !all.includes(name)),
-      [],
-    );
-  });
-
-  await t.test(
-    'a restarted proxy takes over without losing a connection, and removes what is no longer wanted',
-    async (t) => {
-      await apply(web, { name: 'old', spec: { clusterIP: '10.96.1.9' }, pods: [0] });
-      let asking = true;
-      const asked = (async () => {
-        const replies: string[] = [];
-        while (asking) replies.push(...(await pod1!.whoAnswers('10.96.1.1', 80, 4)));
-        return new Set(replies);
-      })();
-      for (let round = 0; round < 3; round++) {
-        backend = await create();
-        t.ok((await apply(web)).full);
-      }
-      asking = false;
-      t.same(
-        [...(await asked)].filter((name) => !all.includes(name)),
-        [],
-      );
-      t.ok((await lab.node.request('10.96.1.9', 80, { timeout: 300 })).error);
-    },
-  );
-
-  await t.test('writing the same again changes nothing; a vanished table is noticed', async (t) => {
-    await apply(web);
-    t.match(await backend.sync(written), { added: 0, removed: 0, full: false });
-    t.ok(await backend.intact());
-  });
-
-  await t.test('cleanup leaves nothing behind', async (t) => {
-    await apply(web);
-    await backend.cleanup();
-    t.ok((await lab.node.request('10.96.1.1', 80, { timeout: 300 })).error);
-    t.notOk(await backend.intact());
   });
 }

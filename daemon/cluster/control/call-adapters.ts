@@ -1,0 +1,130 @@
+import {
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  type ServiceError,
+  type sendUnaryData,
+  status,
+} from '@grpc/grpc-js';
+import { ApiError, apiError } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { StoreError } from '../../store/store.ts';
+import { GrpcError } from '../../transport/grpc/status.ts';
+import type { ClientTrust } from '../../transport/tls/client-trust.ts';
+import { commonNameOf } from '../../transport/tls/subject.ts';
+import type { createRestCallers, RestCaller } from './rest-caller.ts';
+import { writeReply } from './write-reply.ts';
+
+/** HTTP status of the Kubernetes API to the gRPC code that means the same. */
+const grpcCodes: Readonly<Record<number, status>> = {
+  400: status.INVALID_ARGUMENT,
+  401: status.UNAUTHENTICATED,
+  403: status.PERMISSION_DENIED,
+  404: status.NOT_FOUND,
+  409: status.ABORTED,
+  410: status.OUT_OF_RANGE,
+  422: status.INVALID_ARGUMENT,
+  429: status.RESOURCE_EXHAUSTED,
+  503: status.UNAVAILABLE,
+  504: status.DEADLINE_EXCEEDED,
+};
+
+function toServiceError(error: unknown, logger: Logger): Partial<ServiceError> {
+  if (error instanceof ApiError) return { code: grpcCodes[error.code] ?? status.UNKNOWN, details: error.message };
+  if (error instanceof GrpcError || error instanceof StoreError)
+    return { code: status.FAILED_PRECONDITION, details: error.message.replace(/^etcdserver: /, '') };
+  logger.error({ err: error }, 'a control call failed');
+  return { code: status.INTERNAL, details: errorMessage(error) };
+}
+
+export function requireAdministrator({ name, groups }: Identity, what: string): void {
+  if (!groups.includes('system:masters'))
+    throw apiError('Forbidden', `user ${JSON.stringify(name)} cannot ${what}: that takes the group system:masters`);
+}
+
+interface AuthenticatedCall {
+  getAuthContext(): {
+    sslPeerCertificate?: {
+      subject?: { CN?: string | string[]; O?: string | string[]; OU?: string | string[] };
+      valid_from?: string;
+    };
+  };
+}
+
+/** The caller is the subject of its certificate, as the Kubernetes API reads it. */
+function callerIdentity(call: AuthenticatedCall, isRevoked: ClientTrust['isRevoked']): Identity {
+  const { subject, valid_from: validFrom = '' } = call.getAuthContext().sslPeerCertificate ?? {};
+  const unauthorized = (message: string) => new ApiError({ code: 401, reason: 'Unauthorized', message, metadata: {} });
+  const name = commonNameOf(subject);
+  if (name === undefined) throw unauthorized('the client certificate names no user');
+  const [node] = [subject?.OU ?? []].flat();
+  if (isRevoked?.({ node, validFrom: Date.parse(validFrom) }) === true)
+    throw unauthorized(`the node ${node} was removed from the cluster`);
+  return { name, groups: [...[subject?.O ?? []].flat(), 'system:authenticated'] };
+}
+
+export type CallAdapters = ReturnType<typeof callAdapters>;
+
+/** Turns functions into gRPC handlers that authenticate the caller, and answer errors with a gRPC status. */
+export function callAdapters(
+  callers: ReturnType<typeof createRestCallers>,
+  isRevoked: ClientTrust['isRevoked'],
+  logger: Logger,
+) {
+  const callerOf = (call: unknown): Identity => callerIdentity(call as AuthenticatedCall, isRevoked);
+
+  const unary =
+    <In, Out>(handle: (caller: RestCaller, request: In) => Promise<Out>) =>
+    (call: ServerUnaryCall<In, Out>, callback: sendUnaryData<Out>): void => {
+      Promise.resolve()
+        .then(() => handle(callers.as(callerOf(call)), call.request))
+        .then(
+          (reply) => callback(null, reply),
+          (error: unknown) => callback(toServiceError(error, logger)),
+        );
+    };
+
+  /** The store knows no users: it is the administrators' business. */
+  const administrative =
+    <In, Out>(what: string, handle: (request: In, caller: RestCaller) => Promise<Out>) =>
+    (call: ServerUnaryCall<In, Out>, callback: sendUnaryData<Out>): void => {
+      unary<In, Out>((caller, request) => {
+        requireAdministrator(caller.identity, what);
+        return handle(request, caller);
+      })(call, callback);
+    };
+
+  const streaming =
+    <In, Out>(handle: (caller: RestCaller, request: In, signal: AbortSignal) => AsyncIterable<Out>) =>
+    async (call: ServerWritableStream<In, Out>): Promise<void> => {
+      const ended = new AbortController();
+      call.on('cancelled', () => ended.abort());
+      try {
+        for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal))
+          await writeReply(call, reply);
+        call.end();
+      } catch (error) {
+        if (!ended.signal.aborted) call.emit('error', toServiceError(error, logger));
+      }
+    };
+
+  /** Both sides speak; a failure is the call's. */
+  const duplex =
+    <In, Out>(handle: (caller: RestCaller, call: ServerDuplexStream<In, Out>) => Promise<void>) =>
+    (call: ServerDuplexStream<In, Out>): void => {
+      // What a client that has gone still sends, or no longer takes, is nobody's failure.
+      call.on('error', () => {});
+      Promise.resolve()
+        .then(() => handle(callers.as(callerOf(call)), call))
+        .then(
+          () => call.end(),
+          (error: unknown) => {
+            if (!call.cancelled) call.emit('error', toServiceError(error, logger));
+          },
+        );
+    };
+
+  return { callerOf, unary, administrative, streaming, duplex };
+}

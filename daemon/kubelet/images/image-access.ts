@@ -1,0 +1,73 @@
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { ConfigSource } from '../container/environment.ts';
+import { uidOf } from '../container/labels.ts';
+import type { KubeletEvents } from '../events.ts';
+import type { RegistryAuth } from '../runtime.ts';
+import type { NodeCredentials } from './node-credentials.ts';
+import { anyone, type PullRecords, sha256 } from './pull-records.ts';
+import { type PullCredential, pullCredentials } from './pull-secrets.ts';
+
+/** Access outlasts a change of the password in the Secret, and is shared by Secrets with the same password. */
+const grantsOf = ({ auth, secretUid }: PullCredential): string[] => [
+  `auth:${sha256(JSON.stringify(auth))}`,
+  `secret:${secretUid}`,
+];
+
+/** A pod that was given an image keeps it, also while its Secret cannot be read. */
+const podGrant = (pod: Pod): string => `pod:${uidOf(pod)}`;
+
+interface PullAttempt {
+  readonly auth: RegistryAuth | undefined;
+  readonly grants: string[];
+}
+
+interface ImageAccess {
+  mayUse(pod: Pod, image: string, id: string): Promise<boolean>;
+  attempts(pod: Pod, image: string, signal: AbortSignal | undefined): AsyncGenerator<PullAttempt>;
+}
+
+/** Decides which pods may use an image, and with which credentials they pull it. */
+export function imageAccess(
+  records: PullRecords,
+  config: ConfigSource,
+  events: KubeletEvents,
+  nodeCredentials: NodeCredentials,
+): ImageAccess {
+  async function credentialsFor(pod: Pod, image: string): Promise<PullCredential[]> {
+    const { credentials, problems } = await pullCredentials(pod, image, config);
+    if (problems.length > 0)
+      events.pod(
+        pod,
+        'Warning',
+        'FailedToRetrieveImagePullSecret',
+        `Unable to use image pull secrets: ${problems.join('; ')}`,
+      );
+    return credentials;
+  }
+
+  /** Whether the pod has shown, or need not show, that it could pull an image that the node has. */
+  async function mayUse(pod: Pod, image: string, id: string): Promise<boolean> {
+    const grants = await records.grantsOf(id);
+    if (grants === undefined || grants.includes(anyone) || grants.includes(podGrant(pod))) return true;
+    const known = (await credentialsFor(pod, image))
+      .map(grantsOf)
+      .find((own) => own.some((one) => grants.includes(one)));
+    if (known !== undefined) await records.grant(id, [...known, podGrant(pod)]);
+    return known !== undefined;
+  }
+
+  /** The credentials to try, with who may use the image afterwards: the pod's, then the node's, which every pod has. */
+  async function* attempts(pod: Pod, image: string, signal: AbortSignal | undefined): AsyncGenerator<PullAttempt> {
+    const credentials = await credentialsFor(pod, image);
+    for (const one of credentials) yield { auth: one.auth, grants: [...grantsOf(one), podGrant(pod)] };
+    const { auths, problems } = await nodeCredentials(image, signal);
+    if (problems.length > 0) {
+      const message = `Unable to use the node's registry credentials (its log says more): ${problems.join('; ')}`;
+      events.pod(pod, 'Warning', 'FailedToRetrieveImagePullSecret', message);
+    }
+    for (const auth of auths) yield { auth, grants: [anyone] };
+    if (credentials.length + auths.length === 0) yield { auth: undefined, grants: [anyone] };
+  }
+
+  return { mayUse, attempts };
+}
