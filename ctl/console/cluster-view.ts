@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import type { WebSocket } from 'ws';
 import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
+import { repeat } from '../../daemon/lib/periodic.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { rawJson } from '../client/raw.ts';
@@ -13,7 +14,6 @@ import { Mirror } from './mirror.ts';
 import { type ClusterUpdate, type Connection, plotSeconds, type Row, type Sample } from './protocol.ts';
 import { rowFacts } from './rows.ts';
 import { readServers } from './servers.ts';
-import { repeat } from './timing.ts';
 import { buildRows } from './topology.ts';
 
 export interface ClusterViewOptions {

@@ -1,11 +1,11 @@
 import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
+import { repeat } from '../../daemon/lib/periodic.ts';
 import type { ControlClient, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { escapeControls } from '../output/terminal.ts';
 import type { StreamHandler } from './http-server.ts';
 import { targetIn } from './kinds.ts';
 import { type LogUpdate, maxLogLines } from './protocol.ts';
-import { repeat } from './timing.ts';
 
 export const maxLineLength = 4000;
 const batchMs = 200;

@@ -3,6 +3,7 @@ import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { events } from '../../daemon/apimachinery/types/resources.ts';
 import { resourcePath } from '../../daemon/client/resource-path.ts';
+import { repeat } from '../../daemon/lib/periodic.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
 import { inOrder, lastSeen } from '../objects/event-rows.ts';
@@ -12,7 +13,6 @@ import { resourceOf, targetIn } from './kinds.ts';
 import { Mirror } from './mirror.ts';
 import { viewOf } from './object-view.ts';
 import type { ObjectView, Streams } from './protocol.ts';
-import { repeat } from './timing.ts';
 
 const maxEvents = 200;
 

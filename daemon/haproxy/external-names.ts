@@ -2,6 +2,8 @@ import { lookup, Resolver } from 'node:dns/promises';
 import { BlockList, isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessage } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { guarded } from '../lib/uncaught-errors.ts';
 
 const refreshMs = 30_000;
 const retryMs = 3000;
@@ -20,6 +22,7 @@ function isHostOnly(address: string): boolean {
 }
 
 export interface ExternalNamesOptions {
+  readonly logger: Logger;
   readonly clusterDns: string;
   readonly clusterDomain: string;
   readonly changed: () => void;
@@ -72,7 +75,10 @@ export class ExternalNames {
       entry.problem = `cannot resolve ${name}: ${errorMessage(error)}`;
     }
     if (this.#entries.get(name) !== entry) return;
-    entry.timer = setTimeout(() => void this.#refresh(name, entry), entry.addresses.length > 0 ? refreshMs : retryMs);
+    entry.timer = setTimeout(
+      guarded(this.#options.logger, () => this.#refresh(name, entry)),
+      entry.addresses.length > 0 ? refreshMs : retryMs,
+    );
     if (before !== `${entry.addresses} ${entry.problem}`) this.#options.changed();
   }
 

@@ -2,7 +2,7 @@ import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { createLogger } from './logger.ts';
-import { every, startPeriodicCheck } from './periodic.ts';
+import { every, repeat, startPeriodicCheck } from './periodic.ts';
 import { until } from './testing/eventually.ts';
 import { ownedLogger } from './uncaught-errors.ts';
 
@@ -39,4 +39,13 @@ t.test("an interval beyond the range of Node's timers is kept", async (t) => {
   every(30 * dayMs, {}, () => days.push(day));
   for (; day <= 70; day++) mock.timers.tick(dayMs);
   t.same(days, [30, 60]);
+});
+
+t.test('repeat ends with its signal, or with the first failure', async (t) => {
+  const abort = new AbortController();
+  let steps = 0;
+  await repeat(1, abort.signal, () => (++steps === 3 ? abort.abort() : undefined));
+  const failing = () => (++steps === 6 ? Promise.reject(new Error('broken')) : undefined);
+  await t.rejects(repeat(1, new AbortController().signal, failing), /broken/);
+  t.equal(steps, 6);
 });

@@ -50,6 +50,27 @@ export function every(intervalMs: number, { logger, keepsAlive }: PeriodicOption
   };
 }
 
+/** Runs `step` now, and `intervalMs` after each end. Resolves when `signal` is aborted, and rejects when a step fails. */
+export async function repeat(intervalMs: number, signal: AbortSignal, step: () => Promise<void> | void): Promise<void> {
+  if (!signal.aborted) await step();
+  if (signal.aborted) return;
+  await new Promise<void>((resolve, reject) => {
+    const stop = (): void => {
+      signal.removeEventListener('abort', stop);
+      void timer.stop().then(resolve);
+    };
+    const timer = every(intervalMs, { keepsAlive: true }, async () => {
+      try {
+        await step();
+      } catch (error) {
+        reject(error);
+        stop();
+      }
+    });
+    signal.addEventListener('abort', stop);
+  });
+}
+
 /** How far the clock may run ahead of the time that has passed, or behind it, before it counts as set. */
 const setByMs = 10_000;
 const tickMs = 2000;

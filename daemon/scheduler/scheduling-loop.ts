@@ -70,7 +70,7 @@ export class SchedulingLoop {
     setMaxListeners(0, this.#stopping.signal);
     this.#logger = options.logger;
     this.#status = new PodStatusWriter(options.client, options.clock);
-    this.queue = new SchedulingQueue(options.plugins, options.clock, () => this.#kick());
+    this.queue = new SchedulingQueue(options.plugins, options.clock, () => this.#kick(), options.logger);
     this.queue.onDelete = (uid) => this.#status.forget(uid);
   }
 

@@ -1,6 +1,8 @@
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import { guarded } from '../lib/uncaught-errors.ts';
 import { type ClusterEvent, type ClusterEventKind, clusterEventKinds } from './cluster-event.ts';
 import { Heap } from './heap.ts';
 import { incomingPods, pendingPods } from './metrics.ts';
@@ -54,6 +56,7 @@ const flushEveryMs = 30_000;
  */
 export class SchedulingQueue {
   readonly #plugins: readonly SchedulerPlugin[];
+  readonly #logger: Logger | undefined;
   readonly #clock: Clock;
   readonly #wake: () => void;
   readonly #entries = new Map<string, Entry>();
@@ -74,7 +77,8 @@ export class SchedulingQueue {
   onDelete: ((uid: string) => void) | undefined;
 
   /** `wake` is called when there is a pod to try. */
-  constructor(plugins: readonly SchedulerPlugin[], clock: Clock, wake: () => void) {
+  constructor(plugins: readonly SchedulerPlugin[], clock: Clock, wake: () => void, logger?: Logger) {
+    this.#logger = logger;
     this.#plugins = plugins;
     this.#clock = clock;
     this.#wake = wake;
@@ -305,10 +309,13 @@ export class SchedulingQueue {
     }
     this.#cancelBackoff?.();
     this.#backoffTimerAt = first.at;
-    this.#cancelBackoff = this.#clock.after(Math.max(0, first.at - this.#clock.elapsed()), () => {
-      this.#backoffTimerAt = Number.POSITIVE_INFINITY;
-      this.#flushBackoff();
-    });
+    this.#cancelBackoff = this.#clock.after(
+      Math.max(0, first.at - this.#clock.elapsed()),
+      guarded(this.#logger, () => {
+        this.#backoffTimerAt = Number.POSITIVE_INFINITY;
+        this.#flushBackoff();
+      }),
+    );
   }
 
   #flushBackoff(): void {
@@ -326,18 +333,21 @@ export class SchedulingQueue {
     if (this.#cancelFlush !== undefined || this.#closed) {
       return;
     }
-    this.#cancelFlush = this.#clock.after(flushEveryMs, () => {
-      this.#cancelFlush = undefined;
-      const before = this.#clock.elapsed() - leftoverMs;
-      for (const entry of [...this.#unschedulable]) {
-        if (entry.unschedulableSince <= before) {
-          this.#retry(entry, 'UnschedulableTimeout');
+    this.#cancelFlush = this.#clock.after(
+      flushEveryMs,
+      guarded(this.#logger, () => {
+        this.#cancelFlush = undefined;
+        const before = this.#clock.elapsed() - leftoverMs;
+        for (const entry of [...this.#unschedulable]) {
+          if (entry.unschedulableSince <= before) {
+            this.#retry(entry, 'UnschedulableTimeout');
+          }
         }
-      }
-      if (this.#unschedulable.size > 0) {
-        this.#armFlush();
-      }
-    });
+        if (this.#unschedulable.size > 0) {
+          this.#armFlush();
+        }
+      }),
+    );
   }
 }
 

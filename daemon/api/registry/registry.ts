@@ -59,7 +59,7 @@ export class Registry {
     this.limit = new StorageLimit(this.hub, maxStoredBytes, logger);
     this.objects = new ObjectStore(store, this.hub, this.limit);
     this.reads = new Reads(store, this.hub, new ReadBarrier(store));
-    this.watches = new Watches(this.hub, this.reads);
+    this.watches = new Watches(this.hub, this.reads, logger);
     this.reservations = new Reservations((revision) => this.hub.waitFor(revision, 10_000));
     const parts = {
       objects: this.objects,

@@ -1,5 +1,6 @@
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { every } from '../../lib/periodic.ts';
 import { parseRevision, type Reads, requireReadable } from '../registry/reads.ts';
 import {
@@ -42,12 +43,14 @@ const minTimeoutSeconds = 1800;
 /** WATCH from the caches. */
 export class Watches {
   readonly #hub: WatchCaches;
+  readonly #logger: Logger;
   readonly #reads: Reads;
   readonly #groups = new WatchGroups();
   readonly #open = new Set<(error?: ApiError) => void>();
   #stopping = false;
 
-  constructor(hub: WatchCaches, reads: Reads) {
+  constructor(hub: WatchCaches, reads: Reads, logger: Logger) {
+    this.#logger = logger;
     this.#hub = hub;
     this.#reads = reads;
   }
@@ -123,7 +126,7 @@ export class Watches {
       if (!over && feed.isCaughtUp && this.#hub.ready)
         sink.onBookmark(bookmarkObject(selection, this.#hub.revision, false));
     };
-    const bookmarks = query.allowBookmarks ? every(bookmarkMs, {}, bookmark) : undefined;
+    const bookmarks = query.allowBookmarks ? every(bookmarkMs, { logger: this.#logger }, bookmark) : undefined;
 
     const seconds =
       query.timeoutSeconds !== undefined && query.timeoutSeconds > 0

@@ -1,8 +1,11 @@
 import { request } from 'node:https';
+import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface ReadinessOptions {
+  readonly logger?: Logger;
   /** Such as `https://10.0.0.1:6443`, read each time, as servers come and go. */
   readonly servers: readonly string[];
   /** PEM; with this certificate servers are asked whether they are ready. */
@@ -28,10 +31,10 @@ export class Readiness {
     this.#options = options;
     this.#onLost = onLost;
     this.#agent = liveAgent(options.tls);
-    this.#timer = every(checkEveryMs, {}, () => {
+    this.#timer = every(checkEveryMs, { logger: options.logger }, () => {
       // An only server gets every connection, ready or not.
       if (options.servers.length < 2) return;
-      for (const server of options.servers) void this.#check(server);
+      for (const server of options.servers) inBackground(options.logger, this.#check(server));
     });
   }
 

@@ -76,7 +76,7 @@ export function createPodParts(
   const resources = allocate(machine, options.maxPods ?? defaultMaxPods, settings);
   const health = new NodeHealth(runtime, () => podSources().lifecycle.age());
   const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
-  const probes = new ProbeManager({ runtime, events, hostIps, onChange: (uid) => workers.wake(uid) });
+  const probes = new ProbeManager({ runtime, events, hostIps, logger, onChange: (uid) => workers.wake(uid) });
   const runtimeFeatures = cachedFeatures(() => runtime.features());
   const devices = new DeviceManager({
     directory: join(paths.root, 'device-plugins'),

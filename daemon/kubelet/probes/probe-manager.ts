@@ -1,4 +1,5 @@
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import { isRunning, type PodRuntime, sandboxIps } from '../pods/pod-runtime.ts';
@@ -23,6 +24,7 @@ const probeOf = (container: Container, kind: ProbeKind) => container[`${kind}Pro
 export class ProbeManager implements ProbeResults {
   readonly #runtime: ContainerRuntime;
   readonly #events: KubeletEvents;
+  readonly #logger: Logger;
   readonly #hostIps: readonly string[];
   readonly #onChange: (uid: string) => void;
   /** Pod uid -> `kind/container id` -> worker. */
@@ -33,12 +35,14 @@ export class ProbeManager implements ProbeResults {
   constructor(options: {
     runtime: ContainerRuntime;
     events: KubeletEvents;
+    logger: Logger;
     hostIps: readonly string[];
     /** A result of one of the pod's probes has changed. */
     onChange: (uid: string) => void;
   }) {
     this.#runtime = options.runtime;
     this.#events = options.events;
+    this.#logger = options.logger;
     this.#hostIps = options.hostIps;
     this.#onChange = options.onChange;
   }
@@ -79,6 +83,7 @@ export class ProbeManager implements ProbeResults {
           target: { pod, container, containerId: id, startedAtMs: Number(startedAt / 1_000_000n), podIp },
           runtime: this.#runtime,
           events: this.#events,
+          logger: this.#logger,
           before: knownOutcome(pod, container, id, kind),
           started: () => container.startupProbe === undefined || this.startup(id) === 'success',
           onChange: () => this.#onChange(uid),

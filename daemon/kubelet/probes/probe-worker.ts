@@ -1,5 +1,7 @@
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { expand } from '../container/expansion.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
@@ -30,6 +32,7 @@ export interface ProbeWorkerOptions {
   readonly before?: ProbeOutcome | undefined;
   /** Liveness and readiness wait until the startup probe has succeeded. */
   readonly started: () => boolean;
+  readonly logger: Logger;
   readonly onChange: () => void;
 }
 
@@ -107,7 +110,10 @@ export class ProbeWorker {
 
   #schedule(ms: number): void {
     if (this.#stopped) return;
-    this.#timer = setTimeout(() => void this.#tick(), ms);
+    this.#timer = setTimeout(
+      guarded(this.#options.logger, () => this.#tick()),
+      ms,
+    );
     this.#timer.unref();
   }
 
