@@ -19,6 +19,27 @@ const mechanisms: readonly Mechanism[] = [
   // Processes and files
   // The network
   // Time and logs
+  {
+    copy: /\bsetInterval\b/,
+    use: 'every of daemon/lib/periodic.ts',
+    // runningTimeout counts the steps of one timeout.
+    allowed: ['daemon/lib/periodic.ts', 'daemon/lib/running-timeout.ts', 'daemon/kubelet/containerd.ts'],
+  },
+  {
+    copy: /\bh: (3_?600|60 \*)|function parseDuration\b/,
+    use: 'parseNanos or parseDuration of daemon/apimachinery/duration.ts',
+    allowed: ['daemon/apimachinery/duration.ts'],
+  },
+  {
+    copy: /\bsuppressed(\+\+| \+=)/,
+    use: 'the logger as it is: daemon/lib/log-limit.ts limits repeats',
+    allowed: ['daemon/lib/log-limit.ts'],
+  },
+  {
+    copy: /'(uncaughtException|unhandledRejection)',/,
+    use: 'guarded, guardListeners or inBackground of daemon/lib/uncaught-errors.ts',
+    allowed: ['daemon/lib/uncaught-errors.ts'],
+  },
   // Tests
 ];
 
