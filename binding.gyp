@@ -1,24 +1,2 @@
-{
-  "target_defaults": {
-    "include_dirs": ["<!(node -p \"require('node-addon-api').include_dir\")", "native"],
-    "defines": ["NAPI_VERSION=9", "NAPI_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_ENABLE_MAYBE=0"],
-    "cflags_cc": ["-std=c++20", "-O2", "-Wall", "-Wextra", "-fno-rtti", "-fno-exceptions"],
-    "cflags_cc!": ["-std=gnu++17", "-std=gnu++20"]
-  },
-  "targets": [
-    {
-      "target_name": "store",
-      "sources": ["<!@(find native/store native/watch -name '*.cc' -not -name '*_test.cc' -not -name '*_fuzz.cc')"],
-      "libraries": ["-lrocksdb", "-labsl_raw_logging_internal", "-lcrypt"]
-    },
-    {
-      "target_name": "netlink",
-      "sources": ["<!@(find native/netlink -name '*.cc' -not -name '*_test.cc' -not -name '*_fuzz.cc')"]
-    },
-    {
-      "target_name": "balsa-dns",
-      "type": "executable",
-      "sources": ["<!@(find native/dns -name '*.cc' -not -name '*_test.cc' -not -name '*_fuzz.cc')"]
-    }
-  ]
-}
+# The npm package leaves this file out, or `npm ci` would compile. It has the targets, and builds them at balsad's first start.
+{ "includes": ["native/targets.gypi"] }

@@ -31,7 +31,7 @@ function build(script, args, before) {
 }
 
 /**
- * The JavaScript alone, which takes seconds and no compiler.
+ * The JavaScript alone, which needs no compiler.
  * @type {() => void}
  */
 export function requireBundles() {

@@ -2,14 +2,12 @@
 // `balsa/testing` as npm installs it. A package from git, or packed before a build, builds its JavaScript first.
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { hasBundles } from './build-bundles.js';
 
 const setup = fileURLToPath(new URL('../scripts/setup.mjs', import.meta.url));
-/** A build writes the declarations after the bundles. */
-const isBuilt = () => existsSync(new URL('../dist/types/sdk/test-cluster/index.d.ts', import.meta.url));
 
 /**
  * Test files run in parallel, so one builds while the others wait on its socket.
@@ -30,7 +28,7 @@ async function buildOrWait() {
   try {
     process.stderr.write('balsa: building its JavaScript, once\n');
     await promisify(execFile)(process.execPath, [setup, 'bundles'], { env: { ...process.env, NODE_OPTIONS: '' } });
-    if (!isBuilt()) throw new Error('the build has written no declarations');
+    if (!hasBundles()) throw new Error('the build has written no declarations');
   } catch (cause) {
     throw new Error(`balsa is not built yet; as a user who can write to it, run: node ${setup} bundles`, { cause });
   } finally {
@@ -41,6 +39,6 @@ async function buildOrWait() {
 
 /** @type {typeof import('../sdk/test-cluster/index.ts').startCluster} */
 export async function startCluster(options) {
-  while (!isBuilt()) await buildOrWait();
+  while (!hasBundles()) await buildOrWait();
   return (await import(new URL('../dist/testing.js', import.meta.url).href)).startCluster(options);
 }

@@ -11,15 +11,17 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import './compiler-cache.mjs';
-import { rocksdbMajor } from './prerequisites.mjs';
+import { allOnPath, rocksdbMajor } from './prerequisites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -94,7 +96,8 @@ function digest(target, variant) {
       .filter((name) => /\.(cc|h)$/.test(name) && !/_(test|fuzz)\.cc$/.test(name))
       .map((name) => join(folder, name)),
   );
-  for (const file of ['binding.gyp', ...files.sort()]) hash.update(`${file}\0`).update(readFileSync(join(root, file)));
+  for (const file of ['native/targets.gypi', ...files.sort()])
+    hash.update(`${file}\0`).update(readFileSync(join(root, file)));
   return hash.digest('hex');
 }
 
@@ -103,6 +106,27 @@ function run(command, args, env) {
   if (result.status === 0) return;
   process.stderr.write(`${result.stdout ?? ''}${result.stderr ?? ''}`);
   fail(`${command} ${args.join(' ')} failed`);
+}
+
+/** A checkout has node-gyp as a development dependency. An installed package uses the one that comes with npm. */
+function findNodeGyp() {
+  const npms = [join(dirname(process.execPath), 'npm'), ...allOnPath('npm'), ...allOnPath('node-gyp')];
+  for (const file of [join(root, 'package-lock.json'), ...npms].filter((path) => existsSync(path))) {
+    try {
+      return createRequire(realpathSync(file)).resolve('node-gyp/bin/node-gyp.js');
+    } catch (error) {
+      if (error.code !== 'MODULE_NOT_FOUND') throw error;
+    }
+  }
+  return fail('node-gyp is missing: put npm, which includes it, or node-gyp on PATH');
+}
+
+/** An installed package has binding.gyp only while it builds: npm compiles every package in which it finds one. */
+function provideBindingFile() {
+  const path = join(root, 'binding.gyp');
+  if (existsSync(join(root, 'package-lock.json'))) return;
+  writeFileSync(path, JSON.stringify({ includes: ['native/targets.gypi'] }));
+  process.on('exit', () => rmSync(path, { force: true }));
 }
 
 function build(target, variant, configured) {
@@ -124,9 +148,10 @@ function build(target, variant, configured) {
     LDFLAGS: `${process.env.LDFLAGS ?? ''} ${flags}`,
   };
   if (!configured.done) {
+    provideBindingFile();
     const prefix = dirname(dirname(process.execPath));
     const headers = existsSync(join(prefix, 'include/node/node.h')) ? [`--nodedir=${prefix}`] : [];
-    const gyp = join(root, 'node_modules/node-gyp/bin/node-gyp.js');
+    const gyp = findNodeGyp();
     const debug = variant.configuration === 'Debug' ? ['--debug'] : [];
     // gyp writes build/ whatever it is asked; other variants take its makefiles from there.
     run(process.execPath, [gyp, 'configure', ...headers, ...debug], env);

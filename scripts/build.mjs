@@ -1,5 +1,5 @@
 // npm run build: generated code, native addons, the bundles in dist/ and the images. Each step is skipped when nothing it
-// depends on has changed. With --bundles it ends before the first step that needs a compiler.
+// depends on has changed. --bundles runs only the steps that need no compiler, and --native only the others.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -14,8 +14,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
+const { values: flags } = parseArgs({
+  options: { bundles: { type: 'boolean' }, native: { type: 'boolean' }, 'copy-of': { type: 'string' } },
+});
 const node = (script, ...args) =>
   execFileSync(process.execPath, [join(root, 'scripts', script), ...args], { cwd: root, stdio: 'inherit' });
 
@@ -81,7 +85,7 @@ async function importTypeScript(script) {
 }
 
 async function recordCommit() {
-  const commit = (await importTypeScript('source-commit.ts')).findSourceCommit(root);
+  const commit = (await importTypeScript('source-commit.ts')).findSourceCommit(flags['copy-of'] ?? root);
   mkdirSync(join(root, 'dist'), { recursive: true });
   writeFileSync(join(root, 'dist/commit.json'), JSON.stringify(commit));
 }
@@ -90,41 +94,45 @@ async function declarations() {
   (await importTypeScript('declarations.ts')).buildDeclarations(root);
 }
 
-await step(
-  'generated-code',
-  [
-    'proto',
-    'daemon/apimachinery/kubernetes-api.json',
-    'daemon/apimachinery/go-types.json',
-    'scripts/generate.mjs',
-    'scripts/generate-kubernetes-types.mjs',
-    'scripts/generate-descriptions.mjs',
-  ],
-  ['proto/generated', 'daemon/apimachinery/types'],
-  () => node('generate.mjs'),
-);
-await recordCommit();
-await step(
-  'bundle',
-  [
-    'daemon',
-    'ctl',
-    'sdk',
-    'console',
-    'proto',
-    'scripts/build.mjs',
-    'scripts/bundle.mjs',
-    'scripts/bundled-licences.ts',
-    'dist/commit.json',
-    'package.json',
-    'package-lock.json',
-  ],
-  ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js', 'dist/licences'],
-  bundles,
-);
-const declaredSources = filesBelow('dist/types').map((file) => file.replace(/^dist\/types\/(.*)\.d\.ts$/, '$1.ts'));
-await step('declarations', ['sdk', 'scripts/declarations.ts', ...declaredSources], ['dist/types'], declarations);
-if (process.argv.includes('--bundles')) process.exit(0);
+async function buildJavaScript() {
+  await step(
+    'generated-code',
+    [
+      'proto',
+      'daemon/apimachinery/kubernetes-api.json',
+      'daemon/apimachinery/go-types.json',
+      'scripts/generate.mjs',
+      'scripts/generate-kubernetes-types.mjs',
+      'scripts/generate-descriptions.mjs',
+    ],
+    ['proto/generated', 'daemon/apimachinery/types'],
+    () => node('generate.mjs'),
+  );
+  await recordCommit();
+  await step(
+    'bundle',
+    [
+      'daemon',
+      'ctl',
+      'sdk',
+      'console',
+      'proto',
+      'scripts/build.mjs',
+      'scripts/bundle.mjs',
+      'scripts/bundled-licences.ts',
+      'dist/commit.json',
+      'package.json',
+      'package-lock.json',
+    ],
+    ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js', 'dist/licences'],
+    bundles,
+  );
+  const declaredSources = filesBelow('dist/types').map((file) => file.replace(/^dist\/types\/(.*)\.d\.ts$/, '$1.ts'));
+  await step('declarations', ['sdk', 'scripts/declarations.ts', ...declaredSources], ['dist/types'], declarations);
+}
+
+if (!flags.native) await buildJavaScript();
+if (flags.bundles) process.exit(0);
 node('build-native.mjs');
 mkdirSync(join(root, 'dist/native'), { recursive: true });
 for (const addon of ['store.node', 'netlink.node', 'balsa-dns']) {

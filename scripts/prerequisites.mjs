@@ -11,7 +11,7 @@ import { delimiter, join } from 'node:path';
 const cniDirectories = ['/usr/lib/cni', '/opt/cni/bin', '/usr/libexec/cni', '/usr/local/lib/cni'];
 
 /** @type {(name: string) => string[]} */
-const allOnPath = (name) =>
+export const allOnPath = (name) =>
   [...(process.env['PATH'] ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin', '/sbin']
     .map((directory) => join(directory, name))
     .filter((path) => existsSync(path));

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { buildBundles, hasBundles } from '../bin/build-bundles.js';
 import { missingPrerequisites, onPath } from './prerequisites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -56,21 +57,18 @@ function whenChanged(stamp, files, step) {
 }
 
 export function installNpmPackages() {
-  const isCheckout = existsSync(join(root, 'package-lock.json'));
   const marker = join(root, 'node_modules/.package-lock.json');
   const install = () => {
     say('installing npm packages');
     const npm = process.env.npm_execpath;
     // Not `npm ci`: it refuses a lock without the packages of other platforms, which some mirrors do not carry.
     const args = ['install', '--no-save', '--no-progress', '--no-audit', '--no-fund', '--loglevel=error'];
-    if (!isCheckout) args.push('--omit=dev');
+    // NODE_ENV=production would leave the build tools out.
+    args.push('--include=dev');
     if (npm === undefined) run('npm', args);
     else run(process.execPath, [npm, ...args]);
   };
-  if (!isCheckout) {
-    // npm has fetched them with the package, but may have put them above it, where the generators do not look.
-    if (!existsSync(join(root, 'node_modules/ts-proto'))) install();
-  } else if (!existsSync(marker)) {
+  if (!existsSync(marker) || !existsSync(join(root, 'node_modules/esbuild'))) {
     install();
     whenChanged('npm', ['package-lock.json'], () => {});
   } else whenChanged('npm', ['package-lock.json'], install);
@@ -112,6 +110,19 @@ function unpackOldKubectl() {
   fail('apt has no kubectl: neither kubernetes-client nor kubectl could be downloaded');
 }
 
+/** Builds what an installed npm package lacks. Its sources do not change, so bundles that it came with stay. */
+function completePackage(purposes) {
+  try {
+    if (!hasBundles()) {
+      say('fetching build tools from the npm registry, once');
+      buildBundles();
+    }
+    if (!purposes.includes('bundles')) node('build.mjs', '--native');
+  } catch (error) {
+    fail(error.message);
+  }
+}
+
 /** `purposes`: 'build', 'run', 'quick-test' (for `npm test`), 'test' (for every test); or 'bundles' for the JavaScript alone. */
 export function setup(purposes) {
   const [major] = process.versions.node.split('.').map(Number);
@@ -119,6 +130,10 @@ export function setup(purposes) {
   installDebianPackages(
     purposes.includes('test') ? [...purposes, 'package', 'quick-test', 'lint', 'lint-c++'] : purposes,
   );
+  if (!existsSync(join(root, 'package-lock.json'))) {
+    completePackage(purposes);
+    return;
+  }
   installNpmPackages();
   if (purposes.includes('test') || purposes.includes('quick-test')) {
     buildTestRunner();

@@ -1,7 +1,8 @@
 // npm start: makes this checkout ready, then runs one node in the foreground. `npm start -- --clean` removes all it made.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { nodeOptions } from './node-options.mjs';
+import { onPath } from './prerequisites.mjs';
 import { say, setup } from './setup.mjs';
 
 if (process.getuid() !== 0) {
@@ -9,6 +10,11 @@ if (process.getuid() !== 0) {
   process.exit(1);
 }
 setup(['build', 'run']);
+if (!process.argv.includes('--clean') && !['kubectl', 'curl'].every(onPath))
+  spawnSync(process.execPath, ['--import=tsx', 'scripts/install-tour-programs.ts'], {
+    cwd: fileURLToPath(new URL('..', import.meta.url)),
+    stdio: 'inherit',
+  });
 const daemon = spawn(
   process.execPath,
   [...nodeOptions, fileURLToPath(new URL('../dist/balsad.js', import.meta.url)), ...process.argv.slice(2)],

@@ -25,7 +25,9 @@ const sourcesIn = (folder: string): readonly string[] =>
     .sort();
 
 function compilerFlags(sysroot: string): readonly string[] {
-  const { target_defaults: binding } = JSON.parse(readFileSync(join(projectRoot, 'binding.gyp'), 'utf8')) as Binding;
+  const { target_defaults: binding } = JSON.parse(
+    readFileSync(join(projectRoot, 'native/targets.gypi'), 'utf8'),
+  ) as Binding;
   return [
     `--sysroot=${sysroot}`,
     ...binding.cflags_cc,

@@ -37,7 +37,7 @@ function checkShellScripts(root: string): string[] {
   return run(root, 'shellcheck', ['--external-sources', ...scripts]);
 }
 
-/** As in binding.gyp. */
+/** As in native/targets.gypi. */
 const cppFlags = [
   '-xc++',
   '-std=c++20',
