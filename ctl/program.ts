@@ -17,6 +17,7 @@ import { addGet } from './commands/get.ts';
 import { addHistory } from './commands/history.ts';
 import { addImage } from './commands/image.ts';
 import { addInstall } from './commands/install.ts';
+import { addKubeconfig } from './commands/kubeconfig.ts';
 import { addLabel } from './commands/label.ts';
 import { addLogs } from './commands/logs.ts';
 import { addMember } from './commands/member.ts';
@@ -82,6 +83,7 @@ for (const add of [
   addServer,
   addDev,
   addInstall,
+  addKubeconfig,
   addCompletion,
 ])
   add(program);

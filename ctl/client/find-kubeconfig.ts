@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { defaultKubeconfigPath, type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
@@ -44,6 +44,9 @@ function currentClusterName(path: string): string | undefined {
 
 const certificatesIn = (pem: string): readonly string[] => pem.replace(/\s/g, '').match(/[\w+/=]{64,}/g) ?? [];
 
+export const shareCertificate = (pem: string, other: string): boolean =>
+  certificatesIn(pem).some((certificate) => certificatesIn(other).includes(certificate));
+
 /** Whether `path` has a client certificate for this host's cluster, or for a Balsa cluster elsewhere. */
 function isForBalsa(path: string, local: KubeconfigContext): boolean {
   let context: KubeconfigContext;
@@ -53,7 +56,7 @@ function isForBalsa(path: string, local: KubeconfigContext): boolean {
     return false; // Of a kind that Balsa does not write, such as one without a CA.
   }
   if (context.cert === undefined) return false;
-  if (certificatesIn(context.ca).some((certificate) => certificatesIn(local.ca).includes(certificate))) return true;
+  if (shareCertificate(context.ca, local.ca)) return true;
   // With another CA at this cluster's address, it is left from an earlier cluster.
   const isStale = [local.server, ...(local.servers ?? [])].includes(context.server);
   return !isStale && /^balsa(-|$)/.test(currentClusterName(path) ?? '');
@@ -73,4 +76,13 @@ export function findKubeconfig(
   if ('path' in local) return existsSync(own) && isForBalsa(own, local.context) ? own : local.path;
   if (existsSync(own)) return own;
   throw new Error(`no kubeconfig: set KUBECONFIG, or name one with --kubeconfig <file>; ${local.problem}`);
+}
+
+/** Returns a server's `admin.kubeconfig`: the one that `$KUBECONFIG` names, else this host's. Throws when there is none. */
+export function findAdminKubeconfig(): string {
+  const named = defaultKubeconfigPath();
+  if (basename(named) === 'admin.kubeconfig' && existsSync(named)) return named;
+  const local = localKubeconfig(process.env, serviceOptionsFile);
+  if ('path' in local) return local.path;
+  throw new Error(`${local.problem}; --kubeconfig <file> names a copy of it`);
 }

@@ -110,7 +110,7 @@ export function readKubeconfig(path: string): KubeconfigContext {
       `cluster ${JSON.stringify(context.cluster)} needs a server and a certificate-authority`,
     );
   const servers = (file.clusters ?? []).flatMap(({ name, cluster: { server } = {} }) =>
-    server !== undefined && name === nameOf(context.cluster ?? '', server) ? [server] : [],
+    server !== undefined && URL.canParse(server) && name === nameOf(context.cluster ?? '', server) ? [server] : [],
   );
   const controlPort = controlPortOf(cluster);
   const cert = pem(user, 'client-certificate');

@@ -61,6 +61,7 @@ const ctlLayers: Layers = {
   why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy')],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet/container'],
+  kubeconfig: belowFeatures,
   trace: [...belowFeatures, 'history'],
   history: [...belowFeatures, 'daemon/cluster'],
 

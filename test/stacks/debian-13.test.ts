@@ -18,6 +18,7 @@ await t.test('npm start runs a Deployment', async (t) => {
   await system.sh('apt-get install -y -qq --no-install-recommends nodejs npm git');
   // A node's namespace has no way to the package registries, so what is missing is installed from the host's.
   t.match(await system.sh('cd /srv/balsa && npm start -- --version'), /installing Debian packages: .*librocksdb-dev/);
+  t.match(await system.sh('kubectl version --client; curl --version'), /^Client Version.*^curl /ms, 'for the tour');
   const balsad = system.enter('npm', '--prefix', '/srv/balsa', 'start', '--');
   const [node] = createTestNodesOf(t, { balsad, balsactl: [] }, 1);
   await node!.start();

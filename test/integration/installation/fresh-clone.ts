@@ -9,7 +9,8 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 export function freshClone(target: string): void {
   const listing = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   for (const file of execFileSync('git', listing, { cwd: root, encoding: 'utf8' }).split('\0'))
-    if (file !== '' && existsSync(join(root, file))) cpSync(join(root, file), join(target, file));
+    if (file !== '' && existsSync(join(root, file)))
+      cpSync(join(root, file), join(target, file), { verbatimSymlinks: true });
   const identity = ['-c', 'user.name=Balsa', '-c', 'user.email=balsa@localhost'];
   for (const args of [
     ['init', '-q'],

@@ -1,16 +1,27 @@
 import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
 import { freshClone } from './fresh-clone.ts';
 import { checkRealCluster, checkSimulatedClusters, createProject } from './test-cluster-guide.ts';
 import { deployAndFetch, greeting } from './web-deployment.ts';
 
-/** Balsa installed by npm, from a clone in which nothing was built. */
+/** Balsa installed by npm: packed from this built checkout, and from a clone in which nothing was built. */
 requireRoot();
 t.setTimeout(1_800_000);
 t.jobs = 1;
@@ -30,38 +41,54 @@ process.env['PATH'] = process.env['PATH']?.replaceAll('/usr/lib/ccache:', '');
 const run = (program: string, args: string[], options = {}) =>
   promisify(execFile)(program, args, { cwd: directory, encoding: 'utf8', ...options });
 
-const ways = {
-  async tarball(): Promise<string[]> {
-    const { stdout } = await run('npm', ['pack', '--silent', clone]);
-    return ['--ignore-scripts', join(directory, stdout.trim())];
-  },
-  git: async (): Promise<string[]> => [`git+file://${clone}`],
-};
+const tarball = join(directory, (await run('npm', ['pack', '--silent', projectRoot])).stdout.trim());
+const ways = { tarball: ['--ignore-scripts', tarball], git: [`git+file://${clone}`] };
+
+const script = "import('balsa/testing').then((balsa) => balsa.startCluster()).then((cluster) => cluster.stop())";
+const startCluster = (cwd: string) => run(process.execPath, ['-e', script], { cwd });
+const megabytes = async (path: string) => Number.parseInt((await run('du', ['-s', '-BMB', path])).stdout, 10);
+
+await t.test('a project installs the packed package from its lock file, and builds nothing', async (t) => {
+  const cwd = join(directory, 'dependent');
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }');
+  await run('npm', ['install', '--prefer-offline', '--package-lock-only', '--save-dev', tarball], { cwd });
+  await run('npm', ['ci', '--prefer-offline'], { cwd, env: { ...process.env, CC: 'false', CXX: 'false' } });
+  t.equal((await startCluster(cwd)).stderr, '');
+  const size = await megabytes(cwd);
+  t.ok(size < 80, `${size} MB`);
+
+  copyFileSync(join(projectRoot, 'examples/plugins/website.ts'), join(cwd, 'website.ts'));
+  const flags = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', 'website.ts'];
+  const checked = await run(join(projectRoot, 'node_modules/.bin/tsc'), flags, { cwd }).catch((failure) => failure);
+  t.equal(checked.stdout, '', 'the types of balsa/sdk are complete');
+});
 
 for (const [name, source] of Object.entries(ways))
   await t.test(`npm install -g from ${name} runs a Deployment`, async (t) => {
     const prefix = join(directory, name);
-    await run('npm', ['install', '-g', '--prefer-offline', '--prefix', prefix, ...(await source())]);
+    await run('npm', ['install', '-g', '--prefer-offline', '--prefix', prefix, ...source]);
     const [balsad, balsactl] = [join(prefix, 'bin/balsad'), join(prefix, 'bin/balsactl')];
 
-    const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', process.execPath, balsactl, '--version'];
-    await t.rejects(run('setpriv', asNobody), /not built yet.* once, as root: node \S+setup\.mjs/);
-
     const [installed, project] = [join(prefix, 'lib/node_modules/balsa'), join(prefix, 'project')];
-    if (name === 'tarball') {
-      createProject(project, installed);
-      const script = "import('balsa/testing').then((balsa) => balsa.startCluster()).then((cluster) => cluster.stop())";
-      const both = await Promise.all([1, 2].map(() => run(process.execPath, ['-e', script], { cwd: project })));
+    createProject(project, installed);
+    if (name === 'git') {
+      const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', process.execPath, balsactl, '--version'];
+      await t.rejects(run('setpriv', asNobody), /not built yet.* once, as root: node \S+setup\.mjs/);
+      const both = await Promise.all([project, project].map(startCluster));
       t.equal(both.filter(({ stderr }) => stderr.includes('building')).length, 1, 'of two first tests, one builds');
       t.notOk(existsSync(join(installed, 'build')), 'without a compiler');
+      t.ok((await megabytes(installed)) < 80, 'the build tools are gone');
       await t.test('the guide to test clusters', (t) => checkSimulatedClusters(t, project, join(prefix, 'bin')));
     }
 
+    // A node's namespace has no way to the registry.
     const [node] = createTestNodesOf(t, { balsad: [balsad], balsactl: [balsactl] }, 1);
     await node!.start(800_000);
     t.match(await deployAndFetch(node!), greeting);
     t.match((await node!.balsactl('status')).stdout, new RegExp(`^${node!.name} +Ready `, 'm'));
     t.match(readFileSync(`/proc/${node!.pid}/cmdline`, 'utf8'), nodeOptions.join('\0'));
+    t.notOk(existsSync(join(installed, 'binding.gyp')), 'npm finds nothing to compile');
 
     await node!.stop();
     const before = readFileSync(node!.log, 'utf8').length;
