@@ -5,7 +5,7 @@ import { pods } from '../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../daemon/lib/testing/eventually.ts';
 import { Mirror } from './mirror.ts';
 
-const pod = (name, resourceVersion) => ({ metadata: { namespace: 'a', name, resourceVersion } });
+const versioned = (name, resourceVersion) => ({ metadata: { namespace: 'a', name, resourceVersion } });
 
 t.test('a mirror narrows, pages, resumes, lists again, and says when it is stale', async (t) => {
   const calls = [];
@@ -38,19 +38,19 @@ t.test('a mirror narrows, pages, resumes, lists again, and says when it is stale
   const mirror = new Mirror(client, pods, { namespaces: [undefined, 'a'], signal: stopped.signal });
   const seen = () => [mirror.state, ...mirror.objects.keys()];
 
-  (await listInNamespace()).reply({ metadata: { continue: 'c' }, items: [pod('one')] });
+  (await listInNamespace()).reply({ metadata: { continue: 'c' }, items: [versioned('one')] });
   (await next('/namespaces/a/pods?limit=1000&continue=c')).reply({
     metadata: { resourceVersion: '5' },
-    items: [pod('two')],
+    items: [versioned('two')],
   });
   (await watchFrom(5)).reply(
-    { type: 'DELETED', object: pod('one', '6') },
-    { type: 'BOOKMARK', object: pod(undefined, '9') },
+    { type: 'DELETED', object: versioned('one', '6') },
+    { type: 'BOOKMARK', object: versioned(undefined, '9') },
   );
   (await watchFrom(9)).reply({ type: 'ERROR', object: { code: 410 } });
   const again = await listInNamespace();
   t.same(seen(), ['live', 'a/two']);
-  again.reply({ metadata: { resourceVersion: '20' }, items: [pod('three')] });
+  again.reply({ metadata: { resourceVersion: '20' }, items: [versioned('three')] });
   (await watchFrom(20)).fail(status.UNAVAILABLE);
   const last = await listInNamespace();
   t.same(seen(), ['stale', 'a/three']);

@@ -11,7 +11,7 @@ const object = (apiVersion, kind, name, rest, metadata = {}) => ({
 });
 const ownedBy = (kind, name) => ({ ownerReferences: [{ kind, name, uid: `${kind}-${name}`, controller: true }] });
 
-function pod(name, container = {}, { spec = {}, status = {}, metadata = {} } = {}) {
+function runningPod(name, container = {}, { spec = {}, status = {}, metadata = {} } = {}) {
   const main = {
     name: 'main',
     ready: true,
@@ -55,7 +55,7 @@ const event = (name, reason, message, seconds) =>
 
 t.test('a running container is in a crash loop until it has outlived its last run', async (t) => {
   const idsAfter = (restartCount, state, lastState) =>
-    idsOf({ pods: [pod('web', { restartCount, state, lastState })] });
+    idsOf({ pods: [runningPod('web', { restartCount, state, lastState })] });
   t.strictSame(idsAfter(5, runningFor(20), ran(100, 40)), ['CrashLoop']);
   t.strictSame(idsAfter(5, runningFor(100), ran(180, 120)), []);
   t.strictSame(idsAfter(50, runningFor(80_000), ran(80_020, 80_019)), [], 'restarts long ago');
@@ -64,7 +64,7 @@ t.test('a running container is in a crash loop until it has outlived its last ru
 });
 
 t.test('a probe is blamed only for the run that it has ended', async (t) => {
-  const pods = [pod('web', crashing, { spec: { livenessProbe: { tcpSocket: { port: 80 } } } })];
+  const pods = [runningPod('web', crashing, { spec: { livenessProbe: { tcpSocket: { port: 80 } } } })];
   const killing = (seconds) => [event('web', 'Killing', 'Container main failed liveness probe', seconds)];
   t.strictSame(idsOf({ pods, events: killing(30) }), ['LivenessProbe']);
   t.strictSame(idsOf({ pods, events: killing(200) }), ['CrashLoop']);
@@ -72,12 +72,13 @@ t.test('a probe is blamed only for the run that it has ended', async (t) => {
 
 t.test('a readiness probe gets the time that it states', async (t) => {
   const spec = { readinessProbe: { tcpSocket: { port: 80 }, initialDelaySeconds: 60 } };
-  const idsAfter = (seconds) => idsOf({ pods: [pod('web', { ready: false, state: runningFor(seconds) }, { spec })] });
+  const idsAfter = (seconds) =>
+    idsOf({ pods: [runningPod('web', { ready: false, state: runningFor(seconds) }, { spec })] });
   t.strictSame([idsAfter(80), idsAfter(100)], [[], ['ReadinessProbe']]);
 });
 
 t.test('a pod that is stuck in its deletion is blamed on its node, if that is down', async (t) => {
-  const pods = (seconds) => [pod('web', {}, { metadata: { deletionTimestamp: ago(seconds) } })];
+  const pods = (seconds) => [runningPod('web', {}, { metadata: { deletionTimestamp: ago(seconds) } })];
   const node = object(
     'v1',
     'Node',
@@ -142,13 +143,13 @@ t.test("a controller's last error counts only while the obstacle is there", asyn
 });
 
 t.test('states that the cluster cleans up too soon for a set-up', async (t) => {
-  const rejected = pod('web', {}, { status: { phase: 'Failed', reason: 'OutOfcpu' } });
+  const rejected = runningPod('web', {}, { status: { phase: 'Failed', reason: 'OutOfcpu' } });
   const lost = object('v1', 'PersistentVolumeClaim', 'data', {
     spec: { volumeName: 'disk' },
     status: { phase: 'Lost' },
   });
   t.strictSame(idsOf({ pods: [rejected] }), ['PodFailed']);
-  t.strictSame(idsOf({ pods: [pod('web', { ready: false })], nodes: [] }), ['MissingNode']);
+  t.strictSame(idsOf({ pods: [runningPod('web', { ready: false })], nodes: [] }), ['MissingNode']);
   t.strictSame(idsOf({ persistentvolumeclaims: [lost] }), ['ClaimLost']);
 });
 
@@ -158,7 +159,7 @@ t.test('a resource that is not held is not taken for empty', async (t) => {
 });
 
 t.test('a malformed object harms only itself', async (t) => {
-  t.strictSame(idsOf({ pods: [object('v1', 'Pod', 'odd', {}), pod('web', crashing)] }), ['CrashLoop']);
+  t.strictSame(idsOf({ pods: [object('v1', 'Pod', 'odd', {}), runningPod('web', crashing)] }), ['CrashLoop']);
 });
 
 t.test('5,000 pods: a cause is said once, evicted leftovers do not count, and the work is linear', async (t) => {
@@ -176,8 +177,9 @@ t.test('5,000 pods: a cause is said once, evicted leftovers do not count, and th
     held.services.push(object('v1', 'Service', name, { spec: { selector: { app: name }, ports: [{ port: 80 }] } }));
     const metadata = { ...ownedBy('ReplicaSet', name), labels: { app: name } };
     for (let index = 0; index < 10; index++)
-      held.pods.push(pod(`${name}-${index}`, app === 7 ? crashing : {}, { metadata }));
-    if (app === 8) held.pods.push(pod('evicted', {}, { metadata, status: { phase: 'Failed', reason: 'Evicted' } }));
+      held.pods.push(runningPod(`${name}-${index}`, app === 7 ? crashing : {}, { metadata }));
+    if (app === 8)
+      held.pods.push(runningPod('evicted', {}, { metadata, status: { phase: 'Failed', reason: 'Evicted' } }));
   }
   const counting = {
     get(target, key) {

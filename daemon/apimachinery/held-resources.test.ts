@@ -1,15 +1,12 @@
 import t from 'tap';
 import { heldResources } from './held-resources.ts';
+import { pod } from './testing/objects.ts';
 import type { Pod, PodStatus } from './types/core-v1.ts';
 
 const cpu = (request: string, limit: string) => ({ requests: { cpu: request }, limits: { cpu: limit } });
 
-function pod(status: PodStatus): Pod {
-  return {
-    metadata: { name: 'p' },
-    spec: { containers: [{ name: 'c', resources: cpu('1', '2') }], resources: cpu('1500m', '3') },
-    status,
-  };
+function resizedPod(status: PodStatus): Pod {
+  return pod('p', { containers: [{ name: 'c', resources: cpu('1', '2') }], resources: cpu('1500m', '3') }, {}, status);
 }
 
 const infeasible = { type: 'PodResizePending', status: 'True', reason: 'Infeasible' };
@@ -27,12 +24,12 @@ for (const { name, status, held } of [
   },
 ]) {
   t.test(`what a container holds: ${name}`, async (t) => {
-    t.same(heldResources(pod(status as PodStatus)).containers[0]?.resources, held);
+    t.same(heldResources(resizedPod(status as PodStatus)).containers[0]?.resources, held);
   });
 }
 
 t.test('what a pod holds as a whole', async (t) => {
   const status = { resources: cpu('2', '2'), allocatedResources: { cpu: '2', memory: '1Gi' } };
-  t.same(heldResources(pod(status)).resources, cpu('2', '3'), 'memory is up to its containers');
-  t.same(heldResources(pod({})).resources, cpu('1500m', '3'));
+  t.same(heldResources(resizedPod(status)).resources, cpu('2', '3'), 'memory is up to its containers');
+  t.same(heldResources(resizedPod({})).resources, cpu('1500m', '3'));
 });

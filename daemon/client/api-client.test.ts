@@ -2,7 +2,8 @@ import { createServer } from 'node:net';
 import t, { type Test } from 'tap';
 import { startTestingServer } from '../api/testing/server.ts';
 import { ApiError } from '../apimachinery/api-error.ts';
-import type { ConfigMap, Pod } from '../apimachinery/types/core-v1.ts';
+import { pod } from '../apimachinery/testing/objects.ts';
+import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import {
   configmaps,
   namespaces,
@@ -20,10 +21,6 @@ const namespace = 'contract';
 const map = (name: string, more: Partial<ConfigMap> = {}): ConfigMap => ({
   ...more,
   metadata: { name, namespace, ...more.metadata },
-});
-const pod = (name: string): Pod => ({
-  metadata: { name, namespace },
-  spec: { containers: [{ name: 'c', image: 'busybox' }], automountServiceAccountToken: false },
 });
 
 async function failure(promise: Promise<unknown>): Promise<ApiError> {
@@ -126,7 +123,10 @@ async function contract(t: Test, client: ApiClient): Promise<void> {
   await t.test('status, binding and deletion of a pod', async (t) => {
     await client.create(serviceaccounts, { metadata: { name: 'default', namespace } });
     await client.create(nodes, { metadata: { name: 'n' }, spec: {} });
-    const made = await client.create(pods, { ...pod('p'), status: { phase: 'Running' } });
+    const made = await client.create(pods, {
+      ...pod('p', { automountServiceAccountToken: false }, { namespace }),
+      status: { phase: 'Running' },
+    });
     t.equal(made.status?.phase, 'Pending');
     const podKey = { namespace, name: 'p' };
     const binding = { metadata: { name: 'p', namespace }, target: { kind: 'Node', name: 'n' } };

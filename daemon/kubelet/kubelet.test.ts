@@ -7,10 +7,10 @@ import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { configmaps, events, leases, nodes, pods } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
-import { hollowHost } from './hollow/hollow-host.ts';
 import { type HollowOptions, HollowRuntime } from './hollow/hollow-runtime.ts';
-import { type Kubelet, startKubelet } from './kubelet.ts';
+import type { Kubelet } from './kubelet.ts';
 import type { ContainerRuntime } from './runtime.ts';
+import { startHollowKubelet } from './testing/hollow-node.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'balsa-kubelet-'));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));
@@ -27,16 +27,7 @@ class Node {
   }
 
   async start(): Promise<void> {
-    this.kubelet = await startKubelet({
-      client: this.client,
-      nodeName: 'n1',
-      nodeIp: '192.0.2.1',
-      dataDir: this.dataDir,
-      host: hollowHost(this.runtime),
-      clusterDns: ['10.96.0.10'],
-      clusterDomain: 'cluster.local',
-      logger,
-    });
+    this.kubelet = await startHollowKubelet(this.runtime, { client: this.client, dataDir: this.dataDir, logger });
   }
 
   async stop(): Promise<void> {

@@ -1,6 +1,7 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
+import { pod } from '../apimachinery/testing/objects.ts';
 import type { Event, Node, Pod } from '../apimachinery/types/core-v1.ts';
 import {
   csidrivers,
@@ -33,15 +34,16 @@ function node(name: string, more: { cpu?: string; labels?: Record<string, string
   };
 }
 
-function pod(
+function pendingPod(
   name: string,
   more: { cpu?: string; labels?: Record<string, string>; spec?: Partial<Pod['spec']> } = {},
 ): Pod {
   const resources = more.cpu === undefined ? {} : { resources: { requests: { cpu: more.cpu } } };
-  return {
-    metadata: { name, namespace: 'x', ...(more.labels === undefined ? {} : { labels: more.labels }) },
-    spec: { containers: [{ name: 'c', image: 'busybox', ...resources }], ...more.spec },
-  };
+  return pod(
+    name,
+    { containers: [{ name: 'c', image: 'busybox', ...resources }], ...more.spec },
+    { namespace: 'x', ...(more.labels === undefined ? {} : { labels: more.labels }) },
+  );
 }
 
 async function setUp(
@@ -90,7 +92,7 @@ async function setUp(
 }
 
 t.test('a pod gets a node, and an event says so', async (t) => {
-  const cluster = await setUp({ nodes: [node('n1')], pods: [pod('a')] });
+  const cluster = await setUp({ nodes: [node('n1')], pods: [pendingPod('a')] });
   t.equal(await cluster.nodeOf('a'), 'n1');
   t.match(await cluster.events('Scheduled'), [
     {
@@ -102,16 +104,19 @@ t.test('a pod gets a node, and an event says so', async (t) => {
     },
   ]);
   t.match(await cluster.condition('a'), { status: 'True' });
-  await cluster.client.create(pods, pod('b'));
+  await cluster.client.create(pods, pendingPod('b'));
   t.equal(await cluster.nodeOf('b'), 'n1');
-  await cluster.client.create(pods, pod('other', { spec: { schedulerName: 'mine' } }));
+  await cluster.client.create(pods, pendingPod('other', { spec: { schedulerName: 'mine' } }));
   t.equal(await cluster.nodeOf('other'), undefined, 'left to its own scheduler');
   await cluster.stop();
 });
 
 t.test('why a pod has no node is told in its condition and an event', async (t) => {
-  const cluster = await setUp({ nodes: [node('n1')], pods: [pod('big', { cpu: '3' }), pod('huge', { cpu: '5' })] });
-  await cluster.client.create(pods, pod('second', { cpu: '2' }));
+  const cluster = await setUp({
+    nodes: [node('n1')],
+    pods: [pendingPod('big', { cpu: '3' }), pendingPod('huge', { cpu: '5' })],
+  });
+  await cluster.client.create(pods, pendingPod('second', { cpu: '2' }));
   const insufficient =
     '0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: 1 No preemption victims found for incoming pod.';
   t.match(await cluster.condition('second'), { status: 'False', reason: 'Unschedulable', message: insufficient });
@@ -129,7 +134,7 @@ t.test('why a pod has no node is told in its condition and an event', async (t) 
 });
 
 t.test('without any node', async (t) => {
-  const cluster = await setUp({ pods: [pod('a')] });
+  const cluster = await setUp({ pods: [pendingPod('a')] });
   t.match(await cluster.condition('a'), {
     reason: 'Unschedulable',
     message: 'no nodes available to schedule pods',
@@ -142,18 +147,18 @@ t.test('without any node', async (t) => {
 t.test('filters', async (t) => {
   const taint = { key: 'only', value: 'gpu', effect: 'NoSchedule' };
   const cases: [string, Node, Pod, string][] = [
-    ['cordoned', node('n', { spec: { unschedulable: true } }), pod('p'), '1 node(s) were unschedulable.'],
-    ['tainted', node('n', { spec: { taints: [taint] } }), pod('p'), '1 node(s) had untolerated taint(s).'],
+    ['cordoned', node('n', { spec: { unschedulable: true } }), pendingPod('p'), '1 node(s) were unschedulable.'],
+    ['tainted', node('n', { spec: { taints: [taint] } }), pendingPod('p'), '1 node(s) had untolerated taint(s).'],
     [
       'selector',
       node('n'),
-      pod('p', { spec: { nodeSelector: { disk: 'ssd' } } }),
+      pendingPod('p', { spec: { nodeSelector: { disk: 'ssd' } } }),
       "1 node(s) didn't match Pod's node affinity/selector.",
     ],
     [
       'pod affinity',
       node('n'),
-      pod('p', {
+      pendingPod('p', {
         spec: {
           affinity: {
             podAffinity: {
@@ -169,7 +174,7 @@ t.test('filters', async (t) => {
     [
       'spread over a label that is not there',
       node('n'),
-      pod('p', {
+      pendingPod('p', {
         spec: { topologySpreadConstraints: [{ maxSkew: 1, topologyKey: 'rack', whenUnsatisfiable: 'DoNotSchedule' }] },
       }),
       "1 node(s) didn't match pod topology spread constraints (missing required label).",
@@ -177,7 +182,7 @@ t.test('filters', async (t) => {
     [
       'claim',
       node('n'),
-      pod('p', { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'no' } }] } }),
+      pendingPod('p', { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'no' } }] } }),
       'persistentvolumeclaim "no" not found.',
     ],
   ];
@@ -194,7 +199,7 @@ t.test('filters', async (t) => {
 
 t.test('host ports', async (t) => {
   const withPort = (name: string, hostPort: number, hostIP?: string) =>
-    pod(name, {
+    pendingPod(name, {
       spec: { containers: [{ name: 'c', ports: [{ containerPort: 80, hostPort, ...(hostIP ? { hostIP } : {}) }] }] },
     });
   const cluster = await setUp({ nodes: [node('n')], pods: [withPort('a', 80)] });
@@ -213,7 +218,7 @@ t.test('host ports', async (t) => {
 t.test('reasons of several nodes are counted and sorted', async (t) => {
   const cluster = await setUp({
     nodes: [node('n1', { spec: { unschedulable: true } }), node('n2', { cpu: '1' }), node('n3', { cpu: '1' })],
-    pods: [pod('p', { cpu: '2' })],
+    pods: [pendingPod('p', { cpu: '2' })],
   });
   t.match(
     (await cluster.condition('p'))?.message,
@@ -234,10 +239,10 @@ t.test('pods of one node by name are tried there alone', async (t) => {
   });
   const cluster = await setUp({
     nodes: [node('n1'), node('n2', { cpu: '1' })],
-    pods: [pod('a', { spec: wanted('n1') })],
+    pods: [pendingPod('a', { spec: wanted('n1') })],
   });
   t.equal(await cluster.nodeOf('a'), 'n1');
-  await cluster.client.create(pods, pod('b', { cpu: '2', spec: wanted('n2') }));
+  await cluster.client.create(pods, pendingPod('b', { cpu: '2', spec: wanted('n2') }));
   t.match(
     (await cluster.condition('b'))?.message,
     /^0\/2 nodes are available: 1 Insufficient cpu, 1 node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]\./,
@@ -248,7 +253,7 @@ t.test('pods of one node by name are tried there alone', async (t) => {
 t.test('emptier nodes, preferred nodes and nodes away from siblings win', async (t) => {
   const cluster = await setUp({ nodes: [node('n1'), node('n2'), node('n3', { labels: { disk: 'ssd' } })] });
   for (const name of ['a', 'b', 'c']) {
-    await cluster.client.create(pods, pod(name, { cpu: '1' }));
+    await cluster.client.create(pods, pendingPod(name, { cpu: '1' }));
     await cluster.settle();
   }
   const used = new Set(await Promise.all(['a', 'b', 'c'].map((name) => cluster.nodeOf(name))));
@@ -262,7 +267,7 @@ t.test('emptier nodes, preferred nodes and nodes away from siblings win', async 
       },
     },
   };
-  await cluster.client.create(pods, pod('fast', { spec: preferred }));
+  await cluster.client.create(pods, pendingPod('fast', { spec: preferred }));
   t.equal(await cluster.nodeOf('fast'), 'n3');
   await cluster.stop();
 });
@@ -282,7 +287,7 @@ t.test('spread constraints keep the skew', async (t) => {
   };
   const count = { a: 0, b: 0 };
   for (let i = 0; i < 6; i++) {
-    await cluster.client.create(pods, pod(`p${i}`, { labels: { app: 'w' }, spec: spread }));
+    await cluster.client.create(pods, pendingPod(`p${i}`, { labels: { app: 'w' }, spec: spread }));
     const chosen = await cluster.nodeOf(`p${i}`);
     count[chosen === 'n2' ? 'b' : 'a']++;
     t.ok(Math.abs(count.a - count.b) <= 1, `skew after ${i + 1}`);
@@ -302,7 +307,7 @@ t.test('anti-affinity of the pod and of those that are there', async (t) => {
   };
   const cluster = await setUp({ nodes: [node('n1'), node('n2')] });
   for (const name of ['a', 'b', 'c']) {
-    await cluster.client.create(pods, pod(name, { labels: { app: 'w' }, spec: apart }));
+    await cluster.client.create(pods, pendingPod(name, { labels: { app: 'w' }, spec: apart }));
     await cluster.settle();
   }
   t.not(await cluster.nodeOf('a'), await cluster.nodeOf('b'));
@@ -310,7 +315,7 @@ t.test('anti-affinity of the pod and of those that are there', async (t) => {
     (await cluster.condition('c'))?.message,
     /^0\/2 nodes are available: 2 node\(s\) didn't match pod anti-affinity rules\./,
   );
-  await cluster.client.create(pods, pod('d', { labels: { app: 'w' } }));
+  await cluster.client.create(pods, pendingPod('d', { labels: { app: 'w' } }));
   t.match(
     (await cluster.condition('d'))?.message,
     /^0\/2 nodes are available: 2 node\(s\) didn't satisfy existing pods anti-affinity rules\./,
@@ -337,7 +342,7 @@ t.test('affinity of a group that wants to be together', async (t) => {
   const cluster = await setUp({ nodes: [node('n1'), node('n2'), node('n3')] });
   const used = new Set();
   for (const name of ['a', 'b', 'c']) {
-    await cluster.client.create(pods, pod(name, { labels: { app: 'w' }, spec: together }));
+    await cluster.client.create(pods, pendingPod(name, { labels: { app: 'w' }, spec: together }));
     used.add(await cluster.nodeOf(name));
   }
   t.equal(used.size, 1);
@@ -347,12 +352,12 @@ t.test('affinity of a group that wants to be together', async (t) => {
 t.test('an affinity term looks into the namespaces that it lists', async (t) => {
   const near = (name: string, namespaces: string[]) => {
     const term = { labelSelector: { matchLabels: { app: 'db' } }, namespaces, topologyKey: 'kubernetes.io/hostname' };
-    return pod(name, {
+    return pendingPod(name, {
       spec: { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } },
     });
   };
   const db = {
-    ...pod('db', { spec: { nodeName: 'n' } }),
+    ...pendingPod('db', { spec: { nodeName: 'n' } }),
     metadata: { name: 'db', namespace: 'y', labels: { app: 'db' } },
   };
   const cluster = await setUp({ nodes: [node('n')], pods: [db, near('own', []), near('other', ['y'])] });
@@ -361,7 +366,10 @@ t.test('an affinity term looks into the namespaces that it lists', async (t) => 
 });
 
 t.test('gates hold a pod back without an attempt', async (t) => {
-  const cluster = await setUp({ nodes: [node('n')], pods: [pod('p', { spec: { schedulingGates: [{ name: 'g' }] } })] });
+  const cluster = await setUp({
+    nodes: [node('n')],
+    pods: [pendingPod('p', { spec: { schedulingGates: [{ name: 'g' }] } })],
+  });
   t.equal(await cluster.nodeOf('p'), undefined);
   t.equal((await cluster.events('FailedScheduling')).length, 0);
   const opened = [{ op: 'remove', path: '/spec/schedulingGates' }];
@@ -371,9 +379,9 @@ t.test('gates hold a pod back without an attempt', async (t) => {
 });
 
 t.test('a pod of higher priority makes the least important leave', async (t) => {
-  const low = (name: string, priority: number) => pod(name, { cpu: '2', spec: { priority, nodeName: 'n' } });
+  const low = (name: string, priority: number) => pendingPod(name, { cpu: '2', spec: { priority, nodeName: 'n' } });
   const cluster = await setUp({ nodes: [node('n')], pods: [low('l1', 1), low('l2', 2)] });
-  await cluster.client.create(pods, pod('high', { cpu: '2', spec: { priority: 10 } }));
+  await cluster.client.create(pods, pendingPod('high', { cpu: '2', spec: { priority: 10 } }));
   await cluster.settle();
   const high = await cluster.client.get(pods, { namespace: 'x', name: 'high' });
   t.equal(high.status?.nominatedNodeName, 'n');
@@ -391,7 +399,7 @@ t.test('a pod of higher priority makes the least important leave', async (t) => 
   t.match(await cluster.events('Preempted'), [
     { type: 'Normal', message: `Preempted by pod ${high.metadata.uid} on node n`, involvedObject: { name: 'l1' } },
   ]);
-  await cluster.client.create(pods, pod('thief', { cpu: '1', spec: { priority: 5 } }));
+  await cluster.client.create(pods, pendingPod('thief', { cpu: '1', spec: { priority: 5 } }));
   const relabelled = { metadata: { annotations: { retry: 'now' } } };
   await cluster.client.patch(pods, { namespace: 'x', name: 'high' }, relabelled, { type: 'merge' });
   t.match(
@@ -406,7 +414,7 @@ t.test('a pod of higher priority makes the least important leave', async (t) => 
 
 t.test('preemption spares what a disruption budget protects, and respects Never', async (t) => {
   const low = (name: string, app: string) =>
-    pod(name, { cpu: '4', labels: { app }, spec: { priority: 1, nodeName: name } });
+    pendingPod(name, { cpu: '4', labels: { app }, spec: { priority: 1, nodeName: name } });
   const cluster = await setUp(
     { nodes: [node('kept'), node('free')], pods: [low('kept', 'guarded'), low('free', 'other')] },
     (client) => {
@@ -417,9 +425,12 @@ t.test('preemption spares what a disruption budget protects, and respects Never'
       });
     },
   );
-  await cluster.client.create(pods, pod('meek', { cpu: '4', spec: { priority: 10, preemptionPolicy: 'Never' } }));
+  await cluster.client.create(
+    pods,
+    pendingPod('meek', { cpu: '4', spec: { priority: 10, preemptionPolicy: 'Never' } }),
+  );
   t.match((await cluster.condition('meek'))?.message, /preemption: not eligible due to preemptionPolicy=Never\.$/);
-  await cluster.client.create(pods, pod('high', { cpu: '4', spec: { priority: 10 } }));
+  await cluster.client.create(pods, pendingPod('high', { cpu: '4', spec: { priority: 10 } }));
   await cluster.settle();
   t.equal((await cluster.client.get(pods, { namespace: 'x', name: 'high' })).status?.nominatedNodeName, 'free');
   t.equal((await cluster.client.get(pods, { namespace: 'x', name: 'kept' })).metadata.deletionTimestamp, undefined);
@@ -431,9 +442,9 @@ t.test('preemption looks beyond a hundred nodes for one that keeps the budgets',
   // The search starts in the middle, and comes to this node last.
   const free = names[59];
   const placed = names.map((name) =>
-    pod(name, { cpu: '4', labels: name === free ? {} : { app: 'guarded' }, spec: { nodeName: name } }),
+    pendingPod(name, { cpu: '4', labels: name === free ? {} : { app: 'guarded' }, spec: { nodeName: name } }),
   );
-  const high = pod('high', { cpu: '4', spec: { priority: 1 } });
+  const high = pendingPod('high', { cpu: '4', spec: { priority: 1 } });
   const cluster = await setUp({ nodes: names.map((name) => node(name)), pods: [...placed, high] }, (client) => {
     client.seed(poddisruptionbudgets, {
       metadata: { name: 'b', namespace: 'x' },
@@ -453,7 +464,7 @@ t.test('anti-affinity ends with the node of the other pod, or with the label of 
   ]) {
     const cluster = await setUp({
       nodes: ['n1', 'n2'].map((name) => node(name, { labels: { zone: 'a' } })),
-      pods: [pod('other', { spec: { nodeName: 'n1' } }), pod('p', { spec: { affinity } })],
+      pods: [pendingPod('other', { spec: { nodeName: 'n1' } }), pendingPod('p', { spec: { affinity } })],
     });
     t.equal(await cluster.nodeOf('p'), undefined);
     await change(cluster.client);
@@ -470,7 +481,7 @@ t.test('a binding that fails gives the room back and is tried again after its ba
       throw apiError('InternalError', 'store is busy');
     }
   });
-  await cluster.client.create(pods, pod('a', { cpu: '4' }));
+  await cluster.client.create(pods, pendingPod('a', { cpu: '4' }));
   t.match(await cluster.condition('a'), { reason: 'SchedulerError', message: 'store is busy' });
   t.equal(await cluster.nodeOf('a'), undefined);
   cluster.clock.advance(999);
@@ -482,7 +493,7 @@ t.test('a binding that fails gives the room back and is tried again after its ba
 
 t.test('volumes', async (t) => {
   const claiming = (name: string, claimName: string) =>
-    pod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName } }] } });
+    pendingPod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName } }] } });
   const claim = (name: string, storageClassName: string, volumeName?: string) => ({
     metadata: {
       name,
@@ -587,8 +598,8 @@ t.test('minDomains and the node policies decide which domains count for the skew
     const cluster = await setUp({
       nodes: [node('a', { labels: { zone: 'a', disk: 'ssd' } }), node('b', other)],
       pods: [
-        pod('first', { labels, spec: { nodeName: 'a' } }),
-        pod('p', { labels, spec: { nodeSelector: { disk: 'ssd' }, topologySpreadConstraints } }),
+        pendingPod('first', { labels, spec: { nodeName: 'a' } }),
+        pendingPod('p', { labels, spec: { nodeSelector: { disk: 'ssd' }, topologySpreadConstraints } }),
       ],
     });
     const chosen = await cluster.nodeOf('p');
@@ -608,7 +619,7 @@ t.test('a new volume needs an allowed topology, room in one piece, and its drive
   const reason = async ({ storageClass = {}, driver = {}, room = {} }) => {
     const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }];
     const metadata = { name: 'c', namespace: 'x' };
-    const cluster = await setUp({ nodes: [node('n')], pods: [pod('p', { spec: { volumes } })] }, (client) => {
+    const cluster = await setUp({ nodes: [node('n')], pods: [pendingPod('p', { spec: { volumes } })] }, (client) => {
       const named = { metadata: { name: 'disk' } };
       client.seed(storageclasses, {
         ...named,
@@ -662,7 +673,7 @@ t.test('a volume of a zone keeps its pod there', async (t) => {
   for (const name of ['near', 'far'])
     await cluster.client.create(
       pods,
-      pod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }] } }),
+      pendingPod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }] } }),
     );
   t.equal(await cluster.nodeOf('near'), 'b');
   t.match(
@@ -679,7 +690,7 @@ t.test('volumes of storage drivers: as many as a node takes, where there is room
     spec: { accessModes: ['ReadWriteOnce'], storageClassName: 'disk', resources: { requests: { storage } } },
   });
   const user = (name: string): Pod =>
-    pod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }] } });
+    pendingPod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }] } });
   const cluster = await setUp({ nodes: [node('n1'), node('n2', { labels: { rack: 'r2' } })] }, (client) => {
     client.seed(storageclasses, {
       metadata: { name: 'disk' },
@@ -734,13 +745,13 @@ t.test('what happens while TypeScript plug-ins are asked is not missed', async (
       questions.push({ pod: asked.metadata.name!, answer: () => resolve({ verdicts }) });
     });
   const loadedPlugins = { plugins: [{ name: 'p', schedules: true, schedule }], onChange: () => () => {} };
-  const world = await setUp({ nodes: [node('early')], pods: [pod('gone')], loadedPlugins });
+  const world = await setUp({ nodes: [node('early')], pods: [pendingPod('gone')], loadedPlugins });
   t.teardown(world.stop);
   const next = () => until(() => questions.shift());
 
   const first = await next();
   await world.client.delete(pods, { namespace: 'x', name: 'gone' }, { gracePeriodSeconds: 0 });
-  await world.client.create(pods, pod('a'));
+  await world.client.create(pods, pendingPod('a'));
   await world.settle();
   t.equal(questions.length, 0, 'one pod at a time');
   first.answer();

@@ -1,15 +1,14 @@
 import fc from 'fast-check';
 import t from 'tap';
+import { pod } from '../apimachinery/testing/objects.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { Heap } from './heap.ts';
 import type { SchedulerPlugin } from './plugin.ts';
 import { SchedulingQueue } from './scheduling-queue.ts';
 
-const pod = (name: string, priority = 0, spec: Partial<Pod['spec']> = {}): Pod => ({
-  metadata: { name, namespace: 'x', uid: name },
-  spec: { containers: [], priority, ...spec },
-});
+const queuedPod = (name: string, priority = 0, spec: Partial<Pod['spec']> = {}): Pod =>
+  pod(name, { priority, ...spec }, { namespace: 'x', uid: name });
 const node: Node = { metadata: { name: 'n' }, spec: {} };
 
 const plugins: SchedulerPlugin[] = [
@@ -40,23 +39,23 @@ t.test('by priority, then in order of arrival', async (t) => {
     ['c', 0],
     ['d', 5],
   ] as const) {
-    queue.add(pod(name, priority));
+    queue.add(queuedPod(name, priority));
   }
-  queue.add(pod('a', 9));
+  queue.add(queuedPod('a', 9));
   t.same([popped(), popped(), popped(), popped(), popped()], ['b', 'd', 'a', 'c', undefined]);
 });
 
 t.test('a rejected pod waits for an event that its plugins care about', async (t) => {
   const { clock, queue, popped } = setUp();
-  queue.add(pod('a'));
+  queue.add(queuedPod('a'));
   popped();
   queue.unschedulable('a', new Set(['OnBigPods']));
   clock.advance(60_000);
   t.equal(popped(), undefined);
   queue.handle({ kind: 'NodeAdd', node });
-  queue.handle({ kind: 'AssignedPodDelete', pod: pod('small') });
+  queue.handle({ kind: 'AssignedPodDelete', pod: queuedPod('small') });
   t.equal(popped(), undefined);
-  queue.handle({ kind: 'AssignedPodDelete', pod: pod('big') });
+  queue.handle({ kind: 'AssignedPodDelete', pod: queuedPod('big') });
   t.equal(popped(), 'a');
   queue.unschedulable('a', new Set());
   queue.handle({ kind: 'VolumeChange' });
@@ -65,7 +64,7 @@ t.test('a rejected pod waits for an event that its plugins care about', async (t
 
 t.test('back-off doubles, but what is ready is not held up when there is nothing else to do', async (t) => {
   const { clock, queue, popped } = setUp();
-  queue.add(pod('a'));
+  queue.add(queuedPod('a'));
   for (const wait of [1000, 2000, 4000, 8000, 10_000, 10_000]) {
     t.equal(popped(), 'a');
     queue.failed('a');
@@ -77,13 +76,13 @@ t.test('back-off doubles, but what is ready is not held up when there is nothing
   queue.unschedulable('a', new Set(['OnNodes']));
   queue.handle({ kind: 'NodeAdd', node });
   t.equal(queue.sizeOf('backoff'), 1);
-  queue.add(pod('b', -1));
+  queue.add(queuedPod('b', -1));
   t.same([popped(), popped()], ['b', 'a']);
 });
 
 t.test('nobody is forgotten: after five minutes all are tried again', async (t) => {
   const { clock, queue, popped } = setUp();
-  queue.add(pod('a'));
+  queue.add(queuedPod('a'));
   popped();
   queue.unschedulable('a', new Set(['Gate']));
   clock.advance(299_000);
@@ -97,26 +96,26 @@ t.test('nobody is forgotten: after five minutes all are tried again', async (t) 
 
 t.test('gates, updates and deletions', async (t) => {
   const { clock, queue, popped } = setUp();
-  const gated = pod('a', 0, { schedulingGates: [{ name: 'g' }] });
+  const gated = queuedPod('a', 0, { schedulingGates: [{ name: 'g' }] });
   queue.add(gated);
   t.equal(popped(), undefined);
   t.equal(queue.sizeOf('gated'), 1);
-  queue.update(pod('a'), gated);
+  queue.update(queuedPod('a'), gated);
   t.equal(popped(), 'a');
   queue.unschedulable('a', new Set(['OnNodes']));
-  queue.update({ ...pod('a'), status: { phase: 'Pending' } }, pod('a'));
+  queue.update({ ...queuedPod('a'), status: { phase: 'Pending' } }, queuedPod('a'));
   t.equal(popped(), undefined, 'status is no reason to try again');
-  queue.update(pod('a', 0, { tolerations: [{ operator: 'Exists' }] }), pod('a'));
+  queue.update(queuedPod('a', 0, { tolerations: [{ operator: 'Exists' }] }), queuedPod('a'));
   t.equal(popped(), 'a');
   queue.delete('a');
   queue.unschedulable('a', new Set());
   queue.failed('a');
   t.equal(queue.has('a'), false);
-  queue.add(pod('b'));
+  queue.add(queuedPod('b'));
   queue.delete('b');
   t.equal(popped(), undefined);
   queue.close();
-  queue.add(pod('c'));
+  queue.add(queuedPod('c'));
   t.equal(popped(), undefined);
   t.equal(clock.pending, 0);
 });
@@ -149,7 +148,7 @@ t.test('whatever happens, each pod is in one place, and none is given out twice'
       const known = new Set<string>();
       for (const { do: action, name } of steps) {
         if (action === 'add') {
-          queue.add(pod(name));
+          queue.add(queuedPod(name));
           known.add(name);
         } else if (action === 'pop') {
           const uid = queue.pop()?.info.uid;
@@ -195,7 +194,7 @@ t.test('whatever happens, each pod is in one place, and none is given out twice'
 
 t.test('pods that are requeued during their back-off go by priority too', async (t) => {
   const { clock, queue, popped } = setUp();
-  for (const one of [pod('low'), pod('high', 5)]) {
+  for (const one of [queuedPod('low'), queuedPod('high', 5)]) {
     queue.add(one);
     queue.unschedulable(popped(), new Set(['OnNodes']));
     clock.advance(10);

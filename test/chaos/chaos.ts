@@ -64,7 +64,7 @@ export async function startServers(servers: readonly TestNode[], address: string
   const token = made.stdout.trim();
   for (const node of others)
     await node.start(timeoutMs, [`--join=${first.namespace.address}`, `--token=${token}`, '--role=server,agent']);
-  await first.kubectl(['apply', '-f', '-'], { input: service(address, servers.length) });
+  await first.apply(service(address, servers.length));
   await first.kubectl(['rollout', 'status', 'deployment/chaos', '--timeout=300s'], { timeout: timeoutMs });
 }
 

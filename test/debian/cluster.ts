@@ -2,15 +2,15 @@ import { execFile } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Image } from '../harness/machines/qemu-image.ts';
+import { QemuMachine } from '../harness/machines/qemu-machine.ts';
 import { kubectls } from '../harness/test-node.ts';
-import type { Image } from './image.ts';
-import { Machine } from './machine.ts';
 import { progress } from './progress.ts';
 import { vagrant } from './vagrant.ts';
 
 /** The machines of the Vagrantfile, provisioned by it, and kubectl on this host. */
 export class Cluster {
-  readonly machines: Machine[] = [];
+  readonly machines: QemuMachine[] = [];
   readonly #image: Image;
   readonly #directory: string;
 
@@ -19,7 +19,7 @@ export class Cluster {
     this.#directory = directory;
   }
 
-  get first(): Machine {
+  get first(): QemuMachine {
     const [first] = this.machines;
     if (first === undefined) throw new Error('no machine has been started');
     return first;
@@ -30,7 +30,7 @@ export class Cluster {
     progress(`booting ${count === 1 ? 'a machine' : `${count} machines`}`);
     const link = `230.0.0.1:${20_000 + (process.pid % 40_000)}`;
     for (let i = 1; i <= count; i++)
-      this.machines.push(await Machine.start(`node-${i}`, this.#image, this.#directory, link));
+      this.machines.push(await QemuMachine.start(`node-${i}`, this.#image, this.#directory, link));
     await this.first.booted();
   }
 
@@ -43,7 +43,7 @@ export class Cluster {
     const [{ program } = { program: 'kubectl' }] = kubectls;
     const kubeconfig = join(this.#directory, 'kubeconfig');
     if (!existsSync(kubeconfig)) {
-      const text = await this.first.must('cat /var/lib/balsa/admin.kubeconfig');
+      const text = await this.first.sh('cat /var/lib/balsa/admin.kubeconfig');
       writeFileSync(kubeconfig, text.replace(/server: .*/, `server: https://127.0.0.1:${this.first.apiPort}`));
     }
     return new Promise((resolve, reject) => {
@@ -71,7 +71,7 @@ export class Cluster {
   /** Prints what balsad said last on every machine. */
   async explain(): Promise<void> {
     for (const machine of this.machines) {
-      const { output } = await machine.run('journalctl -u balsad --no-pager -o cat -n 60 | cut -c1-600', 120_000);
+      const { output } = await machine.try('journalctl -u balsad --no-pager -o cat -n 60 | cut -c1-600', 120_000);
       process.stderr.write(`--- balsad on ${machine.name}\n${output}\n`);
     }
   }

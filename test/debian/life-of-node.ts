@@ -3,15 +3,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
+import type { QemuMachine } from '../harness/machines/qemu-machine.ts';
 import type { Cluster } from './cluster.ts';
-import type { Machine } from './machine.ts';
 import { progress } from './progress.ts';
 
 const workload = fileURLToPath(new URL('workload.yaml', import.meta.url));
 
 /** What that machine is answered there over HTTP: it has no curl. */
-const get = (machine: Machine, address: string, port: number): Promise<string> =>
-  machine.must(
+const get = (machine: QemuMachine, address: string, port: number): Promise<string> =>
+  machine.sh(
     `bash -c "exec 3<>/dev/tcp/${address}/${port}; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; timeout 60 cat <&3"`,
   );
 
@@ -25,7 +25,7 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
   const kubectl = (args: string, input?: string): Promise<string> => cluster.kubectl(args, input);
   const { first } = cluster;
   /** A property of the service, as systemd has it now. */
-  const property = (name: string): Promise<string> => first.must(`systemctl show balsad --property=${name} --value`);
+  const property = (name: string): Promise<string> => first.sh(`systemctl show balsad --property=${name} --value`);
   const ready = (): Promise<string> => cluster.until(() => kubectl('get node node-1 --no-headers'), /^node-1 +Ready /);
   const others = cluster.machines.slice(1);
   const webReady = (): Promise<string> => cluster.until(() => kubectl('get deployment web --no-headers'), / 2\/2 /);
@@ -35,14 +35,14 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
     const id = await kubectl(`get pod ${pod} -o jsonpath={.status.containerStatuses[0].containerID}`);
     const below = part === '' ? '' : `/cri-containerd-${id.replace('containerd://', '')}.scope`;
     const directory = `/sys/fs/cgroup/kubepods.slice/kubepods-*.slice/kubepods-*-pod${uid.replaceAll('-', '_')}.slice`;
-    return (file) => first.must(`cat ${directory}${below}/${file}`);
+    return (file) => first.sh(`cat ${directory}${below}/${file}`);
   };
 
   await test('systemd looks after balsad as the unit says', async (t) => {
     t.equal(await property('ActiveState'), 'active');
     t.equal(await property('StatusText'), 'node node-1 is Ready');
     t.not(await property('WatchdogTimestampMonotonic'), '0');
-    const { code, output } = await first.run('balsactl doctor');
+    const { code, output } = await first.try('balsactl doctor');
     t.equal(code, 0, output);
   });
 
@@ -59,7 +59,7 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
     t.equal(await pod('memory.max'), String(64 << 20));
     t.equal(await pod('cpu.max'), '50000 100000');
     t.equal(await pod('cpu.weight'), '17');
-    t.equal(await first.must('cat /sys/fs/cgroup/kubepods.slice/kubepods-besteffort.slice/cpu.weight'), '1');
+    t.equal(await first.sh('cat /sys/fs/cgroup/kubepods.slice/kubepods-besteffort.slice/cpu.weight'), '1');
   });
 
   await test('a container that takes more memory than it may is ended', async (t) => {
@@ -103,9 +103,9 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
 
   for (const machine of others.reverse())
     await test(`${machine.name} leaves the cluster for good`, async (t) => {
-      t.match(await machine.must('balsad leave', 1_800_000), /has left the cluster/);
+      t.match(await machine.sh('balsad leave', 1_800_000), /has left the cluster/);
       t.notMatch(await kubectl('get nodes -o name'), new RegExp(machine.name));
-      const state = () => machine.must('systemctl show balsad --property=ActiveState --value');
+      const state = () => machine.sh('systemctl show balsad --property=ActiveState --value');
       await cluster.until(state, /^failed$/);
       await webReady();
     });
@@ -115,35 +115,35 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
 
   await test('the watchdog replaces a balsad that stands still', async (t) => {
     const pid = await property('MainPID');
-    await first.must(`kill -STOP ${pid}`);
+    await first.sh(`kill -STOP ${pid}`);
     await cluster.until(() => property('MainPID'), new RegExp(`^(?!(${pid}|0)$)`));
-    t.match(await first.must('journalctl -u balsad --no-pager -n 200'), /Watchdog timeout/);
+    t.match(await first.sh('journalctl -u balsad --no-pager -n 200'), /Watchdog timeout/);
     await cluster.until(() => property('ActiveState'), /^active$/, 1_800_000);
   });
 
   await test('an upgrade leaves balsad and its options alone until it is restarted', async (t) => {
     const pid = await property('MainPID');
-    const options = await first.must('cat /etc/default/balsad');
+    const options = await first.sh('cat /etc/default/balsad');
     const next = join(directory, 'next');
     execFileSync('dpkg-deb', ['-R', archive, next]);
     const control = join(next, 'DEBIAN/control');
     writeFileSync(control, readFileSync(control, 'utf8').replace(/^Version: .*/m, '$&+next'));
     execFileSync('dpkg-deb', ['-Zzstd', '-b', next, `${next}.deb`], { stdio: 'ignore' });
     await first.upload(readFileSync(`${next}.deb`), '/tmp/next.deb');
-    const said = await first.must('DEBIAN_FRONTEND=noninteractive apt-get install -y /tmp/next.deb', 1_800_000);
+    const said = await first.sh('DEBIAN_FRONTEND=noninteractive apt-get install -y /tmp/next.deb', 1_800_000);
     t.match(said, /upgraded from .*finish with: systemctl restart balsad/);
     t.equal(await property('MainPID'), pid);
-    t.equal(await first.must('cat /etc/default/balsad'), options);
+    t.equal(await first.sh('cat /etc/default/balsad'), options);
     const before = await containers();
-    await first.must('systemctl restart balsad', 1_800_000);
+    await first.sh('systemctl restart balsad', 1_800_000);
     await ready();
     t.equal(await containers(), before, 'pods live on while balsad restarts');
   });
 
   await test('after a reboot everything is as it was', async (t) => {
-    const before = await first.must('cat /proc/sys/kernel/random/boot_id');
+    const before = await first.sh('cat /proc/sys/kernel/random/boot_id');
     const began = Date.now();
-    await first.run('systemctl reboot');
+    await first.try('systemctl reboot');
     await first.booted(before);
     t.comment(`up again after ${Math.round((Date.now() - began) / 1000)} s`);
     await cluster.until(() => property('ActiveState'), /^active$/, 1_800_000);
@@ -154,9 +154,9 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
   });
 
   await test('uninstall and purge leave nothing', async (t) => {
-    await first.must('balsactl uninstall --clean && apt-get purge -y balsa', 1_800_000);
+    await first.sh('balsactl uninstall --clean && apt-get purge -y balsa', 1_800_000);
     const left =
-      await first.must(`find / -xdev -name '*balsa*' -not -path '/proc/*' -not -path '/tmp/*' -not -name Choibalsan
+      await first.sh(`find / -xdev -name '*balsa*' -not -path '/proc/*' -not -path '/tmp/*' -not -name Choibalsan
       nft list tables; ls -d /sys/fs/cgroup/kubepods* 2>/dev/null; grep -E 'balsa|netns' /proc/mounts
       ps -eo args | grep -E 'balsad|containerd-shim|haproxy.*balsa' | grep -v grep
       ip -br link | grep -vE '^(lo|eth[01]) '; systemctl list-units --all --plain --no-legend '*kube*' '*balsa*'; true`);

@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import t from 'tap';
+import { buildImage } from '../harness/machines/qemu-image.ts';
 import { Cluster } from './cluster.ts';
-import { buildImage } from './image.ts';
 import { lifeOfNode } from './life-of-node.ts';
 import { progress } from './progress.ts';
 

@@ -2,15 +2,15 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Image } from './image.ts';
-import type { Machine } from './machine.ts';
+import type { Image } from '../harness/machines/qemu-image.ts';
+import type { QemuMachine } from '../harness/machines/qemu-machine.ts';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 
 /** Runs Vagrant with the project's Vagrantfile on machines that run already; see the Vagrantfile beside this. Yields its output. */
 export async function vagrant(
   args: readonly string[],
-  machines: readonly Machine[],
+  machines: readonly QemuMachine[],
   image: Image,
   directory: string,
 ): Promise<string> {

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { startHollowKubelets } from '../../daemon/node/testing/in-process-cluster.ts';
 import { eventually } from '../harness/test-node.ts';
-import { startHollowKubelets } from '../integration/cluster/hollow-cluster.ts';
 import type { Pair } from './pair.ts';
 import { programPath, startProgram } from './programs.ts';
 

@@ -3,12 +3,11 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { unpackPackages } from '../../scripts/lib/debian.ts';
 import { freePorts } from './free-ports.ts';
+import { debianEtcdDirectory } from './test-etcd.ts';
 
 // Whoever compares with etcd gets Debian 12's etcd and etcdctl (3.4) on every host, since versions differ from each other.
-const debian12 = unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] });
-process.env['PATH'] = `${join(debian12, 'usr/bin')}:${process.env['PATH']}`;
+process.env['PATH'] = `${debianEtcdDirectory()}:${process.env['PATH']}`;
 
 export { freePorts };
 

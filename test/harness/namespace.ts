@@ -1,6 +1,7 @@
-import { type ChildProcess, execFile, execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { feed, killProcesses } from './commands.ts';
 
 const run = promisify(execFile);
 
@@ -19,14 +20,6 @@ export interface Namespace {
 }
 
 const ip = (...args: string[]): void => void execFileSync('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] });
-
-/** Ends a child's input. It may have ended before it has read any; its exit code then tells. */
-export function feed({ stdin }: ChildProcess, input: string | undefined): void {
-  stdin?.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error;
-  });
-  stdin?.end(input);
-}
 
 /** Processes whose network namespace is the one that `name` stands for. */
 function processesInside(name: string): number[] {
@@ -98,13 +91,7 @@ export class Switch {
       },
       connect: (connected) => ip('-n', this.name, 'link', 'set', `port${port}`, connected ? 'up' : 'down'),
       destroy() {
-        for (const pid of processesInside(name)) {
-          try {
-            process.kill(pid, 'SIGKILL');
-          } catch (error) {
-            if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-          }
-        }
+        killProcesses(processesInside(name));
         ip('netns', 'del', name);
       },
     };

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
+import { killProcesses } from './commands.ts';
 import { unmountBelow } from './namespace.ts';
 import { eventually, type TestNode } from './test-node.ts';
 
@@ -11,13 +12,7 @@ export async function cutPower(node: TestNode): Promise<void> {
   await eventually('all processes have ended', () => {
     const left = node.ownProcesses();
     // containerd first, as it has the lowest id: it must not see its containers end.
-    for (const pid of left.sort((a, b) => a - b)) {
-      try {
-        process.kill(pid, 'SIGKILL');
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-      }
-    }
+    killProcesses(left.sort((a, b) => a - b));
     return left.length === 0;
   });
   unmountBelow(node.directory);

@@ -11,10 +11,11 @@ import { unpackPackages } from '../../scripts/lib/debian.ts';
 /** `BALSA_TEST_STORE=etcd` gives every test cluster an external etcd. */
 export const onEtcd = process.env['BALSA_TEST_STORE'] === 'etcd';
 
-/** Debian 12's etcd 3.4, unless `BALSA_TEST_ETCD` names the directory of another. */
-const programs = (): string =>
-  process.env['BALSA_TEST_ETCD'] ??
+export const debianEtcdDirectory = (): string =>
   join(unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] }), 'usr/bin');
+
+/** Debian 12's etcd 3.4, unless `BALSA_TEST_ETCD` names the directory of another. */
+const programs = (): string => process.env['BALSA_TEST_ETCD'] ?? debianEtcdDirectory();
 
 /** A real etcd, with all its members in one network namespace. */
 export class TestEtcd {

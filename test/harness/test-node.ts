@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import {
   closeSync,
   existsSync,
@@ -15,14 +15,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
-import { feed, type Namespace, Switch, unmountBelow } from './namespace.ts';
+import { type CommandResult, killProcesses, runCommand } from './commands.ts';
+import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const run = promisify(execFile);
 
 /** Debian's kubectl, unpacked by the set-up. */
 const oldKubectl = join(root, 'node_modules/.cache/balsa/kubectl-old/usr/bin/kubectl');
@@ -38,12 +37,6 @@ function findOnPath(program: string): string | undefined {
     .split(':')
     .map((directory) => join(directory, program))
     .find((path) => existsSync(path));
-}
-
-export interface CommandResult {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
 }
 
 /** What is run, as command lines without flags. */
@@ -188,28 +181,13 @@ export class TestNode {
     args: readonly string[],
     options: { input?: string; program?: string; timeout?: number } = {},
   ): Promise<CommandResult> {
-    const [program, all] = this.namespace.enter([
-      options.program ?? kubectls[0]?.program ?? 'kubectl',
-      `--kubeconfig=${this.kubeconfig}`,
-      ...args,
-    ]);
-    const child = run(program, all, {
+    const program = options.program ?? kubectls[0]?.program ?? 'kubectl';
+    const env = { ...process.env, HOME: this.directory };
+    return runCommand(...this.namespace.enter([program, `--kubeconfig=${this.kubeconfig}`, ...args]), {
+      input: options.input,
       timeout: options.timeout ?? 120_000,
-      maxBuffer: 64 << 20,
-      encoding: 'utf8',
-      env: { ...process.env, HOME: this.directory },
+      env,
     });
-    feed(child.child, options.input);
-    try {
-      return { code: 0, ...(await child) };
-    } catch (error) {
-      const failed = error as { code?: number | string; stdout?: string; stderr?: string; message: string };
-      return {
-        code: typeof failed.code === 'number' ? failed.code : -1,
-        stdout: failed.stdout ?? '',
-        stderr: failed.stderr || failed.message,
-      };
-    }
   }
 
   /** Like `tryKubectl`, but a failure throws with what kubectl said. */
@@ -223,30 +201,32 @@ export class TestNode {
     return stdout;
   }
 
-  async balsactl(...args: string[]): Promise<CommandResult> {
-    const [program, all] = this.namespace.enter([
-      ...this.#programs.balsactl,
-      `--kubeconfig=${this.kubeconfig}`,
-      ...args,
-    ]);
-    try {
-      return { code: 0, ...(await run(program, all, { timeout: 300_000, encoding: 'utf8' })) };
-    } catch (error) {
-      const failed = error as { code?: number; stdout?: string; stderr?: string };
-      return { code: failed.code ?? -1, stdout: failed.stdout ?? '', stderr: failed.stderr ?? '' };
-    }
+  /** Applies YAML, or objects. Returns what kubectl says. */
+  apply(...manifest: [string] | object[]): Promise<string> {
+    const input =
+      typeof manifest[0] === 'string'
+        ? manifest[0]
+        : JSON.stringify({ apiVersion: 'v1', kind: 'List', items: manifest });
+    return this.kubectl(['apply', '-f', '-'], { input });
+  }
+
+  /** Runs balsactl as the administrator; never throws. */
+  balsactl(...args: string[]): Promise<CommandResult> {
+    const command = [...this.#programs.balsactl, `--kubeconfig=${this.kubeconfig}`, ...args];
+    return runCommand(...this.namespace.enter(command), { timeout: 300_000 });
+  }
+
+  /** Returns a token with which a node of that role joins this server. */
+  async createToken(role: 'agent' | 'server' = 'agent'): Promise<string> {
+    const { code, stdout, stderr } = await this.balsactl('token', 'create', '--role', role);
+    if (code !== 0) throw new Error(`balsactl token create: exit ${code}\n${stderr}`);
+    return stdout.trim();
   }
 
   /** Kills everything this node started (balsad, containerd, shims, containers) and removes its directories. */
   async destroy(): Promise<void> {
     await this.kill();
-    for (const pid of this.ownProcesses()) {
-      try {
-        process.kill(pid, 'SIGKILL');
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-      }
-    }
+    killProcesses(this.ownProcesses());
     this.namespace.destroy();
     await delay(100);
     unmountBelow(this.directory);
@@ -354,7 +334,7 @@ export function createTestNode(t: Teardown, ...flags: string[]): TestNode {
   return node;
 }
 
-export { eventually, onEtcd };
+export { type CommandResult, eventually, onEtcd };
 
 /** Makes sure that what kubectl needs is there before a test spends minutes. */
 export function requireRoot(): void {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
-import { runOnArm64Machine } from './arm64-machine.ts';
+import { runOnArm64Machine } from '../harness/machines/arm64-machine.ts';
 import { buildArchive } from './build-archive.ts';
 
 const timeout = 60 * 60_000;

@@ -4,10 +4,10 @@ import { chmodSync, copyFileSync, mkdtempSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
+import { bootSystemdHost, type SystemdHost } from '../harness/machines/systemd-host.ts';
 import { Switch } from '../harness/namespace.ts';
 import { eventually, requireRoot } from '../harness/test-node.ts';
 import { buildArchive } from './build-archive.ts';
-import { bootSystemdHost, type SystemdHost } from './systemd-host.ts';
 
 const timeout = 30 * 60_000;
 t.setTimeout(2 * timeout);

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { startDebianSystem } from '../harness/machines/debian-system.ts';
 import { createTestNodesOf, requireRoot } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
-import { startDebianSystem } from './debian-system.ts';
 
 /** The package, built on this Debian 12, in a Debian 12 that has nothing else. */
 requireRoot();

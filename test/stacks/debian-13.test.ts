@@ -1,10 +1,10 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { startDebianSystem } from '../harness/machines/debian-system.ts';
 import { createTestNodesOf, requireRoot } from '../harness/test-node.ts';
 import { freshClone } from '../integration/installation/fresh-clone.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
-import { startDebianSystem } from './debian-system.ts';
 
 /** A Debian 13 with nothing but its own Node, npm and git: the README's two commands, and the package. */
 requireRoot();

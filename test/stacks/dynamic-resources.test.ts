@@ -19,8 +19,7 @@ t.teardown(() => {
   rmSync(specFile, { force: true });
 });
 
-const apply = (apiVersion, kind, object) =>
-  node.kubectl(['apply', '-f', '-'], { input: JSON.stringify({ apiVersion, kind, ...object }) });
+const apply = (apiVersion, kind, object) => node.apply(JSON.stringify({ apiVersion, kind, ...object }));
 const get = async (...what) => JSON.parse(await node.kubectl(['get', ...what, '-o', 'json']));
 const containerOf = async (pod) => (await get('pod', pod)).status.containerStatuses[0];
 const inPod = (pod, script) => eventually(script, () => node.kubectl(['exec', pod, '--', 'sh', '-c', script]), 180_000);

@@ -3,10 +3,11 @@ import { chmodSync, copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../daemon/apimachinery/testing/objects.ts';
+import { bootSystemdHost, type SystemdHost } from '../harness/machines/systemd-host.ts';
 import { Switch } from '../harness/namespace.ts';
 import { eventually, kubectls, requireRoot } from '../harness/test-node.ts';
 import { buildArchive } from './build-archive.ts';
-import { bootSystemdHost, type SystemdHost } from './systemd-host.ts';
 
 const timeout = 20 * 60_000;
 t.setTimeout(2 * timeout);
@@ -28,13 +29,16 @@ const kubectl = '/mnt/kubectl --kubeconfig /var/lib/balsa/admin.kubeconfig';
 const host = await bootSystemdHost('bullseye', 'off', wires, shared);
 hosts.push(host);
 
-const pod = (name: string, seconds: number, spec: object = {}) => {
+const slowStoppingPod = (name: string, seconds: number, spec: object = {}) => {
   const command = ['sh', '-c', `trap "sleep ${seconds}; exit 7" TERM; sleep 9000 & wait`];
   const containers = [{ name, image: 'balsa.local/demo:v1', command }];
-  return JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: { containers, ...spec } });
+  return JSON.stringify(pod(name, { containers, ...spec }));
 };
 // The ordinary pod takes longer than the 5 s that logind waits by default.
-const manifests = [pod('ordinary', 10), pod('critical', 0, { priorityClassName: 'system-cluster-critical' })];
+const manifests = [
+  slowStoppingPod('ordinary', 10),
+  slowStoppingPod('critical', 0, { priorityClassName: 'system-cluster-critical' }),
+];
 writeFileSync(join(shared, 'pods.json'), manifests.join('\n'));
 
 const locks = async () =>

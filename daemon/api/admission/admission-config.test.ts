@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { defaultAdmissionPlugins } from '../../config/admission-plugins.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -26,7 +27,6 @@ async function serve(t, settings) {
   return http;
 }
 
-const pod = (spec = {}) => ({ metadata: { name: 'p' }, spec: { containers: [{ name: 'c', image: 'i:1' }], ...spec } });
 const pods = (namespace) => `/api/v1/namespaces/${namespace}/pods`;
 
 t.test('configured and optional plug-ins', async (t) => {
@@ -35,7 +35,7 @@ t.test('configured and optional plug-ins', async (t) => {
     enableAdmissionPlugins: ['AlwaysPullImages', 'EventRateLimit', 'NodeRestriction'],
     disableAdmissionPlugins: ['ServiceAccount'],
   });
-  const create = (namespace, spec, headers = {}) => http.post(`${pods(namespace)}?dryRun=All`, pod(spec), headers);
+  const create = (namespace, spec, headers = {}) => http.post(`${pods(namespace)}?dryRun=All`, pod('p', spec, { namespace }), headers);
   const hostPid = { hostPID: true };
 
   t.match((await create('default', hostPid)).body.message, /violates PodSecurity "baseline:latest"/);
@@ -54,10 +54,10 @@ t.test('configured and optional plug-ins', async (t) => {
   });
   t.match(labelled.headers.warning, /exempt from Pod Security/);
 
-  const created = await http.post(pods('default'), pod({ initContainers: [{ name: 'i', image: 'i:1' }] }));
+  const created = await http.post(pods('default'), pod('p', { initContainers: [{ name: 'i', image: 'i:1' }] }));
   const { initContainers, containers } = created.body.spec;
   t.same([initContainers[0].imagePullPolicy, containers[0].imagePullPolicy], ['Always', 'Always']);
-  const newImage = { spec: { containers: [{ name: 'c', image: 'i:2' }] } };
+  const newImage = { spec: { containers: [{ name: 'main', image: 'i:2' }] } };
   t.equal((await http.patch(`${pods('default')}/p`, 'strategic-merge-patch+json', newImage)).code, 200);
 
   const now = performance.now();
@@ -74,7 +74,10 @@ t.test('configured and optional plug-ins', async (t) => {
 
 t.test('every default plug-in can be turned off', async (t) => {
   const http = await serve(t, { disableAdmissionPlugins: defaultAdmissionPlugins });
-  const { code, body } = await http.post(pods('nowhere'), pod({ priorityClassName: 'none', runtimeClassName: 'none' }));
+  const { code, body } = await http.post(
+    pods('nowhere'),
+    pod('p', { priorityClassName: 'none', runtimeClassName: 'none' }, { namespace: 'nowhere' }),
+  );
   t.equal(code, 201);
   t.same([body.spec.tolerations, body.spec.volumes], [undefined, undefined]);
 });

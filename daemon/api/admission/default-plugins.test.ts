@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { createSigningRequest } from '../../transport/tls/certificate.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -15,10 +16,9 @@ const pods = '/api/v1/namespaces/default/pods';
 const containers = [{ name: 'c', image: 'i' }];
 
 t.test('how a pod preempts follows from its priority class alone', async (t) => {
-  const pod = (preemptionPolicy: string) => ({ metadata: { name: 'p' }, spec: { preemptionPolicy, containers } });
-  t.equal((await http.post(`${pods}?dryRun=All`, pod('PreemptLowerPriority'))).code, 201);
+  t.equal((await http.post(`${pods}?dryRun=All`, pod('p', { preemptionPolicy: 'PreemptLowerPriority' }))).code, 201);
   t.equal(
-    (await http.post(`${pods}?dryRun=All`, pod('Never'))).body.message,
+    (await http.post(`${pods}?dryRun=All`, pod('p', { preemptionPolicy: 'Never' }))).body.message,
     'pods "p" is forbidden: the string value of PreemptionPolicy (Never) must not be provided in pod spec; priority admission controller computed PreemptLowerPriority from the given PriorityClass name',
   );
 });
@@ -107,21 +107,21 @@ t.test('limits of pods, of claims and of the ratio between limit and request', a
     limits: { cpu, memory },
     requests: { cpu: '100m', memory: '64Mi' },
   });
-  const pod = (one: object, two: object) => ({
-    metadata: { name: 'p' },
-    spec: {
+  const twoContainerPod = (one: object, two: object) =>
+    pod('p', {
       containers: [
         { name: 'a', image: 'i', resources: one },
         { name: 'b', image: 'i', resources: two },
       ],
-    },
-  });
+    }, { namespace: undefined });
   t.equal(
-    (await http.post(`${base}/pods`, pod(resources('600m', '64Mi'), resources('600m', '64Mi')))).body.message,
+    (await http.post(`${base}/pods`, twoContainerPod(resources('600m', '64Mi'), resources('600m', '64Mi')))).body
+      .message,
     'pods "p" is forbidden: maximum cpu usage per Pod is 1, but limit is 1200m',
   );
   t.equal(
-    (await http.post(`${base}/pods`, pod(resources('500m', '256Mi'), resources('500m', '64Mi')))).body.message,
+    (await http.post(`${base}/pods`, twoContainerPod(resources('500m', '256Mi'), resources('500m', '64Mi')))).body
+      .message,
     'pods "p" is forbidden: memory max limit to request ratio per Container is 2, but provided ratio is 4.000000',
   );
   const claim = (storage: string) => ({
@@ -221,12 +221,15 @@ t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => 
     const { code, body } = await kubelet.post(path, { spec: { boundObjectRef, audiences } });
     return code === 201 ? 'a token' : String(body.message).replace(/^.* is forbidden: /, '');
   };
-  const pod = (name: string, uid?: string) => ({ apiVersion: 'v1', kind: 'Pod', name, uid });
+  const podReference = (name: string, uid?: string) => ({ apiVersion: 'v1', kind: 'Pod', name, uid });
   t.equal(await token(), 'node requested token not bound to a pod');
-  t.equal(await token(pod('own')), 'node requested token with a pod binding without a uid');
-  t.equal(await token(pod('other', other)), 'node requested token bound to a pod scheduled on a different node');
-  t.equal(await token(pod('own', own)), 'a token');
-  t.equal(await token(pod('own', own), ['vault']), 'audience "vault" not found in pod spec volume');
+  t.equal(await token(podReference('own')), 'node requested token with a pod binding without a uid');
+  t.equal(
+    await token(podReference('other', other)),
+    'node requested token bound to a pod scheduled on a different node',
+  );
+  t.equal(await token(podReference('own', own)), 'a token');
+  t.equal(await token(podReference('own', own), ['vault']), 'audience "vault" not found in pod spec volume');
 
   const rbac = '/apis/rbac.authorization.k8s.io/v1';
   const rules = [{ apiGroups: [''], resources: ['vault'], verbs: ['request-serviceaccounts-token-audience'] }];
@@ -234,15 +237,15 @@ t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => 
   const subjects = [{ kind: 'Group', apiGroup: 'rbac.authorization.k8s.io', name: 'system:nodes' }];
   const roleRef = { kind: 'ClusterRole', apiGroup: 'rbac.authorization.k8s.io', name: 'vault' };
   await http.post(`${rbac}/clusterrolebindings`, { metadata: { name: 'vault' }, subjects, roleRef });
-  t.equal(await token(pod('own', own), ['vault']), 'a token', 'the administrator lets it');
+  t.equal(await token(podReference('own', own), ['vault']), 'a token', 'the administrator lets it');
 
   const driver = { attachRequired: false, tokenRequests: [{ audience: 'disks' }] };
   await http.post('/apis/storage.k8s.io/v1/csidrivers', { metadata: { name: 'disks.example.com' }, spec: driver });
-  t.equal(await token(pod('own', own), ['disks']), 'audience "disks" not found in pod spec volume');
+  t.equal(await token(podReference('own', own), ['disks']), 'audience "disks" not found in pod spec volume');
   const volumes = [{ name: 'disk', csi: { driver: 'disks.example.com' } }];
   await http.post(pods, { metadata: { name: 'disk' }, spec: { nodeName: 'n1', containers, volumes } });
   const { uid } = (await http.get(`${pods}/disk`)).body.metadata;
-  t.equal(await token(pod('disk', uid), ['disks']), 'a token');
+  t.equal(await token(podReference('disk', uid), ['disks']), 'a token');
 });
 
 t.test('a kubelet speaks for its own node alone', async (t) => {

@@ -1,5 +1,6 @@
 import t from 'tap';
-import type { LimitRangeItem, Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
+import type { LimitRangeItem, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
 import {
   limitranges,
   persistentvolumeclaims,
@@ -19,11 +20,8 @@ const outcome = (promise: Promise<unknown>) =>
     () => 'done',
     (error: Error) => error.message,
   );
-const pod = (name: string, resources?: object) =>
-  ({
-    metadata: { namespace, name },
-    spec: { containers: [{ name: 'c', image: 'i', ...(resources && { resources }) }] },
-  }) as Pod;
+const podWithResources = (name: string, resources?: object) =>
+  pod(name, { containers: [{ name: 'c', image: 'i', ...(resources && { resources }) }] }, { namespace });
 
 t.before(async () => {
   await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
@@ -44,11 +42,13 @@ const used = async (name: string) =>
 
 t.test('a quota lets through what it has left, also when many ask at once', async (t) => {
   await quota('few', { pods: '3' }, { pods: '0' });
-  const outcomes = await Promise.all([1, 2, 3, 4, 5].map((n) => outcome(client.create(pods, pod(`p${n}`)))));
+  const outcomes = await Promise.all(
+    [1, 2, 3, 4, 5].map((n) => outcome(client.create(pods, podWithResources(`p${n}`)))),
+  );
   t.equal(outcomes.filter((text) => text === 'done').length, 3);
   t.same(await used('few'), { pods: '3' });
   t.equal(
-    await outcome(client.create(pods, pod('more'))),
+    await outcome(client.create(pods, podWithResources('more'))),
     'pods "more" is forbidden: exceeded quota: few, requested: pods=1, used: pods=3, limited: pods=3',
   );
   await client.delete(resourcequotas, { namespace, name: 'few' });
@@ -61,14 +61,14 @@ t.test('a quota of amounts wants them stated', async (t) => {
     { 'requests.cpu': '0', 'limits.memory': '0' },
   );
   t.equal(
-    await outcome(client.create(pods, pod('unstated'))),
+    await outcome(client.create(pods, podWithResources('unstated'))),
     'pods "unstated" is forbidden: failed quota: amounts: must specify limits.memory for: c; requests.cpu for: c',
   );
   const resources = { requests: { cpu: '600m' }, limits: { memory: '100Mi' } };
-  t.equal(await outcome(client.create(pods, pod('first', resources))), 'done');
+  t.equal(await outcome(client.create(pods, podWithResources('first', resources))), 'done');
   t.same(await used('amounts'), { 'requests.cpu': '600m', 'limits.memory': '100Mi' });
   t.equal(
-    await outcome(client.create(pods, pod('second', resources))),
+    await outcome(client.create(pods, podWithResources('second', resources))),
     'pods "second" is forbidden: exceeded quota: amounts, requested: requests.cpu=600m, used: requests.cpu=600m, limited: requests.cpu=1',
   );
   await client.delete(resourcequotas, { namespace, name: 'amounts' });
@@ -93,14 +93,14 @@ t.test('limit ranges fill in what is missing and refuse what is out of range', a
     { type: 'Container', default: { memory: '64Mi' }, defaultRequest: { cpu: '50m' }, max: { memory: '128Mi' } },
   ];
   await client.create(limitranges, { metadata: { namespace, name: 'range' }, spec: { limits } });
-  const filled = await client.create(pods, pod('filled'));
+  const filled = await client.create(pods, podWithResources('filled'));
   t.match(filled.spec.containers[0]!.resources, { limits: { memory: '64Mi' }, requests: { cpu: '50m' } });
   t.match(filled.metadata.annotations, {
     'kubernetes.io/limit-ranger':
       'LimitRanger plugin set: cpu, memory request for container c; memory limit for container c',
   });
   t.equal(
-    await outcome(client.create(pods, pod('greedy', { limits: { memory: '1Gi' } }))),
+    await outcome(client.create(pods, podWithResources('greedy', { limits: { memory: '1Gi' } }))),
     'pods "greedy" is forbidden: maximum memory usage per Container is 128Mi, but limit is 1Gi',
   );
 });
@@ -113,13 +113,13 @@ t.test('limit ranges of whole pods count sidecars and what the pod itself asks f
   ];
   await client.create(limitranges, { metadata: { namespace, name: 'whole' }, spec: { limits } });
   const amounts = (cpu: string) => ({ resources: { requests: { cpu }, limits: { cpu } } });
-  const withSidecar = pod('sidecar', amounts('600m').resources);
+  const withSidecar = podWithResources('sidecar', amounts('600m').resources);
   withSidecar.spec.initContainers = [{ name: 's', image: 'i', restartPolicy: 'Always', ...amounts('500m') }];
   t.equal(
     await outcome(client.create(pods, withSidecar)),
     'pods "sidecar" is forbidden: maximum cpu usage per Pod is 1, but limit is 1100m',
   );
-  const whole = pod('whole');
+  const whole = podWithResources('whole');
   whole.spec.resources = { requests: { cpu: '100m' }, limits: { cpu: '300m' } };
   t.equal(
     await outcome(client.create(pods, whole)),
@@ -142,7 +142,7 @@ t.test('limit ranges of whole pods count sidecars and what the pod itself asks f
 
 t.test('a resize is charged and limited like what is new', async (t) => {
   const small = { requests: { cpu: '100m' }, limits: { cpu: '500m' } };
-  await client.create(pods, pod('growing', small));
+  await client.create(pods, podWithResources('growing', small));
   await quota('cpu', { 'requests.cpu': '1' }, { 'requests.cpu': '100m' });
   const resize = (cpu: string) =>
     outcome(
@@ -165,12 +165,12 @@ t.test('a resize is charged and limited like what is new', async (t) => {
 t.test('of several quotas none is charged when one refuses, and unknown amounts are named', async (t) => {
   await quota('wide', { pods: '50' }, { pods: '1' });
   await quota('tight', { 'count/pods': '0' }, { 'count/pods': '0' });
-  t.match(await outcome(client.create(pods, pod('none'))), 'exceeded quota: tight');
+  t.match(await outcome(client.create(pods, podWithResources('none'))), 'exceeded quota: tight');
   t.same(await used('wide'), { pods: '1' });
   await client.delete(resourcequotas, { namespace, name: 'tight' });
   await quota('fresh', { pods: '5', 'count/pods': '5', services: '1' }, { pods: '0' });
   t.match(
-    await outcome(client.create(pods, pod('none'))),
+    await outcome(client.create(pods, podWithResources('none'))),
     'forbidden: status unknown for quota: fresh, resources: count/pods,pods',
   );
   for (const name of ['wide', 'fresh']) await client.delete(resourcequotas, { namespace, name });

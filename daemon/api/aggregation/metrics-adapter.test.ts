@@ -3,12 +3,9 @@ import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import * as resources from '../../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
-import { startControllers } from '../../controllers/controllers.ts';
-import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 
 /** HPAs ask an adapter through the aggregator, as their own service account. */
 const custom = '/apis/custom.metrics.k8s.io/v1beta1';
@@ -25,7 +22,8 @@ const values: Record<string, Record<string, string>> = {
   [`${external}/namespaces/default/empty`]: {},
 };
 
-const server = await startTestingServer();
+const rows = controllerRows.filter(({ name }) => name === 'horizontal-pod-autoscaler-controller');
+const server = await startInProcessCluster({ controllers: { rows } });
 const adapter = createServer(server.servingCertificate('127.0.0.1'), (request, response) => {
   const url = decodeURIComponent(request.url!);
   const found = values[url];
@@ -35,21 +33,8 @@ const adapter = createServer(server.servingCertificate('127.0.0.1'), (request, r
 });
 await new Promise<void>((resolve) => adapter.listen(0, '127.0.0.1', resolve));
 
-const logger = createLogger('test', 'silent');
 const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
-const clientFor = (name: string) => server.api.clientFor({ name, groups: ['system:authenticated'] });
-const informers = createSharedInformers(clientFor('system:kube-controller-manager'), logger);
-const controllers = await startControllers({
-  clientFor: (name) => clientFor(`system:serviceaccount:kube-system:${name}`),
-  informers,
-  logger,
-  rootCa: '',
-  clusterPodCidr: '',
-  rows: controllerRows.filter(({ name }) => name === 'horizontal-pod-autoscaler-controller'),
-});
 t.teardown(async () => {
-  await controllers.stop();
-  await informers.stop();
   await server.stop();
   adapter.closeAllConnections();
   adapter.close();

@@ -16,16 +16,11 @@ import {
   resourcequotas,
   services,
 } from '../../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
-import { startControllers } from '../../controllers/controllers.ts';
-import { discoveryOf } from '../../controllers/served-resources.ts';
-import { silentLogger as logger } from '../../controllers/testing/test-cluster.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
-import { serviceAccount } from '../../node/identities.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 
 const widgets = customKind('Widget');
 const storage = new FakeClient();
@@ -54,7 +49,9 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
   return undefined;
 }
 
-const server = await startTestingServer();
+const clock = new ManualClock();
+const rows = controllerRows.filter(({ name }) => /^(garbage-collector|namespace|resourcequota)-/.test(name));
+const server = await startInProcessCluster({ controllers: { rows, clock } });
 const extension = createServer(server.servingCertificate('127.0.0.1'), (request, response) => {
   serve(request, response).then(
     (body) => response.end(JSON.stringify(body ?? {})),
@@ -63,22 +60,8 @@ const extension = createServer(server.servingCertificate('127.0.0.1'), (request,
 });
 await new Promise<void>((resolve) => extension.listen(0, '127.0.0.1', resolve));
 
-const clock = new ManualClock();
 const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
-const informers = createSharedInformers(admin, logger);
-const controllers = await startControllers({
-  ...discoveryOf(server.api),
-  clientFor: (name) => server.api.clientFor(serviceAccount(name)),
-  informers,
-  logger,
-  clock,
-  rootCa: '',
-  clusterPodCidr: '',
-  rows: controllerRows.filter(({ name }) => /^(garbage-collector|namespace|resourcequota)-/.test(name)),
-});
 t.teardown(async () => {
-  await controllers.stop();
-  await informers.stop();
   await server.stop();
   extension.closeAllConnections();
   extension.close();

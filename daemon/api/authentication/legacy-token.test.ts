@@ -1,32 +1,13 @@
 import t from 'tap';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
-import { startControllers } from '../../controllers/controllers.ts';
-import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
-import { serviceAccountIdentity } from './service-account-token.ts';
 
-const server = await startTestingServer();
+const rows = controllerRows.filter(({ name }) => name === 'serviceaccount-token-controller');
+const server = await startInProcessCluster({ controllers: { rows } });
 const admin = new TestingHttp(server);
-const logger = createLogger('test', 'silent');
-const informers = createSharedInformers(
-  server.api.clientFor({ name: 'system:kube-controller-manager', groups: [] }),
-  logger,
-);
-const controllers = await startControllers({
-  clientFor: (name) => server.api.clientFor(serviceAccountIdentity('kube-system', name)),
-  rows: controllerRows.filter(({ name }) => name === 'serviceaccount-token-controller'),
-  signToken: server.api.signToken,
-  rootCa: server.ca,
-  clusterPodCidr: '',
-  informers,
-  logger,
-});
 t.teardown(async () => {
-  await controllers.stop();
-  await informers.stop();
   await admin.close();
   await server.stop();
 });

@@ -11,7 +11,7 @@ interface Podlike {
 }
 const strategic = (object: unknown, patch: unknown, of = definition) =>
   applyPatch<Podlike>({ object: object as Podlike, type: 'strategic', patch, definition: of });
-const pod = (...containers: unknown[]) => ({ metadata: { name: 'p' }, spec: { containers } });
+const withContainers = (...containers: unknown[]) => ({ metadata: { name: 'p' }, spec: { containers } });
 const failure = (run: () => unknown): string => {
   try {
     run();
@@ -75,24 +75,27 @@ t.test('merge patch', (t) => {
 });
 
 t.test('strategic merge of keyed lists', (t) => {
-  const before = pod({ name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'y' });
+  const before = withContainers({ name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'y' });
   t.same(
     strategic(before, { spec: { containers: [{ name: 'b', image: 'z' }] } }),
-    pod({ name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'z' }),
+    withContainers({ name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'z' }),
   );
   t.same(
     strategic(before, { spec: { containers: [{ name: 'c', image: 'n', tty: null }] } }),
-    pod({ name: 'c', image: 'n' }, { name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'y' }),
+    withContainers({ name: 'c', image: 'n' }, { name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'y' }),
     'a new element goes first',
   );
   t.same(
     strategic(before, { spec: { containers: [{ name: 'a', $patch: 'delete' }] } }),
-    pod({ name: 'b', image: 'y' }),
+    withContainers({ name: 'b', image: 'y' }),
   );
-  t.same(strategic(before, { spec: { containers: [{ $patch: 'replace' }, { name: 'q' }] } }), pod({ name: 'q' }));
+  t.same(
+    strategic(before, { spec: { containers: [{ $patch: 'replace' }, { name: 'q' }] } }),
+    withContainers({ name: 'q' }),
+  );
   t.same(
     strategic(before, { spec: { containers: [{ name: 'a', args: ['2', '3'] }] } }),
-    pod({ name: 'a', image: 'x', args: ['2', '3'] }, { name: 'b', image: 'y' }),
+    withContainers({ name: 'a', image: 'x', args: ['2', '3'] }, { name: 'b', image: 'y' }),
     'a list without a merge strategy is replaced',
   );
   t.same(
@@ -170,8 +173,8 @@ t.test('a two-way patch as kubectl computes it turns the one list into the other
           ],
         },
       };
-      const result = strategic(pod(...from), patch);
-      return equalJson(result, pod(...to));
+      const result = strategic(withContainers(...from), patch);
+      return equalJson(result, withContainers(...to));
     }),
   );
   t.end();
@@ -195,7 +198,7 @@ t.test('a three-way patch keeps what others added, and takes away what was appli
         ...wanted,
         ...live.filter((container) => !has(wanted, container.name) && !has(gone, container.name)),
       ];
-      const result = strategic(pod(...live), patch).spec.containers as { name: string }[];
+      const result = strategic(withContainers(...live), patch).spec.containers as { name: string }[];
       const byName = (list: readonly { name: string }[]) =>
         [...list].sort((left, right) => (left.name < right.name ? -1 : 1));
       const order = result.filter((container) => has(wanted, container.name)).map((container) => container.name);

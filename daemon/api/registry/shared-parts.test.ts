@@ -23,13 +23,13 @@ t.test('sharing changes neither the text nor its arguments, and an equal value i
 });
 
 t.test('pods of one controller share what is equal', async (t) => {
-  const pod = (name, generateName) => ({
+  const replica = (name, generateName) => ({
     metadata: { name, generateName, labels: { app: 'a' } },
     spec: { nodeName: name, containers: [{ image: 'i' }] },
   });
-  const [first] = shareWithSiblings(pod('a-1', 'a-'));
-  const [second, reference] = shareWithSiblings(pod('a-2', 'a-'));
-  t.strictSame(second, pod('a-2', 'a-'));
+  const [first] = shareWithSiblings(replica('a-1', 'a-'));
+  const [second, reference] = shareWithSiblings(replica('a-2', 'a-'));
+  t.strictSame(second, replica('a-2', 'a-'));
   t.equal(second.spec.containers, first.spec.containers);
   t.equal(second.metadata.labels, first.metadata.labels);
   t.equal(reference.deref(), second);

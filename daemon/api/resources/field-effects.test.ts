@@ -38,12 +38,12 @@ t.test("a pod's label keys become part of its selectors", async (t) => {
 });
 
 t.test('a pod gets the token of its service account, and the priority of its class', async (t) => {
-  const pod = async (spec: object) => (await stored(`${core}/pods`, { spec: { containers, ...spec } })).spec;
-  t.equal((await pod({})).volumes.length, 1);
-  t.notOk((await pod({ automountServiceAccountToken: false })).volumes);
+  const storedSpec = async (spec: object) => (await stored(`${core}/pods`, { spec: { containers, ...spec } })).spec;
+  t.equal((await storedSpec({})).volumes.length, 1);
+  t.notOk((await storedSpec({ automountServiceAccountToken: false })).volumes);
   for (const spec of [{ serviceAccountName: 'none' }, { serviceAccount: 'none' }])
-    await t.rejects(pod(spec), /serviceaccount "none" not found/);
-  await t.rejects(pod({ priorityClassName: 'none' }), /no PriorityClass with name none/);
+    await t.rejects(storedSpec(spec), /serviceaccount "none" not found/);
+  await t.rejects(storedSpec({ priorityClassName: 'none' }), /no PriorityClass with name none/);
 });
 
 t.test('an ephemeral container has none of the fields that would make it a part of the service', async (t) => {

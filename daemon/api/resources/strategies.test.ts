@@ -1,7 +1,7 @@
 import t from 'tap';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { podQosClass } from './pod-qos.ts';
 import { podGracePeriod } from './pod-strategy.ts';
 import type { WriteContext } from './resource-descriptor.ts';
@@ -60,26 +60,26 @@ t.test('who may write the status of these may not change their labels', (t) => {
   t.end();
 });
 
-const pod = (resources: object, more: object = {}) =>
-  ({ metadata: { name: 'x' }, spec: { containers: [{ name: 'c', resources }], ...more } }) as Pod;
+const podWithResources = (resources: object, more: object = {}) =>
+  pod('x', { containers: [{ name: 'c', resources }], ...more });
 
 t.test('pods', (t) => {
-  t.equal(podQosClass(pod({})), 'BestEffort');
-  t.equal(podQosClass(pod({ requests: { cpu: '0' } })), 'BestEffort');
-  t.equal(podQosClass(pod({ requests: { cpu: '1' } })), 'Burstable');
+  t.equal(podQosClass(podWithResources({})), 'BestEffort');
+  t.equal(podQosClass(podWithResources({ requests: { cpu: '0' } })), 'BestEffort');
+  t.equal(podQosClass(podWithResources({ requests: { cpu: '1' } })), 'Burstable');
   const all = { cpu: '1', memory: '1Gi' };
-  t.equal(podQosClass(pod({ requests: all, limits: { cpu: '1000m', memory: '1Gi' } })), 'Guaranteed');
-  t.equal(podQosClass(pod({ requests: all, limits: { ...all, cpu: '2' } })), 'Burstable');
-  t.equal(podQosClass(pod({ requests: { cpu: '1' }, limits: { cpu: '1' } })), 'Burstable');
+  t.equal(podQosClass(podWithResources({ requests: all, limits: { cpu: '1000m', memory: '1Gi' } })), 'Guaranteed');
+  t.equal(podQosClass(podWithResources({ requests: all, limits: { ...all, cpu: '2' } })), 'Burstable');
+  t.equal(podQosClass(podWithResources({ requests: { cpu: '1' }, limits: { cpu: '1' } })), 'Burstable');
 
-  const created = { ...pod({}, { schedulingGates: [{ name: 'g' }] }), status: { phase: 'Running' } };
+  const created = { ...podWithResources({}, { schedulingGates: [{ name: 'g' }] }), status: { phase: 'Running' } };
   rowOf('pods').prepareForCreate!(created, context);
   t.match(created.status, { phase: 'Pending', qosClass: 'BestEffort', conditions: [{ reason: 'SchedulingGated' }] });
 
-  t.equal(podGracePeriod(pod({}), 30), 0, 'no kubelet has it');
-  t.equal(podGracePeriod(pod({}, { nodeName: 'n', terminationGracePeriodSeconds: 5 }), undefined), 5);
-  t.equal(podGracePeriod(pod({}, { nodeName: 'n' }), 7), 7);
-  t.equal(podGracePeriod({ ...pod({}, { nodeName: 'n' }), status: { phase: 'Failed' } }, 7), 0);
+  t.equal(podGracePeriod(podWithResources({}), 30), 0, 'no kubelet has it');
+  t.equal(podGracePeriod(podWithResources({}, { nodeName: 'n', terminationGracePeriodSeconds: 5 }), undefined), 5);
+  t.equal(podGracePeriod(podWithResources({}, { nodeName: 'n' }), 7), 7);
+  t.equal(podGracePeriod({ ...podWithResources({}, { nodeName: 'n' }), status: { phase: 'Failed' } }, 7), 0);
   t.end();
 });
 
@@ -87,7 +87,7 @@ t.test('old annotations name AppArmor profiles', (t) => {
   const key = 'container.apparmor.security.beta.kubernetes.io/c';
   const adopt = (annotation: string, more: object = {}) => {
     const warnings: string[] = [];
-    const created = { ...pod({}, more), metadata: { name: 'x', annotations: { [key]: annotation } } };
+    const created = { ...podWithResources({}, more), metadata: { name: 'x', annotations: { [key]: annotation } } };
     rowOf('pods').prepareForCreate!(created, { ...context, warn: (text) => warnings.push(text) });
     return { profile: created.spec.containers[0]!.securityContext?.appArmorProfile, warned: warnings.length };
   };
@@ -105,10 +105,13 @@ t.test('a status says what older kubelets leave out', (t) => {
     ...(observedGeneration && { observedGeneration }),
   });
   const old = {
-    ...pod({}),
+    ...podWithResources({}),
     status: { qosClass: 'BestEffort', observedGeneration: 3, conditions: [condition('A', 1), condition('A', 2)] },
   };
-  const next = { ...pod({}), status: { phase: 'Running', conditions: [condition('A'), condition('A', 5)] } };
+  const next = {
+    ...podWithResources({}),
+    status: { phase: 'Running', conditions: [condition('A'), condition('A', 5)] },
+  };
   rowOf('pods').statusStrategy!.prepareForUpdate!(next, old, context);
   t.same(next.status, {
     phase: 'Running',
@@ -120,9 +123,9 @@ t.test('a status says what older kubelets leave out', (t) => {
 });
 
 t.test('debug containers and resizes change no labels', (t) => {
-  const old = { ...pod({}), metadata: { name: 'x', labels: { a: 'b' } } };
+  const old = { ...podWithResources({}), metadata: { name: 'x', labels: { a: 'b' } } };
   for (const subresource of ['ephemeralcontainers', 'resize']) {
-    const next = { ...pod({}), metadata: { name: 'x', labels: { a: 'c' }, finalizers: ['a/b'] } };
+    const next = { ...podWithResources({}), metadata: { name: 'x', labels: { a: 'c' }, finalizers: ['a/b'] } };
     rowOf('pods').subresourceStrategies![subresource]!.prepareForUpdate!(next, old, { ...context, subresource });
     t.same(next.metadata, old.metadata, subresource);
   }

@@ -28,11 +28,11 @@ const container = (state: ContainerStatus['state'], more: Partial<ContainerStatu
   state,
   ...more,
 });
-const pod = (status: PodStatus, spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}) =>
+const podRow = (status: PodStatus, spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}) =>
   shown('pods', { metadata, spec: { containers: [{ name: 'c' }], ...spec }, status });
 
 t.test('pods', (t) => {
-  t.match(pod({ phase: 'Pending' }), {
+  t.match(podRow({ phase: 'Pending' }), {
     Name: 'x',
     Ready: '0/1',
     Status: 'Pending',
@@ -41,7 +41,7 @@ t.test('pods', (t) => {
     IP: '<none>',
   });
   const running = container({ running: { startedAt: created } }, { ready: true });
-  t.match(pod({ phase: 'Running', containerStatuses: [running], podIP: '10.0.0.1' }, { nodeName: 'n' }), {
+  t.match(podRow({ phase: 'Running', containerStatuses: [running], podIP: '10.0.0.1' }, { nodeName: 'n' }), {
     Ready: '1/1',
     Status: 'Running',
     IP: '10.0.0.1',
@@ -53,29 +53,35 @@ t.test('pods', (t) => {
     { waiting: { reason: 'CrashLoopBackOff' } },
     { restartCount: 3, lastState: { terminated: { exitCode: 1, finishedAt: '2026-01-01T23:55:00Z' } } },
   );
-  t.match(pod({ phase: 'Running', containerStatuses: [crashed] }), {
+  t.match(podRow({ phase: 'Running', containerStatuses: [crashed] }), {
     Status: 'CrashLoopBackOff',
     Restarts: '3 (5m ago)',
   });
   t.match(
-    pod({ phase: 'Succeeded', containerStatuses: [container({ terminated: { exitCode: 0, reason: 'Completed' } })] }),
+    podRow({
+      phase: 'Succeeded',
+      containerStatuses: [container({ terminated: { exitCode: 0, reason: 'Completed' } })],
+    }),
     {
       Status: 'Completed',
       Ready: '0/1',
     },
   );
-  t.match(pod({ phase: 'Failed', containerStatuses: [container({ terminated: { exitCode: 137 } })] }), {
+  t.match(podRow({ phase: 'Failed', containerStatuses: [container({ terminated: { exitCode: 137 } })] }), {
     Status: 'ExitCode:137',
   });
   const initContainers = [{ name: 'a' }, { name: 'b' }];
   t.match(
-    pod({ phase: 'Pending', initContainerStatuses: [container({ running: {} }, { name: 'a' })] }, { initContainers }),
+    podRow(
+      { phase: 'Pending', initContainerStatuses: [container({ running: {} }, { name: 'a' })] },
+      { initContainers },
+    ),
     {
       Status: 'Init:0/2',
     },
   );
   t.match(
-    pod(
+    podRow(
       {
         phase: 'Pending',
         initContainerStatuses: [
@@ -88,7 +94,7 @@ t.test('pods', (t) => {
     { Status: 'Init:Error' },
   );
   t.match(
-    pod(
+    podRow(
       {
         phase: 'Running',
         initContainerStatuses: [container({ running: {} }, { name: 'a', started: true, ready: true })],
@@ -98,10 +104,10 @@ t.test('pods', (t) => {
     ),
     { Ready: '2/2', Status: 'Running' },
   );
-  t.match(pod({ phase: 'Running', containerStatuses: [running] }, {}, { deletionTimestamp: created }), {
+  t.match(podRow({ phase: 'Running', containerStatuses: [running] }, {}, { deletionTimestamp: created }), {
     Status: 'Terminating',
   });
-  t.match(pod({ phase: 'Failed', reason: 'Evicted' }), { Status: 'Evicted' });
+  t.match(podRow({ phase: 'Failed', reason: 'Evicted' }), { Status: 'Evicted' });
   t.end();
 });
 
@@ -175,8 +181,8 @@ t.test('what ended badly speaks for the pod', (t) => {
   const good = container({ terminated: { exitCode: 0, reason: 'Completed' } });
   const bad = container({ terminated: { exitCode: 2, reason: 'Error' } });
   const running = container({ running: {} }, { ready: true });
-  t.match(pod({ phase: 'Running', containerStatuses: [good, bad] }), { Status: 'Error' });
-  t.match(pod({ phase: 'Running', containerStatuses: [good, running] }), { Status: 'NotReady' });
+  t.match(podRow({ phase: 'Running', containerStatuses: [good, bad] }), { Status: 'Error' });
+  t.match(podRow({ phase: 'Running', containerStatuses: [good, running] }), { Status: 'NotReady' });
   t.end();
 });
 

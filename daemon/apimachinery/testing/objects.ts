@@ -1,6 +1,6 @@
 // Small valid objects for tests. Namespaced ones are in `default`.
 
-import type { Container, Node, NodeSpec, Pod, PodSpec, PodTemplateSpec } from '../types/core-v1.ts';
+import type { Container, Node, NodeSpec, Pod, PodSpec, PodStatus, PodTemplateSpec } from '../types/core-v1.ts';
 import type { LabelSelector, ObjectMeta } from '../types/meta-v1.ts';
 
 /** Fields of a pod's spec, and shortcuts for its only container. */
@@ -14,11 +14,12 @@ export function podSpec({ image = 'app:1', requests, container, ...spec }: PodFi
   return { containers: [{ name: 'main', image, ...(requests && { resources: { requests } }), ...container }], ...spec };
 }
 
-export const pod = (name: string, fields: PodFields = {}, metadata: ObjectMeta = {}): Pod => ({
+export const pod = (name: string, fields: PodFields = {}, metadata: ObjectMeta = {}, status?: PodStatus): Pod => ({
   apiVersion: 'v1',
   kind: 'Pod',
   metadata: { name, namespace: 'default', ...metadata },
   spec: podSpec(fields),
+  ...(status && { status }),
 });
 
 export const podTemplate = (app: string, fields: PodFields = {}): PodTemplateSpec => ({

@@ -1,25 +1,23 @@
 import t from 'tap';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { ConfigMap, Pod } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments, nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from './fake-client.ts';
 
-const pod = (name: string, more: Partial<Pod> = {}): Pod => ({
-  ...more,
-  metadata: { name, namespace: 'x', ...more.metadata },
-  spec: { containers: [{ name: 'c' }], ...more.spec },
-});
+const podInX = (name: string, { spec, metadata, status }: Partial<Pod> = {}): Pod =>
+  pod(name, spec, { namespace: 'x', ...metadata }, status);
 
 t.test('create, conflict, generated names', async (t) => {
   const client = new FakeClient();
-  const made = await client.create(pods, pod('a', { status: { phase: 'Running' } }));
+  const made = await client.create(pods, podInX('a', { status: { phase: 'Running' } }));
   t.equal(made.status?.phase, 'Pending', 'status is not the creator’s to set');
   t.match(made, { apiVersion: 'v1', kind: 'Pod', metadata: { resourceVersion: '1', generation: 1, uid: String } });
-  await t.rejects(client.create(pods, pod('a')), {
+  await t.rejects(client.create(pods, podInX('a')), {
     message: 'pods "a" already exists',
     status: { reason: 'AlreadyExists' },
   });
-  const generated = await client.create(pods, pod('', { metadata: { generateName: 'web-' } }));
+  const generated = await client.create(pods, podInX('', { metadata: { generateName: 'web-' } }));
   t.match(generated.metadata.name, /^web-[a-z0-9]{5}$/);
   await t.rejects(client.get(deployments, { namespace: 'x', name: 'no' }), {
     message: 'deployments.apps "no" not found',
@@ -29,7 +27,7 @@ t.test('create, conflict, generated names', async (t) => {
 
 t.test('update checks the version and parts spec from status', async (t) => {
   const client = new FakeClient();
-  const old = await client.create(pods, pod('a'));
+  const old = await client.create(pods, podInX('a'));
   const running = await client.update(pods, { ...old, status: { phase: 'Running' } }, { subresource: 'status' });
   t.equal(running.status?.phase, 'Running');
   t.equal(running.metadata.generation, 1);
@@ -46,13 +44,13 @@ t.test('update checks the version and parts spec from status', async (t) => {
 
 t.test('patches', async (t) => {
   const client = new FakeClient();
-  client.seed(pods, pod('a', { metadata: { labels: { a: '1' } } }));
+  client.seed(pods, podInX('a', { metadata: { labels: { a: '1' } } }));
   const key = { namespace: 'x', name: 'a' };
   const merged = await client.patch(pods, key, { metadata: { labels: { a: null, b: '2' } } }, { type: 'merge' });
   t.same(merged.metadata.labels, { b: '2' });
-  const strategic = { spec: { containers: [{ name: 'c', image: 'i' }, { name: 'd' }] } };
+  const strategic = { spec: { containers: [{ name: 'main', image: 'i' }, { name: 'd' }] } };
   const patched = await client.patch(pods, key, strategic, { type: 'strategic' });
-  t.same(patched.spec.containers.map((container) => container.name).sort(), ['c', 'd']);
+  t.same(patched.spec.containers.map((container) => container.name).sort(), ['d', 'main']);
   const json = [{ op: 'replace', path: '/metadata/labels/b', value: '3' }];
   t.same((await client.patch(pods, key, json, { type: 'json' })).metadata.labels, { b: '3' });
   await t.rejects(client.patch(pods, { namespace: 'x', name: 'no' }, {}, { type: 'merge' }), /not found/);
@@ -60,7 +58,7 @@ t.test('patches', async (t) => {
 
 t.test('deletion waits for grace and finalizers', async (t) => {
   const client = new FakeClient();
-  client.seed(pods, pod('bound', { spec: { containers: [], nodeName: 'n' } }), pod('free'));
+  client.seed(pods, podInX('bound', { spec: { containers: [], nodeName: 'n' } }), podInX('free'));
   client.seed(configmaps, { metadata: { name: 'held', namespace: 'x', finalizers: ['example.com/hold'] } });
   t.match(await client.delete(pods, { namespace: 'x', name: 'free' }), { status: 'Success' });
   const bound = { namespace: 'x', name: 'bound' };
@@ -72,7 +70,7 @@ t.test('deletion waits for grace and finalizers', async (t) => {
   t.type(held.metadata?.deletionTimestamp, 'string');
   await client.update(configmaps, { ...held, metadata: { ...held.metadata, finalizers: [] } });
   await t.rejects(client.get(configmaps, { namespace: 'x', name: 'held' }), /not found/);
-  client.seed(pods, pod('free'));
+  client.seed(pods, podInX('free'));
   await t.rejects(
     client.delete(pods, { namespace: 'x', name: 'free' }, { preconditions: { uid: 'other' } }),
     /the UID in the precondition \(other\)/,
@@ -83,9 +81,9 @@ t.test('lists select and page', async (t) => {
   const client = new FakeClient();
   client.seed(
     pods,
-    pod('b', { metadata: { labels: { app: 'w' } } }),
-    pod('a'),
-    pod('c', { spec: { containers: [], nodeName: 'n' } }),
+    podInX('b', { metadata: { labels: { app: 'w' } } }),
+    podInX('a'),
+    podInX('c', { spec: { containers: [], nodeName: 'n' } }),
   );
   const names = async (options: object) => (await client.list(pods, options)).items.map((item) => item.metadata.name);
   t.same(await names({}), ['a', 'b', 'c']);
@@ -99,7 +97,7 @@ t.test('lists select and page', async (t) => {
 
 t.test('watch from a version, into and out of a selector, and after compaction', async (t) => {
   const client = new FakeClient();
-  client.seed(pods, pod('a', { metadata: { labels: { app: 'w' } } }));
+  client.seed(pods, podInX('a', { metadata: { labels: { app: 'w' } } }));
   const abort = new AbortController();
   const seen: string[] = [];
   const watching = (async () => {
@@ -109,7 +107,7 @@ t.test('watch from a version, into and out of a selector, and after compaction',
       seen.push(`${event.type} ${metadata.name}`);
     }
   })();
-  await client.create(pods, pod('b'));
+  await client.create(pods, podInX('b'));
   await client.patch(pods, { namespace: 'x', name: 'b' }, { metadata: { labels: { app: 'w' } } }, { type: 'merge' });
   await client.patch(pods, { namespace: 'x', name: 'a' }, { metadata: { labels: { app: null } } }, { type: 'merge' });
   await client.delete(pods, { namespace: 'x', name: 'b' });
@@ -128,7 +126,7 @@ t.test('watch from a version, into and out of a selector, and after compaction',
 t.test('binding, eviction and reactors', async (t) => {
   const client = new FakeClient();
   client.seed(nodes, { metadata: { name: 'n' }, spec: {} });
-  client.seed(pods, pod('a'));
+  client.seed(pods, podInX('a'));
   const key = { namespace: 'x', name: 'a' };
   const binding = { metadata: { name: 'a' }, target: { kind: 'Node', name: 'n' } };
   await client.createSubresource(pods, key, 'binding', binding);

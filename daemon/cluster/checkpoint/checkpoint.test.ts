@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { join } from 'node:path';
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import {
   configmaps,
   endpointslices,
@@ -30,11 +31,13 @@ const logger = createLogger('test', 'silent');
 const ownPods = { fieldSelector: 'spec.nodeName=edge' };
 const named = (name) => ({ namespace: 'default', name });
 const ready = (status) => [{ type: 'Ready', status }];
-const pod = (name, spec = {}, status = {}) => ({
-  metadata: { ...named(name), uid: name },
-  spec: { nodeName: 'edge', containers: [{ name: 'main' }], ...spec },
-  status: { phase: 'Running', containerStatuses: [], podIP: '10.0.0.2', podIPs: [{ ip: '10.0.0.2' }], ...status },
-});
+const runningPod = (name, spec = {}, status = {}) =>
+  pod(
+    'p',
+    { nodeName: 'edge', ...spec },
+    { ...named(name), uid: name },
+    { phase: 'Running', containerStatuses: [], podIP: '10.0.0.2', podIPs: [{ ip: '10.0.0.2' }], ...status },
+  );
 const withSecret = (name) => ({ containers: [{ name: 'main', envFrom: [{ secretRef: { name } }] }] });
 const namesOf = ({ items }) => items.map(({ metadata }) => metadata.name).sort();
 
@@ -90,7 +93,7 @@ t.test('it holds what pods need, unreadable without the key, until no pod needs 
     { name: 'a', persistentVolumeClaim: { claimName: 'claim' } },
     { name: 'b', configMap: { name: 'absent', optional: true } },
   ];
-  api.seed(pods, pod('web', { ...withSecret('password'), volumes }));
+  api.seed(pods, runningPod('web', { ...withSecret('password'), volumes }));
   api.seed(secrets, { metadata: named('password'), data: { a: 'c2VjcmV0' } }, { metadata: named('unused') });
   api.seed(persistentvolumeclaims, { metadata: named('claim'), spec: { volumeName: 'volume' } });
   api.seed(persistentvolumes, { metadata: { name: 'volume' }, spec: {} });
@@ -123,7 +126,7 @@ t.test('it holds what pods need, unreadable without the key, until no pod needs 
 
 t.test('heartbeats and restarts write nothing', async (t) => {
   const { api, run, disk, runDir } = world(t);
-  api.seed(pods, pod('web', withSecret('password')), pod('remote', { nodeName: 'other' }));
+  api.seed(pods, runningPod('web', withSecret('password')), runningPod('remote', { nodeName: 'other' }));
   api.seed(secrets, { metadata: named('password') });
   const first = await run();
   const before = disk();
@@ -222,19 +225,19 @@ t.test('a removed node keeps none, nor does a writer that is not started', async
 
 t.test('only the pods that ran are started, and policies see all', async (t) => {
   const { api, run, open } = world(t);
-  const ending = pod('ending');
+  const ending = runningPod('ending');
   ending.metadata.deletionTimestamp = '2026-01-01T00:00:00Z';
-  const remote = pod('remote', {
+  const remote = runningPod('remote', {
     nodeName: 'other',
     containers: [{ name: 'a', env: [{ name: 'A', value: 'theirs' }] }],
   });
   api.seed(
     pods,
-    pod('ran'),
+    runningPod('ran'),
     ending,
     remote,
-    pod('done', {}, { phase: 'Succeeded' }),
-    pod('new', {}, { podIP: undefined }),
+    runningPod('done', {}, { phase: 'Succeeded' }),
+    runningPod('new', {}, { podIP: undefined }),
   );
   await run();
   const offline = await open();
@@ -251,7 +254,7 @@ t.test("endpoints of this node follow its pods' statuses", async (t) => {
     targetRef: { kind: 'Pod', uid },
     conditions: { ready: uid !== 'web' },
   });
-  api.seed(pods, pod('web'));
+  api.seed(pods, runningPod('web'));
   api.seed(services, { metadata: named('eager'), spec: { publishNotReadyAddresses: true } });
   for (const name of ['web', 'eager'])
     api.seed(endpointslices, {
@@ -271,7 +274,7 @@ t.test("endpoints of this node follow its pods' statuses", async (t) => {
       .map(({ targetRef }) => targetRef.uid);
   const report = async (status) => {
     const updated = new Promise((resolve) => informer.addHandler({ onUpdate: resolve }));
-    await offline.patch(pods, named('web'), pod('web', {}, status));
+    await offline.patch(pods, named('web'), runningPod('web', {}, status));
     await updated;
     await api.settle();
   };
@@ -286,7 +289,7 @@ t.test("endpoints of this node follow its pods' statuses", async (t) => {
 
 t.test('a running node reads from it only while no server can answer', async (t) => {
   const { api, run } = world(t);
-  api.seed(pods, pod('web', withSecret('password')));
+  api.seed(pods, runningPod('web', withSecret('password')));
   api.seed(secrets, { metadata: named('password') });
   const { client, writer } = await run();
   let failure = apiError('ServiceUnavailable', 'from the API');

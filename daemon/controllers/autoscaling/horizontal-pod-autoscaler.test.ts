@@ -1,6 +1,7 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { HorizontalPodAutoscalerSpec } from '../../apimachinery/types/autoscaling-v2.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { deployments, horizontalpodautoscalers, pods } from '../../apimachinery/types/resources.ts';
@@ -11,16 +12,17 @@ import { applyBehavior, recordChange, type ScalingHistory } from './scaling-beha
 
 const labels = { app: 'web' };
 
-function pod(name: string): Pod {
-  return {
-    metadata: { name, namespace: 'default', labels },
-    spec: { containers: [{ name: 'c', resources: { requests: { cpu: '100m' } } }] },
-    status: {
+function readyPod(name: string): Pod {
+  return pod(
+    name,
+    { containers: [{ name: 'c', resources: { requests: { cpu: '100m' } } }] },
+    { labels },
+    {
       phase: 'Running',
       startTime: '2025-01-01T00:00:00Z',
       conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: '2025-01-01T00:00:10Z' }],
     },
-  };
+  );
 }
 
 async function started(replicas: number, spec: Partial<HorizontalPodAutoscalerSpec> = {}): Promise<TestCluster> {
@@ -44,7 +46,7 @@ async function started(replicas: number, spec: Partial<HorizontalPodAutoscalerSp
       ...spec,
     },
   });
-  for (let i = 0; i < replicas; i++) cluster.client.seed(pods, pod(`web-${i}`));
+  for (let i = 0; i < replicas; i++) cluster.client.seed(pods, readyPod(`web-${i}`));
   return cluster;
 }
 
@@ -165,7 +167,7 @@ t.test('bounds hold without metrics; a target of zero switches it off; a missing
 
 t.test('what is not measured never tips the scale', async (t) => {
   const input = {
-    pods: ['a', 'b', 'c', 'd'].map(pod),
+    pods: ['a', 'b', 'c', 'd'].map(readyPod),
     resource: 'cpu',
     container: undefined,
     currentReplicas: 4,
@@ -185,7 +187,7 @@ t.test('what is not measured never tips the scale', async (t) => {
   );
   t.equal(replicasForUtilization({ ...input, usage: usage(['a', 200], ['b', 200], ['c', 200]) }, 50).replicas, 12);
   t.throws(() => replicasForUtilization({ ...input, usage: usage() }, 50), /did not receive metrics/);
-  const unrequested = [{ ...pod('a'), spec: { containers: [{ name: 'c' }] } }];
+  const unrequested = [{ ...readyPod('a'), spec: { containers: [{ name: 'c' }] } }];
   t.throws(
     () => replicasForUtilization({ ...input, pods: unrequested, usage: usage(['a', 1]) }, 50),
     /missing request for cpu in container c of Pod a/,

@@ -2,15 +2,13 @@ import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { startTestingServer } from '../../api/testing/server.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { certificatesigningrequests, clusterrolebindings } from '../../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
+import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 import { createCa, createSigningRequest } from '../../transport/tls/certificate.ts';
 import { controllerRows } from '../controller-table.ts';
-import { startControllers } from '../controllers.ts';
-import { silentLogger, TestCluster } from '../testing/test-cluster.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 import { signerRules, signers } from './request.ts';
 
 const run = promisify(execFile);
@@ -32,25 +30,10 @@ async function requestOf(
 }
 
 t.test('requests are approved, signed or failed', async (t) => {
-  const server = await startTestingServer();
   const ca = await createCa('ca', new Date());
-  const informers = createSharedInformers(server.api.clientFor(administrator), silentLogger);
-  const controllers = await startControllers({
-    clientFor: (name) =>
-      server.api.clientFor({
-        name: `system:serviceaccount:kube-system:${name}`,
-        groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
-      }),
-    informers,
-    logger: silentLogger,
-    rootCa: ca.cert,
-    signingCa: ca,
-    clusterPodCidr: '10.244.0.0/16',
-    rows: controllerRows.filter(({ identity }) => identity === 'certificate-controller'),
-  });
+  const rows = controllerRows.filter(({ identity }) => identity === 'certificate-controller');
+  const server = await startInProcessCluster({ controllers: { rows, rootCa: ca.cert, signingCa: ca } });
   t.teardown(async () => {
-    await controllers.stop();
-    await informers.stop();
     await server.stop();
   });
   const admin = server.api.clientFor(administrator);

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod, Service, ServiceSpec } from '../../apimachinery/types/core-v1.ts';
 import { endpoints, endpointslices, pods, services } from '../../apimachinery/types/resources.ts';
 import { endpointSubsets } from '../endpoints/endpoint-subsets.ts';
@@ -20,20 +21,18 @@ function service(spec: Partial<ServiceSpec> = {}): Service {
   };
 }
 
-function pod(i: number, state: { ready?: boolean; port?: number; namespace?: string } = {}): Pod {
+function backendPod(i: number, state: { ready?: boolean; port?: number; namespace?: string } = {}): Pod {
   const { ready = true, port = 8080 } = state;
-  return {
-    metadata: { name: `web-${i}`, namespace: 'default', labels },
-    spec: {
-      nodeName: 'n1',
-      containers: [{ name: 'c', ports: [{ name: 'http', containerPort: port, protocol: 'TCP' }] }],
-    },
-    status: {
+  return pod(
+    `web-${i}`,
+    { nodeName: 'n1', containers: [{ name: 'c', ports: [{ name: 'http', containerPort: port, protocol: 'TCP' }] }] },
+    { labels },
+    {
       phase: 'Running',
       podIPs: [{ ip: `10.244.${Math.floor(i / 250)}.${(i % 250) + 1}` }],
       conditions: [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime: '2026-01-01T00:00:01Z' }],
     },
-  };
+  );
 }
 
 async function started(seed: Service, members: readonly Pod[], ...controllers: string[]): Promise<TestCluster> {
@@ -46,7 +45,7 @@ async function started(seed: Service, members: readonly Pod[], ...controllers: s
 }
 
 t.test('one slice with the service labels, ports, conditions, zone and target', async (t) => {
-  const cluster = await started(service(), [pod(1), pod(2, { ready: false })]);
+  const cluster = await started(service(), [backendPod(1), backendPod(2, { ready: false })]);
   const slices = await cluster.all(endpointslices);
   t.equal(slices.length, 1);
   t.match(slices[0], {
@@ -79,7 +78,7 @@ t.test('one slice with the service labels, ports, conditions, zone and target', 
 t.test('100 endpoints a slice; a change writes one slice only', async (t) => {
   const cluster = await started(
     service(),
-    Array.from({ length: 250 }, (_, i) => pod(i)),
+    Array.from({ length: 250 }, (_, i) => backendPod(i)),
   );
   const sizes = (await cluster.all(endpointslices)).map((slice) => slice.endpoints?.length).sort();
   t.same(sizes, [100, 100, 50]);
@@ -87,7 +86,7 @@ t.test('100 endpoints a slice; a change writes one slice only', async (t) => {
   const changed = await cluster.get(pods, 'default/web-7');
   await cluster.client.update(
     pods,
-    { ...changed, status: pod(7, { ready: false }).status! },
+    { ...changed, status: backendPod(7, { ready: false }).status! },
     { subresource: 'status' },
   );
   await cluster.settle();
@@ -96,7 +95,7 @@ t.test('100 endpoints a slice; a change writes one slice only', async (t) => {
 });
 
 t.test('pods with different named ports live in different slices', async (t) => {
-  const cluster = await started(service(), [pod(1), pod(2, { port: 9090 })]);
+  const cluster = await started(service(), [backendPod(1), backendPod(2, { port: 9090 })]);
   const ports = (await cluster.all(endpointslices)).map((slice) => slice.ports?.[0]?.port).sort();
   t.same(ports, [8080, 9090]);
   await cluster.stop();
@@ -107,7 +106,7 @@ t.test('a service without pods has one empty slice, reused for the first pod', a
   const [empty] = await cluster.all(endpointslices);
   t.same(empty?.endpoints, []);
   t.equal(empty?.metadata.labels?.['service.kubernetes.io/headless'], '');
-  cluster.client.seed(pods, pod(1));
+  cluster.client.seed(pods, backendPod(1));
   await cluster.settle();
   const slices = await cluster.all(endpointslices);
   t.equal(slices.length, 1);
@@ -117,7 +116,7 @@ t.test('a service without pods has one empty slice, reused for the first pod', a
 });
 
 t.test('a terminating pod that still serves says so; a gone one leaves', async (t) => {
-  const cluster = await started(service(), [pod(1), pod(2)]);
+  const cluster = await started(service(), [backendPod(1), backendPod(2)]);
   await cluster.client.delete(pods, { namespace: 'default', name: 'web-1' });
   await cluster.settle();
   const find = async () =>
@@ -130,7 +129,7 @@ t.test('a terminating pod that still serves says so; a gone one leaves', async (
 });
 
 t.test('dual-stack: a slice per address family', async (t) => {
-  const member = pod(1);
+  const member = backendPod(1);
   member.status!.podIPs = [{ ip: '10.244.0.2' }, { ip: 'fd00::2' }];
   const cluster = await started(service({ ipFamilies: ['IPv4', 'IPv6'] }), [member]);
   const found = (await cluster.all(endpointslices))
@@ -144,7 +143,7 @@ t.test('dual-stack: a slice per address family', async (t) => {
 });
 
 t.test('a slice changed by hand is put right; one without a selector is left alone', async (t) => {
-  const cluster = await started(service(), [pod(1)]);
+  const cluster = await started(service(), [backendPod(1)]);
   const [slice] = await cluster.all(endpointslices);
   await cluster.client.update(endpointslices, { ...slice!, endpoints: [] });
   await cluster.settle();
@@ -158,7 +157,7 @@ t.test('a slice changed by hand is put right; one without a selector is left alo
 t.test('restarts in the middle of changes neither lose nor double an endpoint', async (t) => {
   const cluster = await started(service(), []);
   for (let i = 0; i < 130; i++) {
-    cluster.client.seed(pods, pod(i));
+    cluster.client.seed(pods, backendPod(i));
     if (i % 20 === 0) await cluster.restart();
     if (i % 7 === 3)
       await cluster.client.delete(pods, { namespace: 'default', name: `web-${i - 2}` }, { gracePeriodSeconds: 0 });
@@ -176,7 +175,11 @@ t.test('the Endpoints object: ready and not ready addresses, ports, and its end 
     { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' },
     { name: 'admin', port: 81, targetPort: 9000, protocol: 'TCP' },
   ];
-  const cluster = await started(service({ ports }), [pod(1), pod(2, { ready: false })], 'endpoints-controller');
+  const cluster = await started(
+    service({ ports }),
+    [backendPod(1), backendPod(2, { ready: false })],
+    'endpoints-controller',
+  );
   const object = await cluster.get(endpoints, 'default/web');
   t.match(object.subsets, [
     {
@@ -261,7 +264,7 @@ t.test('Endpoints written by hand are mirrored until they go', async (t) => {
 });
 
 t.test('Endpoints over capacity keep a share of each subset', async (t) => {
-  const members = Array.from({ length: 1250 }, (_, i) => pod(i, { port: i < 1000 ? 8080 : 9090 }));
+  const members = Array.from({ length: 1250 }, (_, i) => backendPod(i, { port: i < 1000 ? 8080 : 9090 }));
   const { subsets, truncated } = endpointSubsets(service(), members);
   t.same([truncated, ...subsets.map(({ addresses }) => addresses?.length)], [true, 800, 200]);
 });

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { findCondition } from '../../apimachinery/conditions.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import { leases, nodes, pods } from '../../apimachinery/types/resources.ts';
@@ -7,12 +8,13 @@ import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = ['node-lifecycle-controller', 'taint-eviction-controller', 'pod-garbage-collector-controller'];
 
-function pod(name: string, nodeName: string, tolerations: Toleration[] = []): Pod {
-  return {
-    metadata: { name, namespace: 'default' },
-    spec: { containers: [], nodeName, tolerations, terminationGracePeriodSeconds: 0 },
-    status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
-  };
+function readyPod(name: string, nodeName: string, tolerations: Toleration[] = []): Pod {
+  return pod(
+    name,
+    { nodeName, tolerations, terminationGracePeriodSeconds: 0 },
+    {},
+    { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+  );
 }
 
 /** As the API adds to every pod. */
@@ -53,10 +55,10 @@ t.test('a silent node becomes Unknown, is tainted, its pods not ready and evicte
   cluster.seedNode('silent');
   cluster.client.seed(
     pods,
-    pod('web', 'silent', defaultTolerations),
-    pod('intolerant', 'silent'),
-    pod('stays', 'silent', [{ operator: 'Exists' }]),
-    pod('elsewhere', 'alive'),
+    readyPod('web', 'silent', defaultTolerations),
+    readyPod('intolerant', 'silent'),
+    readyPod('stays', 'silent', [{ operator: 'Exists' }]),
+    readyPod('elsewhere', 'alive'),
   );
   await cluster.start();
   await pass(cluster, 40, 'alive', 'silent');
@@ -88,7 +90,7 @@ t.test('a node that comes back loses its taints and keeps its pods', async (t) =
   const cluster = new TestCluster({ controllers });
   cluster.seedNode('alive');
   const node = cluster.seedNode('back');
-  cluster.client.seed(pods, pod('web', 'back', defaultTolerations));
+  cluster.client.seed(pods, readyPod('web', 'back', defaultTolerations));
   await cluster.start();
   await pass(cluster, 90, 'alive');
   t.ok((await taints(cluster, 'back')).includes('node.kubernetes.io/unreachable:NoExecute'));
@@ -106,7 +108,7 @@ t.test('a node that comes back loses its taints and keeps its pods', async (t) =
 t.test('when every node is silent nobody is evicted', async (t) => {
   const cluster = new TestCluster({ controllers });
   cluster.seedNode('only');
-  cluster.client.seed(pods, pod('web', 'only'));
+  cluster.client.seed(pods, readyPod('web', 'only'));
   await cluster.start();
   await pass(cluster, 600);
   t.same(await taints(cluster, 'only'), ['node.kubernetes.io/unreachable:NoSchedule']);
@@ -149,8 +151,8 @@ t.test('conditions and cordoning show as taints', async (t) => {
 t.test('pods of a node that no longer exists are collected', async (t) => {
   const cluster = new TestCluster({ controllers: ['pod-garbage-collector-controller'], terminatedPodThreshold: 1 });
   cluster.seedNode('n');
-  const finished = (name: string): Pod => ({ ...pod(name, 'n'), status: { phase: 'Succeeded' } });
-  cluster.client.seed(pods, pod('lost', 'gone'), pod('fine', 'n'), finished('old-1'), finished('old-2'));
+  const finished = (name: string): Pod => ({ ...readyPod(name, 'n'), status: { phase: 'Succeeded' } });
+  cluster.client.seed(pods, readyPod('lost', 'gone'), readyPod('fine', 'n'), finished('old-1'), finished('old-2'));
   await cluster.start();
   await cluster.advance(30);
   t.same(await cluster.names(pods), ['default/fine', 'default/lost', 'default/old-2']);

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,
@@ -17,10 +18,8 @@ const container = (cpu: string, memory: string, extra: Partial<Container> = {}):
   ...extra,
 });
 
-const pod = (name: string, spec: Partial<Pod['spec']> = {}): Pod => ({
-  metadata: { name, namespace: 'default' },
-  spec: { containers: [container('100m', '64Mi')], ...spec },
-});
+const smallPod = (name: string, spec: Partial<Pod['spec']> = {}): Pod =>
+  pod(name, { containers: [container('100m', '64Mi')], ...spec });
 
 async function used(hard: Record<string, string>, seed: (cluster: TestCluster) => void, spec: object = {}) {
   const cluster = new TestCluster({ controllers: ['resourcequota-controller'] });
@@ -42,9 +41,9 @@ t.test('sums requests and limits, counts objects, and gives back what is gone', 
     'services.nodeports': '2',
   };
   const result = await used(hard, ({ client }) => {
-    client.seed(pods, pod('a'), pod('b', { initContainers: [container('300m', '32Mi')] }));
-    client.seed(pods, { ...pod('done'), status: { phase: 'Succeeded' } });
-    client.seed(pods, { ...pod('elsewhere'), metadata: { name: 'elsewhere', namespace: 'other' } });
+    client.seed(pods, smallPod('a'), smallPod('b', { initContainers: [container('300m', '32Mi')] }));
+    client.seed(pods, { ...smallPod('done'), status: { phase: 'Succeeded' } });
+    client.seed(pods, { ...smallPod('elsewhere'), metadata: { name: 'elsewhere', namespace: 'other' } });
     client.seed(configmaps, { metadata: { name: 'm', namespace: 'default' } });
     client.seed(services, {
       metadata: { name: 's', namespace: 'default' },
@@ -95,7 +94,7 @@ t.test('gives back what is gone of kinds that only count', async (t) => {
 t.test('a sidecar runs beside the init containers that follow it and beside the others', async (t) => {
   const { cluster, used: sums } = await used({ 'requests.cpu': '9' }, ({ client }) => {
     const initContainers = [container('200m', '1Mi', { restartPolicy: 'Always' }), container('1', '1Mi')];
-    client.seed(pods, pod('a', { initContainers, overhead: { cpu: '50m' } }));
+    client.seed(pods, smallPod('a', { initContainers, overhead: { cpu: '50m' } }));
   });
   t.same(sums, { 'requests.cpu': '1250m' });
   await cluster.stop();
@@ -105,11 +104,11 @@ t.test('scopes narrow it down', async (t) => {
   const seed = ({ client }: TestCluster): void => {
     client.seed(
       pods,
-      pod('plain'),
-      pod('best-effort', { containers: [{ name: 'c' }] }),
-      pod('short', { activeDeadlineSeconds: 5 }),
+      smallPod('plain'),
+      smallPod('best-effort', { containers: [{ name: 'c' }] }),
+      smallPod('short', { activeDeadlineSeconds: 5 }),
     );
-    client.seed(pods, pod('important', { priorityClassName: 'high' }));
+    client.seed(pods, smallPod('important', { priorityClassName: 'high' }));
   };
   for (const [spec, count] of [
     [{ scopes: ['BestEffort'] }, '1'],
@@ -143,7 +142,7 @@ t.test('counts devices by class, of alternatives the greatest', async (t) => {
 
 t.test('a pod that asks as a whole is counted as a whole', async (t) => {
   const { cluster, used: sums } = await used({ 'requests.cpu': '9', 'limits.cpu': '9' }, ({ client }) => {
-    client.seed(pods, pod('a', { resources: { requests: { cpu: '700m' } } }));
+    client.seed(pods, smallPod('a', { resources: { requests: { cpu: '700m' } } }));
   });
   t.same(sums, { 'requests.cpu': '700m', 'limits.cpu': '2' });
   await cluster.stop();
@@ -155,7 +154,7 @@ t.test('a pod that the cache lacks is not given back', async (t) => {
     client.watch = (resource, options) =>
       watch(resource, resource === pods ? { ...options, namespace: 'none' } : options);
   });
-  cluster.client.seed(pods, pod('unseen'));
+  cluster.client.seed(pods, smallPod('unseen'));
   await cluster.client.patch(
     resourcequotas,
     { namespace: 'default', name: 'q' },
@@ -172,7 +171,7 @@ t.test('a count is checked for what was stored late, and the check takes no char
   const key = { namespace: 'default', name: 'q' };
   await cluster.client.patch(resourcequotas, key, { spec: { hard: { secrets: '9' } } }, { type: 'merge' });
   await cluster.settle();
-  cluster.client.seed(pods, pod('late'));
+  cluster.client.seed(pods, smallPod('late'));
   await cluster.client.patch(
     resourcequotas,
     key,

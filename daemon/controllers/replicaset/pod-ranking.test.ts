@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { deletionCost, podDeletionCostAnnotation, podsToDelete } from './pod-ranking.ts';
 
@@ -15,54 +16,61 @@ interface Traits {
   created?: number;
 }
 
-function pod(
+function rankedPod(
   name: string,
   { node = 'n', phase = 'Running', ready, cost, restarts = 0, created = 1000 }: Traits = {},
 ): Pod {
   const since = ready === undefined ? {} : { lastTransitionTime: ago(ready) };
-  return {
-    metadata: {
-      name,
+  return pod(
+    name,
+    { ...(node === '' ? {} : { nodeName: node }) },
+    {
       uid: name,
       creationTimestamp: ago(created),
       ...(cost === undefined ? {} : { annotations: { [podDeletionCostAnnotation]: cost } }),
     },
-    spec: { containers: [], ...(node === '' ? {} : { nodeName: node }) },
-    status: {
+    {
       phase,
       conditions: [{ type: 'Ready', status: ready === undefined ? 'False' : 'True', ...since }],
       containerStatuses: [{ name: 'c', image: '', imageID: '', ready: true, restartCount: restarts }],
     },
-  };
+  );
 }
 
 const first = (pods: readonly Pod[], related: readonly Pod[] = pods): string | undefined =>
   podsToDelete(pods, related, 1, now)[0]?.metadata.name;
 
 t.test('each criterion decides where those before it do not', async (t) => {
-  t.equal(first([pod('a', { ready: 5 }), pod('unscheduled', { node: '' })]), 'unscheduled');
-  t.equal(first([pod('a', { ready: 5 }), pod('pending', { phase: 'Pending' })]), 'pending');
-  t.equal(first([pod('a', { ready: 5 }), pod('unready')]), 'unready');
-  t.equal(first([pod('a', { ready: 5, cost: '5' }), pod('cheap', { ready: 500, cost: '-1' })]), 'cheap');
+  t.equal(first([rankedPod('a', { ready: 5 }), rankedPod('unscheduled', { node: '' })]), 'unscheduled');
+  t.equal(first([rankedPod('a', { ready: 5 }), rankedPod('pending', { phase: 'Pending' })]), 'pending');
+  t.equal(first([rankedPod('a', { ready: 5 }), rankedPod('unready')]), 'unready');
+  t.equal(first([rankedPod('a', { ready: 5, cost: '5' }), rankedPod('cheap', { ready: 500, cost: '-1' })]), 'cheap');
   t.equal(
-    first([pod('a', { ready: 5, node: 'm' }), pod('b', { ready: 500 }), pod('c', { ready: 3000 })]),
+    first([rankedPod('a', { ready: 5, node: 'm' }), rankedPod('b', { ready: 500 }), rankedPod('c', { ready: 3000 })]),
     'b',
     'doubled up',
   );
-  t.equal(first([pod('a', { ready: 900, node: 'm' }), pod('short', { ready: 5 })]), 'short');
-  t.equal(first([pod('a', { ready: 60, node: 'm' }), pod('restarted', { ready: 60, restarts: 3 })]), 'restarted');
-  t.equal(first([pod('a', { ready: 60, node: 'm', created: 900 }), pod('young', { ready: 60, created: 70 })]), 'young');
+  t.equal(first([rankedPod('a', { ready: 900, node: 'm' }), rankedPod('short', { ready: 5 })]), 'short');
+  t.equal(
+    first([rankedPod('a', { ready: 60, node: 'm' }), rankedPod('restarted', { ready: 60, restarts: 3 })]),
+    'restarted',
+  );
+  t.equal(
+    first([rankedPod('a', { ready: 60, node: 'm', created: 900 }), rankedPod('young', { ready: 60, created: 70 })]),
+    'young',
+  );
 });
 
 t.test('pods of the sibling sets count for who shares a node', async (t) => {
-  const own = [pod('a', { ready: 60, node: 'm' }), pod('b', { ready: 60, node: 'n' })];
-  t.equal(first(own, [...own, pod('other', { ready: 60, node: 'n' })]), 'b');
-  t.equal(first(own, [...own, pod('other', { ready: 60, node: 'm' })]), 'a');
+  const own = [rankedPod('a', { ready: 60, node: 'm' }), rankedPod('b', { ready: 60, node: 'n' })];
+  t.equal(first(own, [...own, rankedPod('other', { ready: 60, node: 'n' })]), 'b');
+  t.equal(first(own, [...own, rankedPod('other', { ready: 60, node: 'm' })]), 'a');
 });
 
 t.test('a cost that is no 32-bit integer counts as none', async (t) => {
-  for (const bad of ['+1', '01', '1.5', 'x', '2147483648', '']) t.equal(deletionCost(pod('p', { cost: bad })), 0, bad);
-  t.equal(deletionCost(pod('p', { cost: '-2147483648' })), -2147483648);
+  for (const bad of ['+1', '01', '1.5', 'x', '2147483648', ''])
+    t.equal(deletionCost(rankedPod('p', { cost: bad })), 0, bad);
+  t.equal(deletionCost(rankedPod('p', { cost: '-2147483648' })), -2147483648);
 });
 
 t.test(
@@ -86,7 +94,7 @@ t.test(
         fc.infiniteStream(fc.nat()),
         (all, count, shuffle) => {
           const pods = all.map((each, i) =>
-            pod(`p${i}`, Object.fromEntries(Object.entries(each).filter(([, v]) => v !== undefined))),
+            rankedPod(`p${i}`, Object.fromEntries(Object.entries(each).filter(([, v]) => v !== undefined))),
           );
           const chosen = podsToDelete(pods, pods, count, now);
           const shuffled = pods

@@ -1,16 +1,15 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { claimFinalizer, consumerOf } from '../../apimachinery/resource-claims.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { pods, resourceclaims, resourceclaimtemplates } from '../../apimachinery/types/resources.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const namespace = 'x';
 const spec = { devices: { requests: [{ name: 'r', exactly: { deviceClassName: 'gpu' } }] } };
 const allocation = { devices: { results: [{ request: 'r', driver: 'd', pool: 'p', device: 'a' }] } };
-const pod = (name, entry, nodeName) => ({
-  metadata: { namespace, name },
-  spec: { containers: [], resourceClaims: [{ name: 'gpu', ...entry }], ...(nodeName && { nodeName }) },
-});
+const podWithClaim = (name, entry, nodeName) =>
+  pod(name, { resourceClaims: [{ name: 'gpu', ...entry }], ...(nodeName && { nodeName }) }, { namespace });
 
 async function start(t) {
   const cluster = new TestCluster({ controllers: ['resourceclaim-controller'] });
@@ -26,7 +25,7 @@ async function start(t) {
 t.test('a template gives a pod one claim, which goes when the pod has finished', async (t) => {
   const { cluster, client, patchStatus } = await start(t);
   const name = `${'n'.repeat(51)}.long`;
-  const { metadata } = await client.create(pods, pod(name, { resourceClaimTemplateName: 'gpu' }));
+  const { metadata } = await client.create(pods, podWithClaim(name, { resourceClaimTemplateName: 'gpu' }));
   await cluster.settle();
   t.same(await cluster.eventTexts(), [
     'FailedResourceClaimCreation PodResourceClaim gpu: resource claim template "gpu" not found',
@@ -70,7 +69,7 @@ t.test('a shared claim is deallocated after its last consumer', async (t) => {
   const { cluster, client, patchStatus } = await start(t);
   const shared = async () => cluster.settle().then(() => cluster.get(resourceclaims, 'x/shared'));
   const consumers = async () => (await shared()).status.reservedFor?.map(({ name }) => name);
-  const first = await client.create(pods, pod('first', { resourceClaimName: 'shared' }));
+  const first = await client.create(pods, podWithClaim('first', { resourceClaimName: 'shared' }));
   await client.create(resourceclaims, {
     metadata: { namespace, name: 'shared', finalizers: ['other', claimFinalizer] },
     spec,
@@ -84,7 +83,7 @@ t.test('a shared claim is deallocated after its last consumer', async (t) => {
   });
   t.same(await consumers(), ['first', 'job']);
 
-  await client.create(pods, pod('pinned', { resourceClaimName: 'shared' }, 'n1'));
+  await client.create(pods, podWithClaim('pinned', { resourceClaimName: 'shared' }, 'n1'));
   t.same(await consumers(), ['first', 'job', 'pinned'], 'a pod that bypasses the scheduler is added');
   await client.delete(pods, { namespace, name: 'first' });
   await client.delete(pods, { namespace, name: 'pinned' }, { gracePeriodSeconds: 30 });
@@ -114,7 +113,7 @@ t.test('a claim that was made is recorded after its template is gone', async (t)
     if (subresource === 'status') throw apiError('InternalError', 'not now');
   });
   await client.create(resourceclaimtemplates, { metadata: { namespace, name: 'gpu' }, spec: { spec } });
-  await client.create(pods, pod('p', { resourceClaimTemplateName: 'gpu' }));
+  await client.create(pods, podWithClaim('p', { resourceClaimTemplateName: 'gpu' }));
   await cluster.settle();
   await client.delete(resourceclaimtemplates, { namespace, name: 'gpu' });
   allowStatus();
@@ -128,7 +127,7 @@ t.test('a claim that was made is recorded after its template is gone', async (t)
 t.test('a deleted claim is made again at once', async (t) => {
   const { cluster, client } = await start(t);
   await client.create(resourceclaimtemplates, { metadata: { namespace, name: 'gpu' }, spec: { spec } });
-  await client.create(pods, pod('p', { resourceClaimTemplateName: 'gpu' }));
+  await client.create(pods, podWithClaim('p', { resourceClaimTemplateName: 'gpu' }));
   await cluster.settle();
   const [{ metadata }] = await cluster.all(resourceclaims);
   await client.delete(resourceclaims, { namespace, name: metadata.name });

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { attachedVolumeName, volumeAttachmentName } from '../../apimachinery/attached-volume.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import {
   csidrivers,
@@ -15,11 +16,13 @@ const driver = 'disk.test';
 const unique = attachedVolumeName(driver, 'disk-1');
 const attachmentOn = (node: string): string => volumeAttachmentName(driver, 'disk-1', node);
 
-const pod = (name: string, nodeName: string): Pod => ({
-  metadata: { name, namespace: 'default' },
-  spec: { nodeName, containers: [], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] },
-  status: { phase: 'Running', containerStatuses: [{ name: 'c', state: { running: {} } } as never] },
-});
+const podWithVolume = (name: string, nodeName: string): Pod =>
+  pod(
+    name,
+    { nodeName, volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] },
+    {},
+    { phase: 'Running', containerStatuses: [{ name: 'c', state: { running: {} } } as never] },
+  );
 
 async function started(accessMode = 'ReadWriteOnce', attachRequired = true): Promise<TestCluster> {
   const cluster = new TestCluster({ controllers: ['persistentvolume-attach-detach-controller'] });
@@ -67,7 +70,7 @@ const attachedTo = async (cluster: TestCluster, node: string): Promise<string[]>
 
 t.test('attaches what a pod needs, and detaches it once the node has let it go', async (t) => {
   const cluster = await started();
-  await cluster.client.create(pods, pod('a', 'n1'));
+  await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.advance(1);
   t.match(await cluster.all(volumeattachments), [
     {
@@ -92,7 +95,7 @@ t.test('attaches what a pod needs, and detaches it once the node has let it go',
 
 t.test('a driver without attachment is left alone', async (t) => {
   const cluster = await started('ReadWriteOnce', false);
-  await cluster.client.create(pods, pod('a', 'n1'));
+  await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.advance(5);
   t.same(await cluster.names(volumeattachments), []);
   await cluster.stop();
@@ -101,13 +104,14 @@ t.test('a driver without attachment is left alone', async (t) => {
 t.test('a volume for one node goes to the next when the first has died', async (t) => {
   for (const how of ['time', 'taint'] as const) {
     const cluster = await started();
-    await cluster.client.create(pods, pod('a', 'n1'));
+    await cluster.client.create(pods, podWithVolume('a', 'n1'));
     await cluster.advance(1);
     await attacher(cluster);
     await nodeStatus(cluster, 'n1', { volumesInUse: [unique], conditions: [{ type: 'Ready', status: 'Unknown' }] });
-    await cluster.client.create(pods, pod('b', 'n2'));
+    await cluster.client.create(pods, podWithVolume('b', 'n2'));
     await cluster.advance(30);
-    const error = 'FailedAttachVolume Multi-Attach error for volume "pv-1" Volume is already used by pod(s) a';
+    const error =
+      'FailedAttachVolume Multi-Attach error for volume "pv-1" Volume is already used by pod(s) a';
     t.same(
       (await cluster.eventTexts()).filter((text) => text.startsWith('Failed')),
       [error],
@@ -132,8 +136,8 @@ t.test('a volume for one node goes to the next when the first has died', async (
 
 t.test('a volume for many nodes is on all of them at once', async (t) => {
   const cluster = await started('ReadWriteMany');
-  await cluster.client.create(pods, pod('a', 'n1'));
-  await cluster.client.create(pods, pod('b', 'n2'));
+  await cluster.client.create(pods, podWithVolume('a', 'n1'));
+  await cluster.client.create(pods, podWithVolume('b', 'n2'));
   await cluster.advance(1);
   t.same(await cluster.names(volumeattachments), [attachmentOn('n1'), attachmentOn('n2')].sort());
   await cluster.stop();
@@ -141,7 +145,7 @@ t.test('a volume for many nodes is on all of them at once', async (t) => {
 
 t.test('says why a driver could not attach, and does not repeat it', async (t) => {
   const cluster = await started();
-  await cluster.client.create(pods, pod('a', 'n1'));
+  await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.advance(1);
   const [attachment] = await cluster.all(volumeattachments);
   const attachError = { message: 'rpc error: code = Internal desc = no such disk', time: '2026-01-01T00:00:00Z' };
@@ -161,7 +165,7 @@ t.test('says why a driver could not attach, and does not repeat it', async (t) =
 t.test('of nodes that want a volume in the same moment, one gets it', async (t) => {
   const cluster = await started();
   await cluster.stop();
-  cluster.client.seed(pods, pod('a', 'n1'), pod('b', 'n2'));
+  cluster.client.seed(pods, podWithVolume('a', 'n1'), podWithVolume('b', 'n2'));
   await cluster.start();
   await cluster.advance(1);
   t.equal((await cluster.names(volumeattachments)).length, 1);

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Taint } from '../../apimachinery/types/core-v1.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { remainingToleration } from '../node/toleration-time.ts';
@@ -80,12 +81,13 @@ t.test('statuses are the same whether zeros are written or not', async (t) => {
 t.test('a pod leaves when its first toleration of a taint runs out, or at once', async (t) => {
   const now = new Date('2026-01-01T00:10:00Z');
   const taint: Taint = { key: 'k', effect: 'NoExecute', timeAdded: '2026-01-01T00:09:00Z' };
-  const pod = (tolerations: object[]) => ({
-    metadata: {},
-    spec: { containers: [], tolerations: tolerations as never },
-  });
   const leftMs = (tolerations: object[], on = taint) =>
-    remainingToleration(pod(tolerations), [on], new Map([['k', now.getTime() - 60_000]]), now.getTime()).leftMs;
+    remainingToleration(
+      pod('p', { tolerations: tolerations }),
+      [on],
+      new Map([['k', now.getTime() - 60_000]]),
+      now.getTime(),
+    ).leftMs;
   t.ok(leftMs([]) <= 0);
   t.equal(leftMs([], { ...taint, effect: 'NoSchedule' }), Infinity);
   t.equal(leftMs([{ key: 'k', operator: 'Exists' }]), Infinity);

@@ -1,12 +1,9 @@
 import t from 'tap';
 import { NamespaceMode } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { keepingAddresses, preferringLocalImages } from './offline.ts';
 
-const pod = (name, ip, phase = 'Running') => ({
-  metadata: { namespace: 'default', name },
-  spec: {},
-  status: { phase, podIPs: [{ ip }] },
-});
+const podWithIp = (name, ip, phase = 'Running') => pod(name, {}, {}, { phase, podIPs: [{ ip }] });
 
 /** Creates a sandbox for the pod, to which the network gives `ip`. */
 async function create(name, ip, network = NamespaceMode.POD) {
@@ -19,7 +16,7 @@ async function create(name, ip, network = NamespaceMode.POD) {
       removePodSandbox: async () => calls.push('remove'),
     },
     {
-      pods: [pod('a', '10.0.0.2'), pod('b', '10.0.0.3'), pod('done', '10.0.0.4', 'Succeeded')],
+      pods: [podWithIp('a', '10.0.0.2'), podWithIp('b', '10.0.0.3'), podWithIp('done', '10.0.0.4', 'Succeeded')],
       withAddresses: (addresses, run) => calls.push(`ask ${addresses}`) && run(),
     },
   );

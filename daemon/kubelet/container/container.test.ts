@@ -1,5 +1,6 @@
 import t from 'tap';
 import { Image } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { podCgroupParent } from './cgroups.ts';
 import { parseResolvConf, podDns } from './dns.ts';
@@ -11,10 +12,8 @@ import { qosClass } from './qos.ts';
 import { linuxResources, milliCpuToQuota, milliCpuToShares, oomScoreAdjust, podLinuxResources } from './resources.ts';
 import { containerSecurityContext, verifyRunAsNonRoot } from './security-context.ts';
 
-const pod = (spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}): Pod => ({
-  metadata: { name: 'web', namespace: 'shop', uid: 'u-1', ...metadata },
-  spec: { containers: [{ name: 'c' }], ...spec },
-});
+const webPod = (spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}): Pod =>
+  pod('web', { containers: [{ name: 'c' }], ...spec }, { namespace: 'shop', uid: 'u-1', ...metadata });
 const facts = { podIps: ['10.0.0.5'], hostIps: ['192.0.2.1'], nodeAllocatable: { cpu: '2', memory: '4Gi' } };
 
 t.test('references in commands and values', async (t) => {
@@ -62,7 +61,7 @@ t.test('the environment: env beats envFrom, which beats services', async (t) => 
   const missing = () => Promise.reject(Object.assign(new Error('gone'), { name: 'ApiError' }));
   const { apiError } = await import('../../apimachinery/api-error.ts');
   const environment = await containerEnvironment({
-    pod: pod(),
+    pod: webPod(),
     container,
     facts,
     services: [service],
@@ -84,7 +83,7 @@ t.test('the environment: env beats envFrom, which beats services', async (t) => 
   t.notOk(environment.has('NOT'));
   await t.rejects(
     containerEnvironment({
-      pod: pod(),
+      pod: webPod(),
       container: { name: 'c', env: [{ name: 'X', valueFrom: { configMapKeyRef: { name: 'm', key: 'k' } } }] },
       facts,
       services: [],
@@ -96,7 +95,7 @@ t.test('the environment: env beats envFrom, which beats services', async (t) => 
 });
 
 t.test('the downward API', async (t) => {
-  const one = pod(
+  const one = webPod(
     { containers: [{ name: 'c', resources: { limits: { cpu: '1500m', memory: '1Gi' } } }] },
     { labels: { b: '2', a: 'x"y' }, annotations: { 'k/1': 'v' } },
   );
@@ -110,7 +109,7 @@ t.test('the downward API', async (t) => {
   t.equal(value('limits.cpu', '1m'), '1500');
   t.equal(value('limits.memory', '1Mi'), '1024');
   t.equal(value('limits.ephemeral-storage'), '0');
-  t.equal(resourceValue(pod(), { resource: 'limits.cpu', containerName: 'c' }, facts), '2', "the node's, if unset");
+  t.equal(resourceValue(webPod(), { resource: 'limits.cpu', containerName: 'c' }, facts), '2', "the node's, if unset");
 });
 
 t.test('resolv.conf by policy', async (t) => {
@@ -118,17 +117,17 @@ t.test('resolv.conf by policy', async (t) => {
     'domain old\nsearch corp.example\nnameserver 9.9.9.9\n; comment\noptions rotate ndots:2\n',
   );
   const cluster = { servers: ['10.96.0.10'], domain: 'cluster.local' };
-  const first = podDns(pod(), cluster, host);
+  const first = podDns(webPod(), cluster, host);
   t.strictSame(first.servers, ['10.96.0.10']);
   t.strictSame(first.searches, ['shop.svc.cluster.local', 'svc.cluster.local', 'cluster.local', 'corp.example']);
   t.strictSame(first.options, ['ndots:5']);
-  t.strictSame(podDns(pod({ dnsPolicy: 'Default' }), cluster, host).servers, ['9.9.9.9']);
-  t.strictSame(podDns(pod({ hostNetwork: true }), cluster, host).servers, ['9.9.9.9']);
-  t.strictSame(podDns(pod({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }), cluster, host).servers, [
+  t.strictSame(podDns(webPod({ dnsPolicy: 'Default' }), cluster, host).servers, ['9.9.9.9']);
+  t.strictSame(podDns(webPod({ hostNetwork: true }), cluster, host).servers, ['9.9.9.9']);
+  t.strictSame(podDns(webPod({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }), cluster, host).servers, [
     '10.96.0.10',
   ]);
   const own = podDns(
-    pod({
+    webPod({
       dnsPolicy: 'None',
       dnsConfig: {
         nameservers: ['1.1.1.1', '2.2.2.2', '3.3.3.3', '4.4.4.4'],
@@ -143,32 +142,32 @@ t.test('resolv.conf by policy', async (t) => {
 });
 
 t.test('host name and hosts file', async (t) => {
-  t.equal(podHostname(pod({}, { name: `${'a'.repeat(62)}-.b` }), 'cluster.local').hostname, 'a'.repeat(62));
-  const named = pod({ hostname: 'h', subdomain: 's', hostAliases: [{ ip: '1.2.3.4', hostnames: ['x', 'y'] }] });
+  t.equal(podHostname(webPod({}, { name: `${'a'.repeat(62)}-.b` }), 'cluster.local').hostname, 'a'.repeat(62));
+  const named = webPod({ hostname: 'h', subdomain: 's', hostAliases: [{ ip: '1.2.3.4', hostnames: ['x', 'y'] }] });
   const text = hostsFile(named, ['10.0.0.5'], 'cluster.local', '');
   t.match(text, '\n10.0.0.5\th.s.shop.svc.cluster.local\th\n');
   t.match(text, '\n# Entries added by HostAliases.\n1.2.3.4\tx\ty\n');
-  t.match(hostsFile(pod({ hostNetwork: true }), [], 'c.l', '127.0.0.1 me\n'), /host network\)\.\n127\.0\.0\.1 me/);
+  t.match(hostsFile(webPod({ hostNetwork: true }), [], 'c.l', '127.0.0.1 me\n'), /host network\)\.\n127\.0\.0\.1 me/);
 });
 
 t.test('resources', async (t) => {
   t.strictSame([0, 1, 250, 1000, 1_000_000].map(milliCpuToShares), [2, 2, 256, 1024, 262_144]);
   t.strictSame([0, 1, 250, 2000].map(milliCpuToQuota), [0, 1000, 25_000, 200_000]);
   const list = (cpu: string, memory: string) => ({ cpu, memory });
-  const guaranteed = pod({ containers: [{ name: 'c', resources: { limits: list('1', '1Gi') } }] });
-  const burstable = pod({ containers: [{ name: 'c', resources: { requests: list('1', '1Gi') } }] });
-  t.strictSame([guaranteed, burstable, pod()].map(qosClass), ['Guaranteed', 'Burstable', 'BestEffort']);
+  const guaranteed = webPod({ containers: [{ name: 'c', resources: { limits: list('1', '1Gi') } }] });
+  const burstable = webPod({ containers: [{ name: 'c', resources: { requests: list('1', '1Gi') } }] });
+  t.strictSame([guaranteed, burstable, webPod()].map(qosClass), ['Guaranteed', 'Burstable', 'BestEffort']);
   const adjust = (one: Pod) => oomScoreAdjust(one, one.spec?.containers[0] ?? { name: '' }, 4 * 1024 ** 3);
-  t.strictSame([guaranteed, burstable, pod()].map(adjust), [-997, 750, 1000]);
-  t.equal(adjust(pod({ priority: 2_000_001_000, priorityClassName: 'system-node-critical' })), -997);
-  t.equal(adjust(pod({ priority: 2_000_000_000, priorityClassName: 'system-cluster-critical' })), 1000);
+  t.strictSame([guaranteed, burstable, webPod()].map(adjust), [-997, 750, 1000]);
+  t.equal(adjust(webPod({ priority: 2_000_001_000, priorityClassName: 'system-node-critical' })), -997);
+  t.equal(adjust(webPod({ priority: 2_000_000_000, priorityClassName: 'system-cluster-critical' })), 1000);
   const resources = linuxResources(guaranteed, guaranteed.spec?.containers[0] ?? { name: '' }, {
     memoryBytes: 1,
     cgroup2: true,
   });
   t.match(resources, { cpuShares: 1024n, cpuQuota: 100_000n, memoryLimitInBytes: 1_073_741_824n });
   t.strictSame(resources.unified, { 'memory.oom.group': '1' });
-  const shared = pod({
+  const shared = webPod({
     containers: [{ name: 'c', resources: { requests: list('1', '1Gi') } }, { name: 'd' }],
     resources: { requests: list('2', '3Gi'), limits: { cpu: '2' } },
   });
@@ -191,7 +190,7 @@ t.test("a pod's cgroup holds its largest init container, and the overhead", asyn
   const containers = [sized('a', '100m', '32Mi'), sized('b', '400m', '32Mi')];
   const sidecar = { ...sized('s', '100m', '16Mi'), restartPolicy: 'Always' };
   const migrate = sized('i', '200m', '256Mi');
-  const cgroupOf = (spec: object) => podLinuxResources(pod({ containers, ...spec }));
+  const cgroupOf = (spec: object) => podLinuxResources(webPod({ containers, ...spec }));
   t.match(cgroupOf({ initContainers: [migrate] }), { cpuQuota: 50_000n, memoryLimitInBytes: mebibytes(256) });
   t.match(cgroupOf({ initContainers: [migrate, sidecar] }), { cpuQuota: 60_000n, memoryLimitInBytes: mebibytes(256) });
   t.match(cgroupOf({ initContainers: [sidecar, migrate] }), { memoryLimitInBytes: mebibytes(272) });
@@ -208,7 +207,7 @@ t.test('who a container runs as', async (t) => {
   const check =
     (image: Image, container: Partial<Container> = {}) =>
     () =>
-      verifyRunAsNonRoot(pod(nonRoot), { name: 'c', ...container }, image);
+      verifyRunAsNonRoot(webPod(nonRoot), { name: 'c', ...container }, image);
   t.throws(check(rootImage), {
     message: 'container has runAsNonRoot and image will run as root (pod: "web_shop(u-1)", container: c)',
   });
@@ -217,7 +216,7 @@ t.test('who a container runs as', async (t) => {
   t.doesNotThrow(check(rootImage, { securityContext: { runAsUser: 7 } }));
   t.doesNotThrow(check(rootImage, { securityContext: { runAsNonRoot: false } }));
   const context = containerSecurityContext({
-    pod: pod({ securityContext: { runAsUser: 5, fsGroup: 9, supplementalGroups: [8] }, hostNetwork: true }),
+    pod: webPod({ securityContext: { runAsUser: 5, fsGroup: 9, supplementalGroups: [8] }, hostNetwork: true }),
     container: { name: 'c', securityContext: { privileged: true, allowPrivilegeEscalation: false } },
     image: rootImage,
     seccompDirectory: '/s/',

@@ -12,6 +12,7 @@ import {
   type ListAndWatchResponse,
   RegistrationClient,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
@@ -24,10 +25,8 @@ const container = (name: string, count: string): Container => ({
   name,
   resources: { limits: { [resource]: count } },
 });
-const pod = (uid: string, containers: Container[], initContainers: Container[] = []): Pod => ({
-  metadata: { name: uid, namespace: 'default', uid },
-  spec: { containers, initContainers },
-});
+const podWithContainers = (uid: string, containers: Container[], initContainers: Container[] = []): Pod =>
+  pod(uid, { containers, initContainers }, { uid });
 
 /** A plug-in with the devices that it is told to have. */
 class FakePlugin {
@@ -122,12 +121,12 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
   const gpus = async (of: Pod, name: Container): Promise<string | undefined> =>
     (await manager.allocate(of, name))[0]?.envs['GPUS'];
   const one = container('c', '1');
-  const first = pod('first', [one], [container('init', '1')]);
+  const first = podWithContainers('first', [one], [container('init', '1')]);
   t.equal(await gpus(first, container('init', '1')), 'a');
   t.equal(await gpus(first, one), 'a', 'what an init container had is free for the pod');
-  t.equal(await gpus(pod('second', [one]), one), 'b');
+  t.equal(await gpus(podWithContainers('second', [one]), one), 'b');
   t.equal(await gpus(first, one), 'a', 'a container that starts again has the same');
-  const third = pod('third', [one]);
+  const third = podWithContainers('third', [one]);
   await t.rejects(
     manager.allocate(third, one),
     /^requested number of devices unavailable for example.com\/gpu. Requested: 1, Available: 0$/,
@@ -150,7 +149,7 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
   const away = /the device plug-in for example.com\/gpu has not registered/;
   await t.rejects(after.allocate(third, one), away, 'no restart without the device, even before the manager listens');
   await after.start();
-  await t.rejects(after.allocate(pod('new', [one]), one), away, 'nor a first start');
+  await t.rejects(after.allocate(podWithContainers('new', [one]), one), away, 'nor a first start');
   t.same(after.count('healthy'), { [resource]: '0' });
   const dongle = { name: 'c', resources: { limits: { 'example.com/dongle': '1' } } };
   t.same(await after.allocate(third, dongle), [], "an administrator's resource needs no plug-in");
@@ -159,7 +158,7 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
   await back.start({ a: 'Healthy', b: 'Healthy', d: 'Healthy' });
   await listedAgain;
   t.equal((await after.allocate(third, one))[0]?.envs['GPUS'], 'a', 'also by the next kubelet');
-  t.equal((await after.allocate(pod('fourth', [one]), one))[0]?.envs['GPUS'], 'd');
+  t.equal((await after.allocate(podWithContainers('fourth', [one]), one))[0]?.envs['GPUS'], 'd');
   back.stop();
   after.stop();
 });
@@ -177,7 +176,7 @@ t.test('a plug-in gets the optional calls that it asks for', async (t) => {
   await plugin.start({ a: 'Healthy', b: 'Healthy', c: 'Healthy', d: 'Unhealthy' });
   await until(() => manager.count('healthy')[resource] === '3');
   const [init, one, two] = ['init', 'one', 'two'].map((name) => container(name, '1'));
-  const both = pod('both', [one, two], [init]);
+  const both = podWithContainers('both', [one, two], [init]);
   for (const next of [init, one, two, one]) await manager.allocate(both, next);
   t.same(plugin.preStarted, ['c', 'c', 'b', 'c'], "only one container takes over the init container's device");
   t.match(manager.assignedTo('both', 'two'), [{ resourceName: resource, deviceIds: ['b'] }]);

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { PodResourcesListerService as Lister } from '../../../proto/generated/podresources/v1/api.ts';
-import { startTestingServer } from '../../api/testing/server.ts';
 import {
   deviceclasses,
   events,
@@ -14,18 +13,15 @@ import {
   resourceslices,
   serviceaccounts,
 } from '../../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
-import { startControllers } from '../../controllers/controllers.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
-import { startScheduler } from '../../scheduler/scheduler.ts';
+import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 import { driver, exactly, podWithClaims, slice } from '../../scheduler/testing/device-objects.ts';
-import { hollowHost } from '../hollow/hollow-host.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
-import { startKubelet } from '../kubelet.ts';
 import { cdiDevicesOf, startTestDriver, type TestDriver } from '../testing/dra-driver.ts';
+import { startHollowKubelet } from '../testing/hollow-node.ts';
 import { connectUnary } from '../unary-client.ts';
 import { DraDrivers } from './dra-drivers.ts';
 
@@ -35,45 +31,23 @@ const namespace = 'default';
 const logger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
 const dataDir = mkdtempSync(join(tmpdir(), 'balsa-dra-'));
 const root = join(dataDir, 'kubelet');
-const server = await startTestingServer();
+const rows = controllerRows.filter(({ name }) => name === 'resourceclaim-controller');
+const server = await startInProcessCluster({ controllers: { rows }, scheduler: true });
 const clientOf = (name, ...groups) => server.api.clientFor({ name, groups: [...groups, 'system:authenticated'] });
 const admin = clientOf('admin', 'system:masters');
 const nodeClient = clientOf('system:node:n1', 'system:nodes');
-const informers = createSharedInformers(clientOf('system:kube-controller-manager'), logger);
-const controllers = await startControllers({
-  clientFor: (name) => clientOf(`system:serviceaccount:kube-system:${name}`),
-  informers,
-  logger,
-  rootCa: server.ca,
-  clusterPodCidr: '',
-  rows: controllerRows.filter(({ name }) => name === 'resourceclaim-controller'),
-});
-const schedulerClient = clientOf('system:kube-scheduler');
-const schedulerInformers = createSharedInformers(schedulerClient, logger);
-const scheduler = await startScheduler({ client: schedulerClient, informers: schedulerInformers, logger });
 
 const runtime = new HollowRuntime({ images: ['app:v1'] });
 const pretend = (runtimeName, runtimeVersion) => {
   runtime.version = async () => ({ version: '0.1.0', runtimeName, runtimeVersion, runtimeApiVersion: 'v1' });
 };
 pretend('cri-o', '1.34.0');
-const newKubelet = () =>
-  startKubelet({
-    client: nodeClient,
-    nodeName: 'n1',
-    nodeIp: '192.0.2.1',
-    dataDir,
-    host: hollowHost(runtime),
-    clusterDns: ['10.96.0.10'],
-    clusterDomain: 'cluster.local',
-    logger,
-  });
+const newKubelet = () => startHollowKubelet(runtime, { client: nodeClient, dataDir, logger });
 let kubelet = await newKubelet();
 let plugin: TestDriver;
 t.teardown(async () => {
   plugin?.stop();
-  await Promise.all([kubelet.stop(), scheduler.stop(), controllers.stop()]);
-  await Promise.all([informers.stop(), schedulerInformers.stop()]);
+  await kubelet.stop();
   await server.stop();
   rmSync(dataDir, { recursive: true });
 });

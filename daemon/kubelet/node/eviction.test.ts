@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pressureRefusal } from '../pods/pressure-admission.ts';
 import { settingsOf } from '../testing/settings.ts';
@@ -7,21 +8,23 @@ import { readSignals } from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
 
 const MI = 1024 * 1024;
-const pod = (name: string, request?: string, priority = 0): Pod => ({
-  metadata: { name, uid: name },
-  spec: {
-    priority,
-    containers: [{ name: 'c', ...(request === undefined ? {} : { resources: { requests: { memory: request } } }) }],
-  },
-});
+const podWithMemory = (name: string, request?: string, priority = 0): Pod =>
+  pod(
+    name,
+    {
+      priority,
+      containers: [{ name: 'c', ...(request === undefined ? {} : { resources: { requests: { memory: request } } }) }],
+    },
+    { uid: name },
+  );
 
 t.test('those over their requests go first, then the less important, then the greediest', async (t) => {
   const pods = [
-    pod('within', '100Mi'),
-    pod('important', '10Mi', 1000),
-    pod('a-little-over', '10Mi'),
-    pod('far-over', '10Mi'),
-    pod('asked-nothing'),
+    podWithMemory('within', '100Mi'),
+    podWithMemory('important', '10Mi', 1000),
+    podWithMemory('a-little-over', '10Mi'),
+    podWithMemory('far-over', '10Mi'),
+    podWithMemory('asked-nothing'),
   ];
   const usage = new Map([
     ['within', 90 * MI],
@@ -37,9 +40,9 @@ t.test('those over their requests go first, then the less important, then the gr
 });
 
 t.test('each resource has its own ranking', async (t) => {
-  const roomy = pod('roomy');
+  const roomy = podWithMemory('roomy');
   roomy.spec.containers = [{ name: 'c', resources: { requests: { 'ephemeral-storage': '1Gi' } } }];
-  const pods = [roomy, pod('small', '1Gi'), pod('important', undefined, 5), pod('idle')];
+  const pods = [roomy, podWithMemory('small', '1Gi'), podWithMemory('important', undefined, 5), podWithMemory('idle')];
   const usage = new Map([
     ['roomy', 900],
     ['small', 10],
@@ -81,9 +84,14 @@ t.test('memory and PIDs are watched though a disk cannot be read', async (t) => 
 t.test(
   'under pressure only critical pods are admitted; under memory pressure also those that request or tolerate',
   async (t) => {
-    const tolerant = pod('tolerant');
+    const tolerant = podWithMemory('tolerant');
     tolerant.spec.tolerations = [{ operator: 'Exists' }];
-    const pods = [pod('best-effort'), pod('burstable', '1Mi'), tolerant, pod('critical', undefined, 2_000_000_000)];
+    const pods = [
+      podWithMemory('best-effort'),
+      podWithMemory('burstable', '1Mi'),
+      tolerant,
+      podWithMemory('critical', undefined, 2_000_000_000),
+    ];
     const admitted = (pressures: object) =>
       pods
         .filter((one) => pressureRefusal(one, { memory: false, disk: false, pid: false, ...pressures }) === undefined)

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { exceededStorageLimit } from './local-storage-limits.ts';
 
@@ -14,25 +14,30 @@ t.test('a pod may keep no more on disk than it says', async (t) => {
   mkdirSync(volume, { recursive: true });
   writeFileSync(join(volume, 'file'), Buffer.alloc(300 * 1024, 1));
   const none = new Map<string, number>();
-  const pod = (sizeLimit: string | undefined, ...containers: Pod['spec']['containers']): Pod => ({
-    metadata: { name: 'p', namespace: 'n', uid: 'u' },
-    spec: { containers, volumes: [{ name: 'work', emptyDir: sizeLimit === undefined ? {} : { sizeLimit } }] },
-  });
-  t.equal(await exceededStorageLimit(pod('1Mi', { name: 'c' }), paths, none), undefined);
+  const podWithEmptyDir = (sizeLimit: string | undefined, ...containers: Pod['spec']['containers']): Pod =>
+    pod(
+      'p',
+      { containers, volumes: [{ name: 'work', emptyDir: sizeLimit === undefined ? {} : { sizeLimit } }] },
+      { namespace: 'n', uid: 'u' },
+    );
+  t.equal(await exceededStorageLimit(podWithEmptyDir('1Mi', { name: 'c' }), paths, none), undefined);
   t.equal(
-    await exceededStorageLimit(pod('200Ki', { name: 'c' }), paths, none),
+    await exceededStorageLimit(podWithEmptyDir('200Ki', { name: 'c' }), paths, none),
     'Usage of EmptyDir volume "work" exceeds the limit "200Ki". ',
   );
   const layers = new Map([['c', 150 * 1024]]);
   t.equal(
-    await exceededStorageLimit(pod(undefined, { name: 'c', ...limits('100Ki') }), paths, layers),
+    await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('100Ki') }), paths, layers),
     'Container c exceeded its local ephemeral storage limit "100Ki". ',
   );
   t.equal(
-    await exceededStorageLimit(pod(undefined, { name: 'c', ...limits('400Ki') }), paths, layers),
+    await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('400Ki') }), paths, layers),
     'Pod ephemeral local storage usage exceeds the total limit of containers 400Ki. ',
   );
-  t.equal(await exceededStorageLimit(pod(undefined, { name: 'c', ...limits('1Mi') }), paths, layers), undefined);
+  t.equal(
+    await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('1Mi') }), paths, layers),
+    undefined,
+  );
 });
 
 t.test('what cannot be measured is an error, not empty', async (t) => {

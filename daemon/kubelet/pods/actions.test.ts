@@ -5,6 +5,7 @@ import {
   PodSandboxState,
   PodSandboxStatus,
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { annotations, containerHash, fixedResources } from '../container/labels.ts';
 import type { ProbeResults } from '../probes/results.ts';
@@ -12,10 +13,8 @@ import { computeActions, type PodActions } from './actions.ts';
 import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
 
 const container = (name: string, rest: Partial<Container> = {}): Container => ({ name, image: 'app:v1', ...rest });
-const pod = (spec: Partial<Pod['spec']>): Pod => ({
-  metadata: { name: 'p', uid: 'u' },
-  spec: { containers: [container('a'), container('b')], ...spec },
-});
+const twoContainerPod = (spec: Partial<Pod['spec']>): Pod =>
+  pod('p', { containers: [container('a'), container('b')], ...spec }, { uid: 'u' });
 const sandbox = (attempt = 0, ready = true): PodSandboxStatus =>
   PodSandboxStatus.fromPartial({
     id: `s${attempt}`,
@@ -56,136 +55,141 @@ const noProbeResults: ProbeResults = {
 const cases: { title: string; pod: Pod; has: PodRuntime; want: object; results?: Partial<ProbeResults> }[] = [
   {
     title: 'a new pod',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime([]),
     want: { sandbox: 0, kill: 'pod', init: [], start: ['a', 'b'] },
   },
   {
     title: 'a new pod with init containers',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime([]),
     want: { sandbox: 0, init: ['i'], start: [] },
   },
   {
     title: 'all runs',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime(s, has('a', 'running'), has('b', 'running')),
     want: { sandbox: 'kept', kill: [], start: [] },
   },
   {
     title: 'one ended, restarted',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime(s, has('a', 0), has('b', 'running')),
     want: { start: ['a'], kill: [] },
   },
   {
     title: 'one ended well, OnFailure',
-    pod: pod({ restartPolicy: 'OnFailure' }),
+    pod: twoContainerPod({ restartPolicy: 'OnFailure' }),
     has: runtime(s, has('a', 0), has('b', 'running')),
     want: { start: [], kill: [] },
   },
   {
     title: 'one ended badly, OnFailure',
-    pod: pod({ restartPolicy: 'OnFailure' }),
+    pod: twoContainerPod({ restartPolicy: 'OnFailure' }),
     has: runtime(s, has('a', 1), has('b', 'running')),
     want: { start: ['a'] },
   },
   {
     title: 'one ended, Never',
-    pod: pod({ restartPolicy: 'Never' }),
+    pod: twoContainerPod({ restartPolicy: 'Never' }),
     has: runtime(s, has('a', 1), has('b', 'running')),
     want: { start: [], kill: [] },
   },
   {
     title: 'all ended, Never',
-    pod: pod({ restartPolicy: 'Never' }),
+    pod: twoContainerPod({ restartPolicy: 'Never' }),
     has: runtime(s, has('a', 1), has('b', 0)),
     want: { start: [], kill: 'pod', sandbox: 'kept' },
   },
   {
     title: 'the sandbox is lost',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime([sandbox(3, false)], has('a', 255, 's3')),
     want: { sandbox: 4, kill: 'pod', start: ['a', 'b'] },
   },
   {
     title: 'the sandbox is lost, Never',
-    pod: pod({ restartPolicy: 'Never' }),
+    pod: twoContainerPod({ restartPolicy: 'Never' }),
     has: runtime([sandbox(0, false)], has('a', 255)),
     want: { sandbox: 'kept', kill: 'pod', start: [] },
   },
   {
     title: 'the sandbox is lost after success, OnFailure',
-    pod: pod({ restartPolicy: 'OnFailure' }),
+    pod: twoContainerPod({ restartPolicy: 'OnFailure' }),
     has: runtime([sandbox(0, false)], has('a', 0), has('b', 255)),
     want: { sandbox: 1, start: ['b'] },
   },
   {
     title: 'two ready sandboxes',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime([sandbox(1), sandbox(0)]),
     want: { sandbox: 2, kill: 'pod' },
   },
   {
     title: 'another image',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime(s, has('a', 'running', 's0', 'app:v0'), has('b', 'running')),
     want: { kill: ['a ContainerDefinitionChanged'], start: ['a'] },
   },
   {
     title: 'liveness',
-    pod: pod({}),
+    pod: twoContainerPod({}),
     has: runtime(s, has('a', 'running'), has('b', 'running')),
     results: { liveness: (id) => (id === 'b-id' ? 'failure' : 'success') },
     want: { kill: ['b LivenessProbe'], start: ['b'] },
   },
   {
     title: 'liveness, Never',
-    pod: pod({ restartPolicy: 'Never' }),
+    pod: twoContainerPod({ restartPolicy: 'Never' }),
     has: runtime(s, has('a', 'running'), has('b', 'running')),
     results: { liveness: (id) => (id === 'b-id' ? 'failure' : 'success') },
     want: { kill: ['b LivenessProbe'], start: [] },
   },
   {
     title: 'first init container runs',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime(s, has('i', 'running')),
     want: { init: [], start: [], kill: [] },
   },
   {
     title: 'first init container done',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime(s, has('i', 0)),
     want: { init: ['side'], start: [] },
   },
   {
     title: 'sidecar started',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime(s, has('side', 'running'), has('i', 0)),
     want: { init: ['j'], start: [] },
   },
   {
     title: 'init containers done',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime(s, has('j', 0), has('side', 'running'), has('i', 0)),
     want: { init: [], start: ['a', 'b'] },
   },
-  { title: 'init container failed', pod: pod(init), has: runtime(s, has('i', 1)), want: { init: ['i'], start: [] } },
+  {
+    title: 'init container failed',
+    pod: twoContainerPod(init),
+    has: runtime(s, has('i', 1)),
+    want: { init: ['i'], start: [] },
+  },
   {
     title: 'init container failed, Never',
-    pod: pod({ ...init, restartPolicy: 'Never' }),
+    pod: twoContainerPod({ ...init, restartPolicy: 'Never' }),
     has: runtime(s, has('i', 1)),
     want: { init: [], kill: 'pod', sandbox: 'kept' },
   },
   {
     title: 'a sidecar ended while the rest runs',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime(s, has('a', 'running'), has('b', 'running'), has('side', 1), has('i', 0)),
     want: { init: ['side'], start: [], kill: [] },
   },
   {
     title: 'init containers of a lost sandbox run again',
-    pod: pod(init),
+    pod: twoContainerPod(init),
     has: runtime([sandbox(1), sandbox(0, false)], has('i', 0, 's0'), has('a', 255, 's0')),
     want: { init: ['i'], start: [] },
   },
@@ -203,7 +207,7 @@ t.test('a resize restarts a container where its policy says so', async (t) => {
   const running = has('a', 'running');
   running.status.annotations[annotations.fixedResources] = fixedResources(sized('1', '1Gi'));
   const after = (wanted: Container) =>
-    computeActions(pod({ containers: [wanted] }), runtime(s, running), noProbeResults);
+    computeActions(twoContainerPod({ containers: [wanted] }), runtime(s, running), noProbeResults);
   t.match(names(after(sized('2', '1Gi'))), { kill: [], start: [] });
   const actions = after(sized('1', '2Gi'));
   t.match(names(actions), { kill: ['a Resize'], start: ['a'] });
@@ -215,7 +219,7 @@ t.test('the end of one container has all of them run again where its rule says s
   const a = container('a', { restartPolicy: 'Never', restartPolicyRules: [rule] });
   const after = (exitCode: number) =>
     computeActions(
-      pod({ containers: [a, container('b')] }),
+      twoContainerPod({ containers: [a, container('b')] }),
       runtime(s, has('a', exitCode), has('b', 'running')),
       noProbeResults,
     );
@@ -228,6 +232,6 @@ for (const { title, pod, has, want, results } of cases)
 
 t.test('what is done is done once: after the actions nothing is left', async (t) => {
   const after = runtime(s, has('a', 'running'), has('b', 'running'), has('j', 0), has('side', 'running'), has('i', 0));
-  const left = names(computeActions(pod(init), after, noProbeResults));
+  const left = names(computeActions(twoContainerPod(init), after, noProbeResults));
   t.strictSame(left, { sandbox: 'kept', kill: [], init: [], start: [] });
 });

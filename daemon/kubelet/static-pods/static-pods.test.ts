@@ -10,9 +10,8 @@ import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
-import { hollowHost } from '../hollow/hollow-host.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
-import { startKubelet } from '../kubelet.ts';
+import { startHollowKubelet } from '../testing/hollow-node.ts';
 import { readManifest } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
 
@@ -94,12 +93,9 @@ t.test('a restart with manifests that cannot be read leaves their pods running',
     rmSync(directory, { force: true });
     symlinkSync(target, directory);
     const manifests = { directory, decode: decodePod, complete: completePod };
-    const node = { nodeName: 'n1', nodeIp: '192.0.2.1', clusterDns: [], clusterDomain: 'cluster.local' };
-    return startKubelet({
-      ...node,
+    return startHollowKubelet(runtime, {
       client: new FakeClient(),
       dataDir,
-      host: hollowHost(runtime),
       manifests,
       logger,
     });
@@ -139,14 +135,9 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
     await cutOff;
     return create(...args);
   };
-  const starting = startKubelet({
+  const starting = startHollowKubelet(runtime, {
     client,
-    nodeName: 'n1',
-    nodeIp: '192.0.2.1',
     dataDir,
-    host: hollowHost(runtime),
-    clusterDns: ['10.96.0.10'],
-    clusterDomain: 'cluster.local',
     manifests: { directory, decode: decodePod, complete: completePod },
     logger,
   });

@@ -8,9 +8,24 @@ import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { hollowHost } from '../hollow/hollow-host.ts';
 import { type HollowOptions, HollowRuntime } from '../hollow/hollow-runtime.ts';
-import { type KubeletOptions, startKubelet } from '../kubelet.ts';
+import { type Kubelet, type KubeletOptions, startKubelet } from '../kubelet.ts';
 
 const soon = <T>(what: string, check: () => Promise<T | undefined | false>) => eventually(what, check, 60_000, 10);
+
+/** Starts a kubelet on `runtime`, by default as the node `n1`. */
+export const startHollowKubelet = (
+  runtime: HollowRuntime,
+  options: Pick<KubeletOptions, 'client' | 'dataDir'> & Partial<KubeletOptions>,
+): Promise<Kubelet> =>
+  startKubelet({
+    nodeName: 'n1',
+    nodeIp: '192.0.2.1',
+    host: hollowHost(runtime),
+    clusterDns: ['10.96.0.10'],
+    clusterDomain: 'cluster.local',
+    logger: createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'error'),
+    ...options,
+  });
 
 /** A kubelet on a hollow runtime and an API in memory, stopped when the test ends. Each pod has one container, named like it. */
 export async function startHollowNode(
@@ -21,19 +36,9 @@ export async function startHollowNode(
   const client = new FakeClient();
   const runtime = new HollowRuntime({ images: ['app:v1'], ...hollow });
   const dataDir = mkdtempSync(join(tmpdir(), 'balsa-hollow-'));
-  const options: KubeletOptions = {
-    client,
-    nodeName: 'n1',
-    nodeIp: '192.0.2.1',
-    dataDir,
-    host: hollowHost(runtime),
-    clusterDns: ['10.96.0.10'],
-    clusterDomain: 'cluster.local',
-    logger: createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'error'),
-    ...more,
-  };
+  const options = { client, dataDir, ...more };
   t.teardown(async () => rmSync(dataDir, { recursive: true, force: true }));
-  let kubelet = await startKubelet(options);
+  let kubelet = await startHollowKubelet(runtime, options);
   t.teardown(() => kubelet.stop());
   const get = (name: string): Promise<Pod> => client.get(pods, { namespace: 'default', name });
   const until = (name: string, accept: (pod: Pod) => unknown): Promise<Pod> =>
@@ -56,7 +61,7 @@ export async function startHollowNode(
     inPhase: (name: string, phase: string) => until(name, ({ status }) => status?.phase === phase),
     async restart(): Promise<void> {
       await kubelet.stop();
-      kubelet = await startKubelet(options);
+      kubelet = await startHollowKubelet(runtime, options);
     },
     /** Creates a pod, waits until it runs, and returns what the runtime was told. */
     async run(...args: Parameters<typeof create>) {

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { hugePageSize } from './empty-dir.ts';
 import { createVolumeManager } from './volume-manager.ts';
 
@@ -39,14 +40,14 @@ t.test('in-tree volume types are refused by name', async (t) => {
 });
 
 t.test('huge pages have the size that the pod requests; an unknown medium is refused', async (t) => {
-  const pod = (...sizes: string[]) => ({
-    metadata: {},
-    spec: { containers: sizes.map((size) => ({ name: size, resources: { limits: { [`hugepages-${size}`]: size } } })) },
-  });
-  t.equal(hugePageSize(pod('2Mi'), 'HugePages'), 2 ** 21);
-  t.equal(hugePageSize(pod('2Mi', '1Gi'), 'HugePages-1Gi'), 2 ** 30);
-  t.throws(() => hugePageSize(pod('2Mi', '1Gi'), 'HugePages'), /multiple huge page sizes/);
-  t.throws(() => hugePageSize(pod('2Mi'), 'HugePages-1Gi'), /no resource request/);
+  const podWithHugePages = (...sizes: string[]) =>
+    pod('p', {
+      containers: sizes.map((size) => ({ name: size, resources: { limits: { [`hugepages-${size}`]: size } } })),
+    });
+  t.equal(hugePageSize(podWithHugePages('2Mi'), 'HugePages'), 2 ** 21);
+  t.equal(hugePageSize(podWithHugePages('2Mi', '1Gi'), 'HugePages-1Gi'), 2 ** 30);
+  t.throws(() => hugePageSize(podWithHugePages('2Mi', '1Gi'), 'HugePages'), /multiple huge page sizes/);
+  t.throws(() => hugePageSize(podWithHugePages('2Mi'), 'HugePages-1Gi'), /no resource request/);
   await t.rejects(setUp({ emptyDir: { medium: 'HugePages' } }), /no resource request for huge pages/);
   await t.rejects(setUp({ emptyDir: { medium: 'Tape' } }), /unknown storage medium "Tape"/);
 });

@@ -1,19 +1,22 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicySpec } from '../../apimachinery/types/networking-v1.ts';
 import { policyRules } from './policy-rules.ts';
 
-const pod = (
+const podWithIp = (
   name: string,
   ip: string,
   more: Partial<Pod['spec']> = {},
   phase = 'Running',
   namespace = 'default',
-): Pod => ({
-  metadata: { name, namespace, labels: { app: name } },
-  spec: { nodeName: 'here', containers: [{ name: 'main' }], ...more } as Pod['spec'] & object,
-  status: { phase, podIP: ip, podIPs: [{ ip }] },
-});
+): Pod =>
+  pod(
+    name,
+    { nodeName: 'here', ...more },
+    { namespace, labels: { app: name } },
+    { phase, podIP: ip, podIPs: [{ ip }] },
+  );
 const policy = (name: string, spec: NetworkPolicySpec): NetworkPolicy => ({
   metadata: { name, namespace: 'default' },
   spec,
@@ -25,11 +28,11 @@ const web = { matchLabels: { app: 'web' } };
 
 t.test('only pods of this node with addresses of their own are isolated', async (t) => {
   const pods = [
-    pod('web', '10.0.0.1'),
-    pod('web', '10.0.0.2', { nodeName: 'there' }),
-    pod('web', '10.0.0.3', { hostNetwork: true }),
-    pod('web', '10.0.0.4', {}, 'Succeeded'),
-    pod('web', '10.0.0.5', {}, 'Running', 'other'),
+    podWithIp('web', '10.0.0.1'),
+    podWithIp('web', '10.0.0.2', { nodeName: 'there' }),
+    podWithIp('web', '10.0.0.3', { hostNetwork: true }),
+    podWithIp('web', '10.0.0.4', {}, 'Succeeded'),
+    podWithIp('web', '10.0.0.5', {}, 'Running', 'other'),
   ];
   const { ingress, egress, isolated } = resolve(pods, policy('p', { podSelector: web }));
   t.same([...ingress.pods], [['10.0.0.1', 'default/p']]);
@@ -39,7 +42,7 @@ t.test('only pods of this node with addresses of their own are isolated', async 
 
 t.test('directions: by policyTypes, else ingress always and egress when it has rules', async (t) => {
   const directions = (spec: NetworkPolicySpec) => {
-    const { ingress, egress } = resolve([pod('web', '10.0.0.1')], policy('p', spec));
+    const { ingress, egress } = resolve([podWithIp('web', '10.0.0.1')], policy('p', spec));
     return [ingress.pods.size, egress.pods.size];
   };
   t.same(directions({}), [1, 0]);
@@ -50,7 +53,7 @@ t.test('directions: by policyTypes, else ingress always and egress when it has r
 
 t.test('pods under the same policies share rules; a rule keeps its key', async (t) => {
   const { ingress } = resolve(
-    [pod('web', '10.0.0.1'), pod('web', '10.0.0.2'), pod('db', '10.0.0.3')],
+    [podWithIp('web', '10.0.0.1'), podWithIp('web', '10.0.0.2'), podWithIp('db', '10.0.0.3')],
     policy('b', { podSelector: {}, ingress: [{}] }),
     policy('a', { podSelector: web, ingress: [{ from: [{ ipBlock: { cidr: '10.0.0.0/8' } }] }, {}] }),
   );
@@ -67,8 +70,9 @@ t.test('pods under the same policies share rules; a rule keeps its key', async (
 
 t.test('an empty list of peers is everybody, a selector that matches none is nobody', async (t) => {
   const peers = (spec: NetworkPolicySpec) =>
-    resolve([pod('web', '10.0.0.1')], policy('p', { podSelector: web, ...spec })).ingress.groups.get('default/p')?.[0]
-      ?.peers;
+    resolve([podWithIp('web', '10.0.0.1')], policy('p', { podSelector: web, ...spec })).ingress.groups.get(
+      'default/p',
+    )?.[0]?.peers;
   t.equal(peers({ ingress: [{}] }), undefined);
   t.equal(peers({ ingress: [{ from: [] }] }), undefined);
   t.same(peers({ ingress: [{ from: [{ podSelector: { matchLabels: { app: 'x' } } }] }] }), { ips: [], blocks: [] });
@@ -81,7 +85,7 @@ t.test('an empty list of peers is everybody, a selector that matches none is nob
 
 t.test('named ports belong to the destination: the selected pods, or the peers', async (t) => {
   const ports = (port: number) => ({ containers: [{ name: 'main', ports: [{ name: 'web', containerPort: port }] }] });
-  const pods = [pod('web', '10.0.0.1', ports(80)), pod('db', '10.0.0.2', ports(90))];
+  const pods = [podWithIp('web', '10.0.0.1', ports(80)), podWithIp('db', '10.0.0.2', ports(90))];
   const spec = {
     podSelector: web,
     policyTypes: ['Ingress', 'Egress'],

@@ -23,7 +23,7 @@ const claim = (name, devices = { requests: [exactly('r')] }, status = {}) => ({
   spec: { devices },
   status,
 });
-const pod = (name, claims = [name], more = {}) => podWithClaims(namespace, name, claims, more);
+const claimingPod = (name, claims = [name], more = {}) => podWithClaims(namespace, name, claims, more);
 const numbered = (count, prefix) => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 
 async function schedule(client) {
@@ -75,7 +75,7 @@ t.test('a burst of pods gets no device twice, and leaves none that a waiting pod
       const { devicesOf, nodeOf, stop } = await cluster({
         slices: [slice('one', onNodes[0]), slice('two', onNodes[1], { nodeName: 'n2' })],
         claims: names.map((name, index) => claim(name, { requests: [exactly('r', { count: wanted[index] })] })),
-        waiting: names.map((name) => pod(name)),
+        waiting: names.map((name) => claimingPod(name)),
       });
       const given = await Promise.all(names.map(devicesOf));
       const placed = await Promise.all(names.map(nodeOf));
@@ -97,7 +97,7 @@ t.test('pods that share a claim go to its node, up to 256 of them', async (t) =>
   const { client, get, why, stop } = await cluster({
     slices: [slice('one', ['a']), slice('two', ['b'], { nodeName: 'n2' })],
     claims: [claim('shared')],
-    waiting: numbered(257, 'p').map((name) => pod(name, ['shared'])),
+    waiting: numbered(257, 'p').map((name) => claimingPod(name, ['shared'])),
   });
   t.teardown(stop);
   t.equal((await get(resourceclaims, 'shared')).status.reservedFor.length, 256);
@@ -110,7 +110,7 @@ t.test('pods that share a claim go to its node, up to 256 of them', async (t) =>
 
 t.test('a pod is tried again for each thing that it waits for', async (t) => {
   const fromTemplate = { resourceClaims: [{ name: 'g', resourceClaimTemplateName: 'template' }] };
-  const { client, get, why, nodeOf, stop } = await cluster({ waiting: [pod('a', [], fromTemplate)] });
+  const { client, get, why, nodeOf, stop } = await cluster({ waiting: [claimingPod('a', [], fromTemplate)] });
   t.teardown(stop);
   t.equal((await get(pods, 'a')).status?.conditions, undefined, 'not tried before its claim is made');
   const status = { resourceClaimStatuses: [{ name: 'g', resourceClaimName: 'a' }] };
@@ -132,7 +132,7 @@ t.test('a pod is tried again for each thing that it waits for', async (t) => {
   t.equal(await nodeOf('a'), 'n1');
 
   await client.create(resourceclaims, claim('b'));
-  await client.create(pods, pod('b'));
+  await client.create(pods, claimingPod('b'));
   t.equal(await nodeOf('b'), undefined);
   await client.update(resourceclaims, { ...(await get(resourceclaims, 'a')), status: {} }, { subresource: 'status' });
   t.equal(await nodeOf('b'), 'n1', 'the device was freed');
@@ -142,7 +142,7 @@ t.test('the device of a claim that cannot be written goes to the next pod', asyn
   const { nodeOf, why, stop } = await cluster({
     slices: [slice('one', ['a'])],
     claims: [claim('a'), claim('b')],
-    waiting: [pod('a'), pod('b')],
+    waiting: [claimingPod('a'), claimingPod('b')],
     react({ resource, key, subresource }) {
       if (resource === 'resourceclaims' && key === 'x/a' && subresource === 'status')
         throw apiError('Forbidden', 'not this one');
@@ -163,7 +163,7 @@ t.test('an unused claim that is allocated on the wrong node is allocated again',
   const { clock, why, nodeOf, devicesOf, stop } = await cluster({
     slices: [slice('one', ['a'])],
     claims: [claim('a', undefined, { allocation })],
-    waiting: [pod('a')],
+    waiting: [claimingPod('a')],
   });
   t.teardown(stop);
   t.match(await why('a'), /not available on the node. deallocation of ResourceClaim completed/);
@@ -187,7 +187,7 @@ t.test('a hard or faulty claim harms only its own pod', async (t) => {
   const { why, devicesOf, stop } = await cluster({
     slices: [slice('one', devices), slice('broken', ['twice', 'twice'], { nodeName: 'n2' })],
     claims,
-    waiting: claims.map(({ metadata }) => pod(metadata.name)),
+    waiting: claims.map(({ metadata }) => claimingPod(metadata.name)),
   });
   t.teardown(stop);
   t.match(await why('b-faulty'), /claim x\/b-faulty: selector #0: CEL runtime error: no such key: missing/);
@@ -205,7 +205,7 @@ t.test("a class's configuration is for its own requests, and binding conditions 
       }),
     ],
     claims: [claim('a', { requests: [exactly('r'), exactly('s', { deviceClassName: 'tuned', tolerations })] })],
-    waiting: [pod('a')],
+    waiting: [claimingPod('a')],
   });
   t.teardown(stop);
   await client.create(deviceclasses, { metadata: { name: 'tuned' }, spec: { config: [{ opaque }] } });
@@ -226,7 +226,7 @@ t.test('partitions of one card do not take more than it has', async (t) => {
       slice('devices', [part('half-0', '4Gi'), part('whole', '8Gi'), part('half-1', '4Gi')], inPool),
     ],
     claims: names.map((name) => claim(name)),
-    waiting: names.map((name) => pod(name)),
+    waiting: names.map((name) => claimingPod(name)),
   });
   t.teardown(stop);
   t.same(await Promise.all(names.map(devicesOf)), [['half-0'], ['half-1'], []]);
@@ -239,7 +239,7 @@ t.test('distinctAttribute passes over a device with the same value', async (t) =
   const { devicesOf, stop } = await cluster({
     slices: [slice('one', devices)],
     claims: [claim('a', { requests: [exactly('r'), exactly('s')], constraints })],
-    waiting: [pod('a')],
+    waiting: [claimingPod('a')],
   });
   t.teardown(stop);
   t.same(await devicesOf('a'), ['d0', 'd2']);
@@ -251,7 +251,7 @@ t.test('a capacity request selects a device that has as much', async (t) => {
   const { devicesOf, stop } = await cluster({
     slices: [slice('one', devices)],
     claims: [claim('a', { requests: [exactly('r', { capacity: { requests: { memory: '50Gi' } } })] })],
-    waiting: [pod('a')],
+    waiting: [claimingPod('a')],
   });
   t.teardown(stop);
   t.same(await devicesOf('a'), ['d1']);

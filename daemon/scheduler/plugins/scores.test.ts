@@ -1,5 +1,6 @@
 import t from 'tap';
 import { LabelMatcher } from '../../apimachinery/label-selector.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Node, Pod, PodSpec, Service } from '../../apimachinery/types/core-v1.ts';
 import { IndexedCache } from '../../client/indexed-cache.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
@@ -28,8 +29,8 @@ function node(
   };
 }
 
-function pod(name: string, spec: Partial<PodSpec> = {}, labels: Record<string, string> = {}): Pod {
-  return { metadata: { name, namespace: 'x', uid: name, labels }, spec: { containers: [], ...spec } };
+function scoredPod(name: string, spec: Partial<PodSpec> = {}, labels: Record<string, string> = {}): Pod {
+  return pod(name, spec, { namespace: 'x', uid: name, labels });
 }
 
 /** The plugin's rating of each node, in order; undefined when it has nothing to say. */
@@ -78,11 +79,11 @@ const requesting = (cpu: string, memory: string): Partial<PodSpec> => ({
 
 t.test('emptier and evenly used nodes', async (t) => {
   const nodes = [node('n1', { cpu: '4' }), node('n2', { cpu: '6' })];
-  const wanting = pod('p', requesting('3', '5k'));
+  const wanting = scoredPod('p', requesting('3', '5k'));
   t.same(ratings(nodeResourcesFit, wanting, nodes), [37, 50]);
   t.same(ratings(nodeResourcesBalancedAllocation, wanting, nodes), [87, 100]);
-  t.same(ratings(nodeResourcesBalancedAllocation, pod('p'), nodes), undefined, 'no requests, no balance');
-  const busy = pod('b', { ...requesting('2', '5k'), nodeName: 'n1' });
+  t.same(ratings(nodeResourcesBalancedAllocation, scoredPod('p'), nodes), undefined, 'no requests, no balance');
+  const busy = scoredPod('b', { ...requesting('2', '5k'), nodeName: 'n1' });
   t.same(ratings(nodeResourcesFit, wanting, nodes, [busy]), [0, 50]);
 });
 
@@ -95,8 +96,8 @@ t.test('preferred node affinity', async (t) => {
     nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [preferred(4, 'ssd'), preferred(1, 'hdd')] },
   };
   const nodes = [node('n1', { labels: { disk: 'ssd' } }), node('n2', { labels: { disk: 'hdd' } }), node('n3')];
-  t.same(ratings(nodeAffinity, pod('p', { affinity }), nodes), [100, 25, 0]);
-  t.same(ratings(nodeAffinity, pod('p'), nodes), undefined);
+  t.same(ratings(nodeAffinity, scoredPod('p', { affinity }), nodes), [100, 25, 0]);
+  t.same(ratings(nodeAffinity, scoredPod('p'), nodes), undefined);
 });
 
 t.test('taints that ask to be avoided', async (t) => {
@@ -105,15 +106,15 @@ t.test('taints that ask to be avoided', async (t) => {
       spec: { taints: Array.from({ length: count }, (_, i) => ({ key: `k${i}`, effect: 'PreferNoSchedule' })) },
     });
   const nodes = [tainted('n0', 0), tainted('n1', 1), tainted('n2', 2)];
-  t.same(ratings(taintToleration, pod('p'), nodes), [100, 50, 0]);
-  t.same(ratings(taintToleration, pod('p', { tolerations: [{ operator: 'Exists' }] }), nodes), [100, 100, 100]);
+  t.same(ratings(taintToleration, scoredPod('p'), nodes), [100, 50, 0]);
+  t.same(ratings(taintToleration, scoredPod('p', { tolerations: [{ operator: 'Exists' }] }), nodes), [100, 100, 100]);
 });
 
 t.test('images', async (t) => {
   const mib = 1024 * 1024;
   const having = (name: string, sizeBytes: number) =>
     node(name, { status: { allocatable: {}, images: [{ names: ['example.com/app:latest'], sizeBytes }] } });
-  const wanting = pod('p', { containers: [{ name: 'c', image: 'example.com/app' }] });
+  const wanting = scoredPod('p', { containers: [{ name: 'c', image: 'example.com/app' }] });
   t.same(ratings(imageLocality, wanting, [having('n1', 250 * mib), node('n2')]), [10, 0]);
   t.same(ratings(imageLocality, wanting, [having('n1', 4000 * mib), having('n2', 10 * mib)]), [100, 0]);
   t.same(ratings(imageLocality, wanting, [node('n1')]), undefined);
@@ -122,11 +123,11 @@ t.test('images', async (t) => {
 t.test('pods of a service spread over nodes and zones by default', async (t) => {
   const zoned = (name: string, zone: string) => node(name, { labels: { 'topology.kubernetes.io/zone': zone } });
   const nodes = [zoned('a1', 'a'), zoned('a2', 'a'), zoned('b1', 'b')];
-  const web = (name: string, nodeName: string) => pod(name, { nodeName }, { app: 'web' });
-  const scores = ratings(podTopologySpread, pod('p', {}, { app: 'web' }), nodes, [web('w1', 'a1')])!;
+  const web = (name: string, nodeName: string) => scoredPod(name, { nodeName }, { app: 'web' });
+  const scores = ratings(podTopologySpread, scoredPod('p', {}, { app: 'web' }), nodes, [web('w1', 'a1')])!;
   t.ok(scores[2]! > scores[1]! && scores[1]! > scores[0]!, scores.join());
   t.equal(scores[2], 100);
-  t.same(ratings(podTopologySpread, pod('p', {}, { app: 'other' }), nodes), undefined);
+  t.same(ratings(podTopologySpread, scoredPod('p', {}, { app: 'other' }), nodes), undefined);
 });
 
 t.test('default spreading looks at neither the Services nor the pods of other apps', async (t) => {
@@ -136,9 +137,14 @@ t.test('default spreading looks at neither the Services nor the pods of other ap
   t.teardown(() => {
     for (const name of others) services.delete(`x/${name}`);
   });
-  const placed = [...others, 'web'].map((app) => pod(app, { nodeName: 'n1' }, { app }));
+  const placed = [...others, 'web'].map((app) => scoredPod(app, { nodeName: 'n1' }, { app }));
   const matches = t.capture(LabelMatcher.prototype, 'matches', LabelMatcher.prototype.matches);
-  const [taken, free] = ratings(podTopologySpread, pod('p', {}, { app: 'web' }), [node('n1'), node('n2')], placed)!;
+  const [taken, free] = ratings(
+    podTopologySpread,
+    scoredPod('p', {}, { app: 'web' }),
+    [node('n1'), node('n2')],
+    placed,
+  )!;
   t.ok(free! > taken!);
   t.ok(matches().length < 10);
 });
@@ -151,8 +157,8 @@ t.test('a soft constraint leaves out nodes without the label', async (t) => {
     labelSelector: { matchLabels: { app: 'web' } },
   };
   const nodes = [node('n1', { labels: { rack: '1' } }), node('n2', { labels: { rack: '2' } }), node('n3')];
-  const there = pod('w', { nodeName: 'n1' }, { app: 'web' });
-  const wanting = pod('p', { topologySpreadConstraints: [constraint] }, { app: 'web' });
+  const there = scoredPod('w', { nodeName: 'n1' }, { app: 'web' });
+  const wanting = scoredPod('p', { topologySpreadConstraints: [constraint] }, { app: 'web' });
   t.same(ratings(podTopologySpread, wanting, nodes, [there]), [0, 100, 0]);
 });
 
@@ -165,14 +171,14 @@ t.test('pods that want each other near or far', async (t) => {
   const far = { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [weighted(10)] } };
   const must = { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [weighted(0).podAffinityTerm] } };
   const nodes = [node('n1'), node('n2')];
-  const web = pod('w', { nodeName: 'n1' }, { app: 'web' });
-  t.same(ratings(interPodAffinity, pod('p', { affinity: near }), nodes, [web]), [100, 0]);
-  t.same(ratings(interPodAffinity, pod('p', { affinity: far }), nodes, [web]), [0, 100]);
-  const fond = pod('f', { nodeName: 'n2', affinity: must });
+  const web = scoredPod('w', { nodeName: 'n1' }, { app: 'web' });
+  t.same(ratings(interPodAffinity, scoredPod('p', { affinity: near }), nodes, [web]), [100, 0]);
+  t.same(ratings(interPodAffinity, scoredPod('p', { affinity: far }), nodes, [web]), [0, 100]);
+  const fond = scoredPod('f', { nodeName: 'n2', affinity: must });
   t.same(
-    ratings(interPodAffinity, pod('p', {}, { app: 'web' }), nodes, [fond]),
+    ratings(interPodAffinity, scoredPod('p', {}, { app: 'web' }), nodes, [fond]),
     [0, 100],
     'who is there wants it near',
   );
-  t.same(ratings(interPodAffinity, pod('p'), nodes, [web]), undefined);
+  t.same(ratings(interPodAffinity, scoredPod('p'), nodes, [web]), undefined);
 });

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import {
   nodes,
   persistentvolumeclaims,
@@ -18,10 +19,8 @@ const logger = createLogger('test', 'silent');
 const claimKey = { namespace: 'x', name: 'data' };
 const nodeNames = ['n1', 'n2', 'n3'];
 
-const pod = (name: string, volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }]) => ({
-  metadata: { name, namespace: 'x' },
-  spec: { containers: [{ name: 'c', image: 'app' }], volumes },
-});
+const podWithVolumes = (name: string, volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }]) =>
+  pod(name, { containers: [{ name: 'c', image: 'app' }], volumes }, { namespace: 'x' });
 
 const volumeOn = (name: string) => ({
   metadata: { name },
@@ -46,7 +45,7 @@ async function start(count: number, volumes = []) {
   });
   client.seed(persistentvolumeclaims, { metadata: claimKey, spec: { storageClassName: 'late' } });
   client.seed(persistentvolumes, ...volumes);
-  client.seed(pods, ...Array.from({ length: count }, (_, i) => pod(`p${i}`)));
+  client.seed(pods, ...Array.from({ length: count }, (_, i) => podWithVolumes(`p${i}`)));
   const informers = createSharedInformers(client, logger, { clock });
   const scheduler = await startScheduler({ client, informers, logger, clock, random: () => 0.5 });
   await client.settle();
@@ -69,7 +68,7 @@ async function start(count: number, volumes = []) {
 
 t.test('pods that wait for a provisioner hold up neither other pods nor the stop', async (t) => {
   const { client, stop } = await start(210);
-  await client.create(pods, pod('plain', []));
+  await client.create(pods, podWithVolumes('plain', []));
   await until(async () => Boolean((await client.get(pods, { namespace: 'x', name: 'plain' })).spec.nodeName));
   await t.resolves(stop());
 });
@@ -123,11 +122,11 @@ t.test('a pod on a deleted Node keeps its ReadWriteOncePod claim until the pod i
   await client.patch(persistentvolumeclaims, claimKey, patch, { type: 'merge' });
   await bindTo('anywhere');
   await client.settle();
-  await client.create(pods, pod('first'));
+  await client.create(pods, podWithVolumes('first'));
   const [first] = await podsAfter(0);
   await client.delete(nodes, { name: first.spec.nodeName });
   await client.settle();
-  await client.create(pods, pod('second'));
+  await client.create(pods, podWithVolumes('second'));
   const [, second] = await podsAfter(1000);
   t.equal(second.spec.nodeName, undefined);
   t.match(second.status?.conditions, [{ message: 'ReadWriteOncePod access mode already in-use' }]);

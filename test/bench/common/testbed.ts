@@ -94,9 +94,8 @@ export class Testbed {
     writeFileSync(kubeconfig, writeKubeconfig('bench', 'admin', admin), { mode: 0o600 });
     const client = createHttpsClient({ servers: [admin.server], tls: admin });
     this.#scope.teardown(() => client.close());
-    const token = await host.balsactl('token', 'create');
-    if (token.code !== 0) throw new Error(`balsactl token create: ${token.stderr}`);
-    return { client, kubeconfig, joinFlags: [`--join=${host.namespace.address}`, `--token=${token.stdout.trim()}`] };
+    const token = await host.createToken();
+    return { client, kubeconfig, joinFlags: [`--join=${host.namespace.address}`, `--token=${token}`] };
   }
 }
 

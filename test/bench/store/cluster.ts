@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,6 +12,7 @@ import {
   StatusResponse,
 } from '../../../proto/generated/etcd/messages.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
+import { freePorts } from '../../harness/free-ports.ts';
 import { GrpcLoad } from './load.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -29,14 +29,6 @@ export interface Cluster {
   readonly members: Member[];
   /** Adds a learner and starts it, empty. */
   grow(): Promise<Member>;
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((each) => once(each, 'listening')));
-  const ports = servers.map((each) => (each.address() as { port: number }).port);
-  for (const each of servers) each.close();
-  return ports;
 }
 
 function run(command: string, args: readonly string[]): ChildProcess {

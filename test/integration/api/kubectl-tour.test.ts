@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { type InProcessCluster, startInProcessCluster } from '../../../daemon/node/testing/in-process-cluster.ts';
 import { kubectls } from '../../harness/test-node.ts';
-import { type HollowCluster, startHollowCluster } from '../cluster/hollow-cluster.ts';
 
 /** Every command of kubectl that reaches the server, against a whole cluster with imagined containers. */
 t.setTimeout(900_000);
@@ -47,7 +47,7 @@ interface Ran {
   readonly said: string;
 }
 
-function kubectl(cluster: HollowCluster, program: string, line: string): Promise<Ran> {
+function kubectl(cluster: InProcessCluster, program: string, line: string): Promise<Ran> {
   const environment = { KUBECONFIG: cluster.kubeconfig, EDITOR: './edit.sh', HOME: cluster.directory };
   const options = { env: { ...process.env, ...environment }, cwd: cluster.directory };
   return new Promise((resolve) => {
@@ -167,7 +167,11 @@ const timeoutMs = 120_000;
 
 for (const { name, program } of kubectls) {
   await t.test(`the ${name} kubectl`, async (t) => {
-    const cluster = await startHollowCluster(['nginx', 'busybox']);
+    const cluster = await startInProcessCluster({
+      controllers: {},
+      scheduler: true,
+      nodes: { images: ['nginx', 'busybox'] },
+    });
     t.teardown(() => cluster.stop());
     for (const [file, text] of Object.entries(files)) writeFileSync(join(cluster.directory, file), text);
     chmodSync(join(cluster.directory, 'edit.sh'), 0o755);

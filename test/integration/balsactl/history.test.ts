@@ -6,6 +6,7 @@ import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
 import { rawText } from '../../../ctl/client/raw.ts';
 import { traceObject } from '../../../ctl/trace/trace.ts';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { startCluster } from '../../../sdk/test-cluster/index.ts';
 import { pages, root } from '../../docs/pages.ts';
@@ -155,15 +156,15 @@ t.test('trace of a deleted pod, and for a user who may read only pods', async (t
 });
 
 t.test('an unfinished way says where it stands', async (t) => {
-  const pod = (name: string, simulation: object, spec: object) => ({
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { name, annotations: { 'balsa.io/simulate': JSON.stringify(simulation) } },
-    spec: { containers: [{ name: 'main', image: 'example.com/main:1' }], ...spec },
-  });
-  await cluster.apply(
-    pod('nowhere', {}, { nodeSelector: { no: 'node' } }),
+  const simulatedPod = (name: string, simulation: object, spec: object) =>
     pod(
+      name,
+      { containers: [{ name: 'main', image: 'example.com/main:1' }], ...spec },
+      { annotations: { 'balsa.io/simulate': JSON.stringify(simulation) } },
+    );
+  await cluster.apply(
+    simulatedPod('nowhere', {}, { nodeSelector: { no: 'node' } }),
+    simulatedPod(
       'preparing',
       { container: 'prep', running: true },
       { initContainers: [{ name: 'prep', image: 'example.com/prep:1' }] },

@@ -6,7 +6,7 @@ import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconf
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { deployment, image, ingress, mounting, object, pod, policy, service, shell } from './why/manifests.ts';
+import { demoPod, deployment, image, ingress, mounting, object, policy, service, shell } from './why/manifests.ts';
 
 /** `balsactl why` on what only a real kubelet and runtime say. All set-ups run at once, in one namespace of one node. */
 requireRoot();
@@ -31,55 +31,59 @@ const broken: readonly (readonly [object, string, RegExp])[] = [
     /exit code 3\n[\s\S]*\| {3}starting\n {2}\| {3}login \[secret\] \\u001b\[2J refused\n/,
   ],
   [
-    pod('hungry', shell('exec tail /dev/zero', { resources: { limits: { memory: '24Mi' } } })),
+    demoPod('hungry', shell('exec tail /dev/zero', { resources: { limits: { memory: '24Mi' } } })),
     'OOMKilled',
     /at its limit of 24Mi/,
   ],
-  [pod('typo', { container: { command: ['/bin/serev'] } }), 'CommandNotFound', /\| exec: "\/bin\/serev"/],
-  [pod('not-a-program', { container: { command: ['/bin'] } }), 'CannotStart', /\| exec: "\/bin".*(directory|denied)/],
-  [pod('odd-runtime', { runtimeClassName: 'odd' }), 'SandboxFailed', /no-such-handler/],
-  [pod('typo-in-script', shell('serev')), 'CommandNotFound', /exit code 127[\s\S]*serev: not found/],
+  [demoPod('typo', { container: { command: ['/bin/serev'] } }), 'CommandNotFound', /\| exec: "\/bin\/serev"/],
   [
-    pod('migrate', { initContainers: [{ name: 'schema', image, command: ['sh', '-c', 'echo locked; exit 1'] }] }),
+    demoPod('not-a-program', { container: { command: ['/bin'] } }),
+    'CannotStart',
+    /\| exec: "\/bin".*(directory|denied)/,
+  ],
+  [demoPod('odd-runtime', { runtimeClassName: 'odd' }), 'SandboxFailed', /no-such-handler/],
+  [demoPod('typo-in-script', shell('serev')), 'CommandNotFound', /exit code 127[\s\S]*serev: not found/],
+  [
+    demoPod('migrate', { initContainers: [{ name: 'schema', image, command: ['sh', '-c', 'echo locked; exit 1'] }] }),
     'CrashLoop',
     /init container schema keeps crashing[\s\S]*locked/,
   ],
   [
-    pod('unready', { container: { readinessProbe: { httpGet: { path: '/healthz', port: 8080 }, ...quickly } } }),
+    demoPod('unready', { container: { readinessProbe: { httpGet: { path: '/healthz', port: 8080 }, ...quickly } } }),
     'ReadinessProbe',
     /GET \/healthz on port 8080.*\n.*last output.*404/,
   ],
   [
-    pod('dead', shell(idle, { livenessProbe: probe('echo deadlock; exit 1') })),
+    demoPod('dead', shell(idle, { livenessProbe: probe('echo deadlock; exit 1') })),
     'LivenessProbe',
     /last output.*deadlock/,
   ],
   [
-    pod('slow', shell(idle, { startupProbe: { tcpSocket: { port: 81 }, ...quickly } })),
+    demoPod('slow', shell(idle, { startupProbe: { tcpSocket: { port: 81 }, ...quickly } })),
     'StartupProbe',
     /is killed because its startup probe fails \(TCP port 81\)\n.*connection refused/,
   ],
   [
-    pod('unpullable', { container: { image: '127.0.0.1:5999/web:2' } }),
+    demoPod('unpullable', { container: { image: '127.0.0.1:5999/web:2' } }),
     'ImagePull',
     /connection refused\n.*node can reach it/,
   ],
-  [pod('root', { securityContext: { runAsNonRoot: true } }), 'RunAsNonRoot', /will run as root/],
+  [demoPod('root', { securityContext: { runAsNonRoot: true } }), 'RunAsNonRoot', /will run as root/],
   [
-    pod('unmountable', mounting({ hostPath: { path: '/no/such/directory', type: 'Directory' } })),
+    demoPod('unmountable', mounting({ hostPath: { path: '/no/such/directory', type: 'Directory' } })),
     'MountFailed',
     /\/no\/such\/directory/,
   ],
   [
-    pod('litter', {
+    demoPod('litter', {
       ...mounting({ emptyDir: { sizeLimit: '1Mi' } }),
       ...shell(`head -c 3000000 /dev/zero >/data/file; ${idle}`, mounting({}).container),
     }),
     'Evicted',
     /evicted it\n.*exceeds the limit.*\n.*raise that limit/,
   ],
-  [pod('picky', { nodeSelector: { disk: 'ssd' } }), 'Unschedulable', /lacks the nodeSelector's label disk=ssd/],
-  [pod('locked-out', mounting({ secret: { secretName: 'none' } })), 'MissingSecret', /Secret none does not exist/],
+  [demoPod('picky', { nodeSelector: { disk: 'ssd' } }), 'Unschedulable', /lacks the nodeSelector's label disk=ssd/],
+  [demoPod('locked-out', mounting({ secret: { secretName: 'none' } })), 'MissingSecret', /Secret none does not exist/],
   [ingress('secure', {}, { tls: [{ secretName: 'none' }] }), 'TLSSecret', /Secret none does not exist/],
   [
     to('wrong-port', 'web', 80),
@@ -99,14 +103,14 @@ const healthy = [
   service('web'),
   to('undeclared', 'bare', 8080),
   ingress('first', { host: 'web.example' }),
-  pod('shy', { container: { command: ['httpd', '-f', '-p', '127.0.0.1:8080'] } }),
+  demoPod('shy', { container: { command: ['httpd', '-f', '-p', '127.0.0.1:8080'] } }),
   // The proxy of the pod's own node is not subject to policies.
-  pod('guarded'),
+  demoPod('guarded'),
   service('guarded'),
   ingress('guarded', { name: 'guarded' }),
   policy('deny', 'guarded', {}),
-  pod('bare', { container: withoutCat }),
-  pod('recovered', {
+  demoPod('bare', { container: withoutCat }),
+  demoPod('recovered', {
     ...mounting({ emptyDir: {} }),
     ...shell(`[ -e /data/ran ] || { touch /data/ran; exit 1; }; ${idle}`, mounting({}).container),
   }),

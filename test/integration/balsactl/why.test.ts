@@ -12,7 +12,7 @@ import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
-import { deployment, object, pod } from './why/manifests.ts';
+import { demoPod, deployment, object } from './why/manifests.ts';
 import { broken, guardPlugin, healthy, type Place, reserved, type Setup, testNodes } from './why/setups.ts';
 
 /** `balsactl why` on one cluster with simulated nodes, in which every set-up has a namespace. */
@@ -210,7 +210,7 @@ await t.test("an earlier pod's events do not count for one of the same name", as
   await place.apply(
     object('v1', 'Event', 'old', { involvedObject, type: 'Warning', reason: 'FailedMount', message: 'old trouble' }),
   );
-  await place.apply(pod('web', { nodeName: 'full', tolerations: [{ operator: 'Exists' }] }));
+  await place.apply(demoPod('web', { nodeName: 'full', tolerations: [{ operator: 'Exists' }] }));
   const setup = { ask: 'pod/web', hold: broken['disk-pressure'].hold, causes: ['Starting'], says: /it is starting/ };
   t.notMatch((await answer('namesake', setup, 'progressing')).text, /old trouble/);
 });

@@ -56,7 +56,7 @@ await t.test('an agent follows its address while it runs', async (t) => {
   first.detectAddress();
   agent.detectAddress();
   await first.start();
-  token = (await first.balsactl('token', 'create', '--role', 'server')).stdout.trim();
+  token = await first.createToken('server');
   await agent.start(90_000, [`--join=${addressOf(first)}`, `--token=${token}`]);
   const overrides = JSON.stringify({ spec: { nodeName: agent.name } });
   await until('the pod is created', async () => {

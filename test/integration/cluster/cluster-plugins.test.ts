@@ -38,7 +38,7 @@ const markedBy = (directory: PluginDirectory) =>
 
 await t.test('every server admits, and the leader reconciles', async (t) => {
   await first.start();
-  const token = (await first.balsactl('token', 'create', '--role', 'server')).stdout.trim();
+  const token = await first.createToken('server');
   await second.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`]);
   for (const node of [first, second]) t.match(await create(node, 'bad'), /plug-in "guard" denied the request: no/);
   const input = '{"apiVersion": "example.com/v1", "kind": "Mark", "metadata": {"name": "m"}, "spec": {}}';

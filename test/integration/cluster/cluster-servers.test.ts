@@ -92,7 +92,7 @@ await t.test('the lead is handed over', async (t) => {
     async () => (await third.balsactl(...(onEtcd ? ['status'] : ['member', 'list']))).stdout,
     new RegExp(`^${second.name} +(\\w+ +)?leader`, 'm'),
   );
-  await third.kubectl(['apply', '-f', '-'], { input: deployment('handed-over', third) });
+  await third.apply(deployment('handed-over', third));
   await third.kubectl(['rollout', 'status', 'deployment/handed-over', '--timeout=60s']);
 });
 
@@ -129,7 +129,7 @@ await t.test('after kill -9 of the leader writes go on and controllers run elsew
     const leader = (await members(first)).find((member) => member.isLeader);
     return (await first.kubectl(lease)).startsWith(`${leader?.name}_`);
   });
-  await first.kubectl(['apply', '-f', '-'], { input: deployment('after', agent) });
+  await first.apply(deployment('after', agent));
   await eventually('pods of the new deployment', async () =>
     /after +2\/2 /.test(await third.kubectl(['get', 'deployment', 'after'])),
   );

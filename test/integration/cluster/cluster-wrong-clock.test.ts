@@ -28,7 +28,7 @@ await t.test('a first start waits for the clock', async (t) => {
 });
 
 await t.test('a node that joins with a wrong clock is told so', async (t) => {
-  const token = (await server.balsactl('token', 'create')).stdout.trim();
+  const token = await server.createToken();
   const joining = [`--join=${server.namespace.address}`, `--token=${token}`];
   const behind = new MovableClock();
   t.teardown(() => behind.destroy());

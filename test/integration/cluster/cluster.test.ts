@@ -120,7 +120,7 @@ await t.test('an agent joins and gets pods', async (t) => {
   await agent.start(90_000, joinFlags(token));
   t.match(await server.kubectl(['get', 'nodes']), new RegExp(`^${agent.name} +Ready +<none> `, 'm'));
   t.match(await server.kubectl(['get', 'nodes']), new RegExp(`^${server.name} +Ready +control-plane `, 'm'));
-  await server.kubectl(['apply', '-f', '-'], { input: manifest });
+  await server.apply(manifest);
   await server.kubectl(['rollout', 'status', 'deployment/spread', '--timeout=90s']);
   const nodes = new Set((await placedPods()).map((pod) => pod.node));
   t.same([...nodes].sort(), [server.name, agent.name].sort());
@@ -307,7 +307,7 @@ const localService = async (): Promise<{ address: string; healthPort: number }> 
 };
 
 await t.test('with externalTrafficPolicy Local the node that has the pod takes the traffic', async (t) => {
-  await server.kubectl(['apply', '-f', '-'], { input: failover });
+  await server.apply(failover);
   await server.kubectl(['rollout', 'status', 'deployment/moves', '--timeout=90s']);
   t.same(await movingPods(), [`${agent.name} Running`]);
   const { address, healthPort } = await eventually('an address', localService);

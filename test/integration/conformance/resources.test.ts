@@ -2,7 +2,7 @@
 import t from 'tap';
 import { oneOfEach } from '../../../daemon/api/testing/objects.ts';
 import { conditionOf, handleOf, type Json, namesOf, type Rest, versionPath } from './rest.ts';
-import { pod, startSimulatedCluster } from './simulated-cluster.ts';
+import { startSimulatedCluster, webPod } from './simulated-cluster.ts';
 
 const cluster = await startSimulatedCluster(t);
 t.jobs = 4;
@@ -15,8 +15,8 @@ async function createSample(rest: Rest, resource: string, labels = {}): Promise<
   const special = {
     cronjobs: { spec: { ...oneOfEach['batch/cronjobs'].spec, schedule: '0 */12 * * ?' } },
     events: { involvedObject: { namespace: rest.namespace } },
-    jobs: { spec: { suspend: true, template: pod({ restartPolicy: 'Never' }) } },
-    pods: pod({ volumes: [{ name: 'inline', csi: { driver: 'csi.example.com' } }] }),
+    jobs: { spec: { suspend: true, template: webPod({ restartPolicy: 'Never' }) } },
+    pods: webPod({ volumes: [{ name: 'inline', csi: { driver: 'csi.example.com' } }] }),
     servicecidrs: { spec: { cidrs: [`10.200.${serial}.0/24`] } },
     services: { spec: { type: 'LoadBalancer', loadBalancerClass: 'example.com/other', ports: [{ port: 80 }] } },
   };
@@ -202,7 +202,7 @@ t.test('a namespace is replaced, and gains and loses a finalizer', async (t) => 
 t.test('a deleted namespace keeps its other objects until its pods are gone', async (t) => {
   const rest = await cluster.newNamespace();
   const target = `namespaces/${rest.namespace}`;
-  await rest.create('pods', 'held', pod({}, { finalizers: ['example.com/hold'] }));
+  await rest.create('pods', 'held', webPod({}, { finalizers: ['example.com/hold'] }));
   await rest.create('configmaps', 'settings');
   await rest.delete(target);
   t.ok(conditionOf(await rest.waitFor(target, 'NamespaceContentRemaining'), 'NamespaceFinalizersRemaining'));

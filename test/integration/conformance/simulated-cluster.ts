@@ -1,4 +1,5 @@
 import type { TAP } from 'tap';
+import { podSpec } from '../../../daemon/apimachinery/testing/objects.ts';
 import { type Json, Rest } from './rest.ts';
 
 /** Starts the built `balsa/testing` with two nodes, for the tests of one file. */
@@ -17,7 +18,11 @@ export async function startSimulatedCluster(t: TAP): Promise<Rest> {
 export const labels = { app: 'web' };
 
 /** A pod, or a pod template. */
-export const pod = (spec: object = {}, metadata: object = {}): Json => ({
+export const webPod = (spec: object = {}, metadata: object = {}): Json => ({
   metadata: { labels, ...metadata },
-  spec: { containers: [{ name: 'app', image: 'app:v1', ports: [{ name: 'http', containerPort: 8080 }] }], ...spec },
+  spec: podSpec({
+    image: 'app:v1',
+    container: { name: 'app', ports: [{ name: 'http', containerPort: 8080 }] },
+    ...spec,
+  }),
 });

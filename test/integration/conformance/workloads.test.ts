@@ -1,7 +1,7 @@
 // Jobs, disruptions, pods and endpoints, on simulated nodes.
 import t from 'tap';
 import { conditionOf, type Json, type Rest } from './rest.ts';
-import { labels, pod, startSimulatedCluster } from './simulated-cluster.ts';
+import { labels, startSimulatedCluster, webPod } from './simulated-cluster.ts';
 
 const cluster = await startSimulatedCluster(t);
 t.jobs = 8;
@@ -14,7 +14,7 @@ const evict = (rest: Rest, name: string) =>
 /** Starts `jobs/work` in a new namespace, with three indexes whose pods run until they are told to exit. */
 async function startJob(spec: object): Promise<Rest> {
   const rest = await cluster.newNamespace();
-  const template = pod({ restartPolicy: 'Never' }, simulating('running: true'));
+  const template = webPod({ restartPolicy: 'Never' }, simulating('running: true'));
   await rest.create('jobs', 'work', {
     spec: { completionMode: 'Indexed', completions: 3, parallelism: 3, template, ...spec },
   });
@@ -110,7 +110,7 @@ t.test('a success policy completes the Job, and stops the pods that still run', 
 t.test('a PodDisruptionBudget counts its pods, and blocks an eviction until it is relaxed', async (t) => {
   const rest = await cluster.newNamespace();
   const budget = 'poddisruptionbudgets/web';
-  for (const name of ['a', 'b']) await rest.create('pods', name, pod());
+  for (const name of ['a', 'b']) await rest.create('pods', name, webPod());
   await rest.create('poddisruptionbudgets', 'web', { spec: { minAvailable: 2, selector: { matchLabels: labels } } });
   await rest.waitFor(budget, ({ status }) => status.currentHealthy === 2);
   await t.rejects(evict(rest, 'a'), /429: .*disruption budget/);
@@ -128,9 +128,9 @@ t.test('a preempted pod gets the condition DisruptionTarget', async (t) => {
   });
   const containers = [{ name: 'app', image: 'app:v1', resources: { limits: { 'example.com/seat': '1' } } }];
   await rest.create('priorityclasses', 'urgent', { value: 1000 });
-  await rest.create('pods', 'low', pod({ containers }, { finalizers: ['example.com/hold'] }));
+  await rest.create('pods', 'low', webPod({ containers }, { finalizers: ['example.com/hold'] }));
   await rest.waitFor('pods/low', 'Ready');
-  await rest.create('pods', 'high', pod({ containers, priorityClassName: 'urgent' }));
+  await rest.create('pods', 'high', webPod({ containers, priorityClassName: 'urgent' }));
   const victim = await rest.waitFor('pods/low', ({ status }) => status.phase !== 'Running');
   t.has(conditionOf(victim, 'DisruptionTarget'), { reason: 'PreemptionByScheduler' });
   await rest.waitFor('pods/high', 'Ready');
@@ -149,7 +149,7 @@ t.test('a pod needs its RuntimeClass, and is scheduled with the overhead of that
     ['light', undefined],
     ['heavy', { cpu: '20m', memory: '2Mi' }],
   ]) {
-    const create = (podName: string) => rest.create('pods', podName, pod({ runtimeClassName: name }));
+    const create = (podName: string) => rest.create('pods', podName, webPod({ runtimeClassName: name }));
     await t.rejects(create('early'), /403: .*RuntimeClass/);
     await rest.create('runtimeclasses', name, { handler: 'runc', overhead: podFixed && { podFixed } });
     await create(name);
@@ -163,7 +163,7 @@ t.test('a pod needs its RuntimeClass, and is scheduled with the overhead of that
 t.test("a pod's generation counts the changes of its spec and its deletion, and the kubelet observes it", async (t) => {
   const rest = await cluster.newNamespace();
   const initContainers = [{ name: 'init', image: 'init:v1' }];
-  await rest.create('pods', 'web', pod({ initContainers }, { generation: 40, finalizers: ['example.com/hold'] }));
+  await rest.create('pods', 'web', webPod({ initContainers }, { generation: 40, finalizers: ['example.com/hold'] }));
   const { tolerations } = (await rest.waitFor('pods/web', 'Ready')).spec;
   for (const [generation, patch] of [
     [1, { metadata: { generation: 9, annotations: { a: 'b' } } }],
@@ -199,7 +199,7 @@ t.test(
     });
     t.notOk((await rest.waitFor('endpoints/web', Boolean)).subsets);
     t.equal(addressesOf(await rest.waitFor(slicesOf('web'), ({ items }) => items.length === 1)), '');
-    await rest.create('pods', 'a', pod());
+    await rest.create('pods', 'a', webPod());
     const { podIP } = (await rest.waitFor('pods/a', 'Ready')).status;
     const ports = [{ name: 'web', port: 8080, protocol: 'TCP' }];
     const { subsets } = await rest.waitFor('endpoints/web', ({ subsets }) => subsets?.[0].addresses);

@@ -36,7 +36,7 @@ const pod = {
     ],
   },
 };
-await eventually('the pod is created', () => node.kubectl(['apply', '-f', '-'], { input: JSON.stringify(pod) }));
+await eventually('the pod is created', () => node.apply(JSON.stringify(pod)));
 const inPod = (script) => node.kubectl(['exec', 'talker', '-c', 'main', '--', 'sh', '-c', script]);
 
 const running = await start('console');

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { dockerArchive, ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { builtPrograms, createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
@@ -38,12 +39,12 @@ const image = (name: string | undefined, text: string, files = {}) => ({
   files: { busybox, 'www/index.html': text, ...files },
   command: ['/busybox', 'httpd', '-f', '-p', '8080', '-h', '/www'],
 });
-const pod = (name: string, nodeName: string, imageName: string, spec = {}) => ({
-  apiVersion: 'v1',
-  kind: 'Pod',
-  metadata: { name, labels: { app: name } },
-  spec: { nodeName, terminationGracePeriodSeconds: 0, containers: [{ name, image: imageName }], ...spec },
-});
+const podOnNode = (name: string, nodeName: string, imageName: string, spec = {}) =>
+  pod(
+    name,
+    { nodeName, terminationGracePeriodSeconds: 0, containers: [{ name, image: imageName }], ...spec },
+    { labels: { app: name } },
+  );
 const balancer = (name: string, app: string, port: number, spec = {}) => ({
   apiVersion: 'v1',
   kind: 'Service',
@@ -78,12 +79,12 @@ manifest('dns.yaml', [
   },
 ]);
 manifest('pods.yaml', [
-  pod('preloaded', server.name, 'preloaded:1', {
+  podOnNode('preloaded', server.name, 'preloaded:1', {
     dnsPolicy: 'Default',
     containers: [{ name: 'a', image: 'preloaded:1', imagePullPolicy: 'Never' }],
   }),
   // No tag, so the pull policy is Always.
-  pod('own', agent.name, 'localhost/own'),
+  podOnNode('own', agent.name, 'localhost/own'),
 ]);
 write(
   join(server.dataDir, 'images/preloaded.tar.gz'),

@@ -18,7 +18,7 @@ const { namespace } = node;
 const [confDir, binDir] = [join(node.directory, 'net.d'), join(node.directory, 'cni-bin')];
 node.configure(`--external-cni-conf-dir=${confDir}`, `--external-cni-bin-dir=${binDir}`);
 
-const apply = (input) => node.kubectl(['apply', '-f', '-'], { input });
+const apply = (input) => node.apply(input);
 const curl = (...args) => namespace.exec(['curl', '-sS', '--fail', '-m', '2', ...args]);
 const ownObjects = ['ingressclass/balsa', 'storageclass/local-path', 'service/kube-dns'];
 const present = async () => {

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { endpointslices, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { openCheckpoint } from '../../../daemon/cluster/checkpoint/checkpoint-client.ts';
 import { CheckpointFiles } from '../../../daemon/cluster/checkpoint/files.ts';
@@ -25,19 +26,21 @@ const object = (kind: string, name: string, rest: object, apiVersion = 'v1') => 
   ...rest,
 });
 /** A pod that runs `script` with the host's directory at /shared. */
-const pod = (name: string, script: string, container: object = {}, volumes: Record<string, object> = {}) => {
+const scriptPod = (name: string, script: string, container: object = {}, volumes: Record<string, object> = {}) => {
   const all = Object.entries({ shared: { hostPath: { path: shared } }, ...volumes });
   const volumeMounts = all.map(([name]) => ({ name, mountPath: `/${name}` }));
-  return object('Pod', name, {
-    spec: {
+  return pod(
+    name,
+    {
       terminationGracePeriodSeconds: 1,
       containers: [{ name, image: 'balsa.local/demo:v1', command: ['sh', '-c', script], volumeMounts, ...container }],
       volumes: all.map(([name, source]) => ({ name, ...source })),
     },
-  });
+    { labels: { app: name } },
+  );
 };
 const token = '/var/run/secrets/kubernetes.io/serviceaccount/token';
-const web = pod(
+const web = scriptPod(
   'web',
   `echo -n x >>/claim/starts; mkdir /tmp/www
    echo $GREETING $PASSWORD $(cat /config/greeting /secret/password /downward/name) $(test -s ${token} && echo token) \
@@ -60,7 +63,7 @@ const web = pod(
 );
 /** Appends what the Service answers, or `refused`, to a file of its name. */
 const caller = (name: string, container: object = {}) =>
-  pod(
+  scriptPod(
     name,
     `trap exit TERM; while :; do (timeout 2 wget -qO- http://web || echo refused) >>/shared/${name}; sleep 0.5; done`,
     container,
@@ -124,11 +127,9 @@ await t.test('an agent reboots without its server', async (t) => {
   const { token, address } = JSON.parse((await server.balsactl('token', 'create', '-o', 'json')).stdout);
   agent.configure(`--join=${address}`, `--token=${token}`);
   await agent.start();
-  await server.kubectl(['apply', '-f', '-'], {
-    input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items: gatewayCrds }),
-  });
+  await server.apply(...gatewayCrds);
   await server.kubectl(['wait', '--for=condition=Established', 'crds', '--all']);
-  await server.kubectl(['apply', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+  await server.apply(...items);
   await server.kubectl(['wait', '--for=condition=Ready', 'pods', '--all', '--timeout=120s']);
   await within('the Service answers', () => lines('friend').includes(answer('x')));
   await server.kubectl(['wait', '--for=condition=Programmed', 'gateway/web', '--timeout=120s']);

@@ -64,7 +64,7 @@ const podNames = async (): Promise<string[]> =>
 
 await t.test('pods live through an orderly stop and are adopted by the next start', async (t) => {
   await node.start();
-  await node.kubectl(['apply', '-f', '-'], { input: deployment('v1') });
+  await node.apply(deployment('v1'));
   await node.kubectl(['rollout', 'status', 'deployment/survivor', '--timeout=90s']);
   const before = await runningContainers();
   t.equal(before.length, 3);
@@ -88,7 +88,7 @@ await t.test('pods live through an orderly stop and are adopted by the next star
 
 await t.test('kill -9 at random moments of a rolling update: it completes, nothing leaks or runs twice', async (t) => {
   for (const [round, version] of ['v2', 'v1', 'v2'].entries()) {
-    await node.kubectl(['apply', '-f', '-'], { input: deployment(version) });
+    await node.apply(deployment(version));
     const wait = Math.floor(Math.random() * 2500);
     t.comment(`round ${round}: killed after ${wait} ms`);
     await new Promise((resolve) => setTimeout(resolve, wait));

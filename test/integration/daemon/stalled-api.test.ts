@@ -36,7 +36,7 @@ const answers = async (server: TestNode): Promise<boolean> =>
 
 await t.test('three servers, of which the first leads', async (t) => {
   await leader.start();
-  const token = (await leader.balsactl('token', 'create', '--role', 'server')).stdout.trim();
+  const token = await leader.createToken('server');
   for (const server of [follower, asked])
     await server.start(90_000, [`--join=${leader.namespace.address}`, `--token=${token}`, '--role=server,agent']);
   t.equal((await leadership()).leader, leader.name);

@@ -83,12 +83,12 @@ await t.test('nothing runs until there is an Ingress', async (t) => {
     /balsa \(default\) +balsa\.io\/haproxy/.test(await node.kubectl(['get', 'ingressclass'])),
   );
   t.notOk(readdirSync(node.runDir).includes('ingress'));
-  await node.kubectl(['apply', '-f', '-'], { input: app('one', 1) + app('two', 1) });
+  await node.apply(app('one', 1) + app('two', 1));
   for (const name of ['one', 'two']) await node.kubectl(['rollout', 'status', `deployment/${name}`, '--timeout=90s']);
 });
 
 await t.test('hosts and paths lead where the rules say', async (t) => {
-  await node.kubectl(['apply', '-f', '-'], { input: ingress });
+  await node.apply(ingress);
   await eventually('the first answer', async () => /one-[\s\S]*200$/.test(await get('shop.example', '/')));
   t.match(await get('shop.example', '/other/path?q=1'), /one-/);
   t.match(await get('SHOP.example:80', '/two'), /two-/);
@@ -168,7 +168,7 @@ await t.test('no request is lost when the rules change', async (t) => {
   })();
   // A new timeout needs a reload, and a new path does not.
   await node.kubectl(['annotate', 'ingress', 'shop', 'nginx.ingress.kubernetes.io/proxy-read-timeout=90']);
-  await node.kubectl(['apply', '-f', '-'], { input: ingress.replace('path: /two,', 'path: /second,') });
+  await node.apply(ingress.replace('path: /two,', 'path: /second,'));
   await eventually('the new rule', async () => /two-/.test(await get('shop.example', '/second')));
   going = false;
   await load;
@@ -212,9 +212,9 @@ const external = (name: string): Promise<string> =>
   node.kubectl(['get', 'service', name, '-o', 'jsonpath={.status.loadBalancer.ingress[*].ip}']);
 
 await t.test('LoadBalancer Services get addresses of the pool, and the node answers for them', async (t) => {
-  await node.kubectl(['apply', '-f', '-'], { input: service('wish', '10.77.255.11') });
+  await node.apply(service('wish', '10.77.255.11'));
   await eventually('the address wished for', async () => (await external('wish')) === '10.77.255.11');
-  await node.kubectl(['apply', '-f', '-'], { input: service('any') });
+  await node.apply(service('any'));
   await eventually('the other address', async () => (await external('any')) === '10.77.255.10');
   for (const address of ['10.77.255.10', '10.77.255.11']) {
     await eventually(`${address} on the link`, async () =>
@@ -230,7 +230,7 @@ await t.test('LoadBalancer Services get addresses of the pool, and the node answ
 });
 
 await t.test('the pool is finite, and what is given back is given away', async (t) => {
-  await node.kubectl(['apply', '-f', '-'], { input: service('late') });
+  await node.apply(service('late'));
   await eventually('the event', async () =>
     /Warning +SyncLoadBalancerFailed .*no address of the pool is free/.test(
       await node.kubectl(['describe', 'service', 'late']),

@@ -5,7 +5,7 @@ const manifest = readFileSync(new URL('../../../docs/examples/web.yaml', import.
 
 /** Applies the README's Deployment, and returns what a pod is told when it asks the Service by name. */
 export async function deployAndFetch(node: TestNode): Promise<string> {
-  await node.kubectl(['apply', '-f', '-'], { input: manifest });
+  await node.apply(manifest);
   await node.kubectl(['rollout', 'status', 'deployment/web', '--timeout=110s']);
   return eventually('the Service answers', () =>
     node.kubectl(['exec', 'deploy/web', '--', 'timeout', '5', 'wget', '-qO-', 'http://web.default.svc.cluster.local/']),

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually } from '../../harness/test-node.ts';
@@ -33,9 +34,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     metadata: { name, annotations },
     spec,
   });
-  const pod = (name: string, container: object, spec: object = {}, annotations = {}) => {
+  const demoPod = (name: string, container: object, spec: object = {}, annotations = {}) => {
     const containers = [{ name: 'c', image: 'balsa.local/demo:v1', ...container }];
-    return object('Pod', name, { terminationGracePeriodSeconds: 0, containers, ...spec }, annotations);
+    return pod(name, { terminationGracePeriodSeconds: 0, containers, ...spec }, { annotations });
   };
   const claim = (name: string, spec: object = {}) =>
     object('PersistentVolumeClaim', name, {
@@ -62,7 +63,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     ...local('directory', { path: at('directory') }, { mountOptions: ['noexec', 'discard'] }),
     ...local('disk', { path: formatted, fsType: 'ext4' }, { mountOptions: ['noatime'] }),
     ...local('raw', { path: raw }, { volumeMode: 'Block' }),
-    pod(
+    demoPod(
       'storage',
       {
         resources: noPages,
@@ -77,15 +78,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
         ],
       },
     ),
-    pod('limited', {}, {}, { 'kubernetes.io/ingress-bandwidth': '8M', 'kubernetes.io/egress-bandwidth': '4M' }),
-    pod(
+    demoPod('limited', {}, {}, { 'kubernetes.io/ingress-bandwidth': '8M', 'kubernetes.io/egress-bandwidth': '4M' }),
+    demoPod(
       'recursive',
       { volumeMounts: [{ name: 'tree', mountPath: '/tree', readOnly: true, recursiveReadOnly: 'Enabled' }] },
       { volumes: [{ name: 'tree', hostPath: { path: at('tree') } }] },
     ),
-    pod('strict', {}, { securityContext: { supplementalGroups: [7], supplementalGroupsPolicy: 'Strict' } }),
+    demoPod('strict', {}, { securityContext: { supplementalGroups: [7], supplementalGroupsPolicy: 'Strict' } }),
     claim('mapped'),
-    pod(
+    demoPod(
       'mapped',
       { volumeMounts: mounted('mapped', 'image') },
       {

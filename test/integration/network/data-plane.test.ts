@@ -24,7 +24,7 @@ await t.test('no request fails while balsad is stopped, killed, frozen or withou
   const { token, address } = JSON.parse((await server.balsactl('token', 'create', '-o', 'json')).stdout);
   agent.configure(`--join=${address}`, `--token=${token}`);
   await agent.start();
-  await server.kubectl(['apply', '-f', '-'], { input: web });
+  await server.apply(web);
   await server.kubectl(['patch', 'service', 'web-outside', '-p', '{"spec":{"type":"LoadBalancer"}}']);
   await server.kubectl(['create', 'ingress', 'web', '--default-backend=web:80']);
   await server.kubectl(['rollout', 'status', 'deployment/web', '--timeout=120s']);

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** A dual-stack node with real pods, on a host where other programs manage the firewall, routes and links. */
@@ -16,14 +17,13 @@ const sh = (script: string) => node.namespace.exec(['sh', '-ec', script]);
 /** Shorter than the periodic checks, so that only noticing the loss passes. */
 const restoreTimeoutMs = 25_000;
 
-const pod = (name: string, ports: object[] = []) => ({
-  apiVersion: 'v1',
-  kind: 'Pod',
-  metadata: { name, labels: { app: name } },
-  spec: { terminationGracePeriodSeconds: 0, containers: [{ name, image: 'balsa.local/demo:v1', ports }] },
-});
-const apply = (...items: object[]) =>
-  node.kubectl(['apply', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+const demoPod = (name: string, ports: object[] = []) =>
+  pod(
+    name,
+    { terminationGracePeriodSeconds: 0, containers: [{ name, image: 'balsa.local/demo:v1', ports }] },
+    { labels: { app: name } },
+  );
+const apply = (...items: object[]) => node.apply(...items);
 const podIp = (name: string) => node.kubectl(['get', 'pod', name, '-o=jsonpath={.status.podIP}']);
 let webIp = '';
 let isolatedIp = '';
@@ -42,9 +42,9 @@ await t.test('the node starts with its pods', async (t) => {
 
   await eventually('the pods are created', () =>
     apply(
-      pod('web', [{ containerPort: 8080, hostPort: 18_080 }]),
-      pod('client'),
-      pod('isolated'),
+      demoPod('web', [{ containerPort: 8080, hostPort: 18_080 }]),
+      demoPod('client'),
+      demoPod('isolated'),
       {
         apiVersion: 'v1',
         kind: 'Service',

@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { NetworkPolicySpec } from '../../../daemon/apimachinery/types/networking-v1.ts';
 import { namespaces, networkpolicies, pods } from '../../../daemon/apimachinery/types/resources.ts';
@@ -14,21 +15,20 @@ import { type Agent, Lab, nodeIp, outsideIp, podCidr, podCidr6, run } from './la
 
 const logger = pino({ level: process.env['BALSA_LOG_LEVEL'] ?? 'silent' }, pino.destination(2));
 
-function pod(index: number, namespace: string, labels: Record<string, string>): Pod {
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { name: `pod${index}`, namespace, labels },
-    spec: {
+function labPod(index: number, namespace: string, labels: Record<string, string>): Pod {
+  return pod(
+    `pod${index}`,
+    {
       nodeName: 'node0',
       containers: [{ name: 'main', ports: [{ name: 'web', containerPort: 8080, protocol: 'TCP' }] }],
     },
-    status: {
+    { namespace, labels },
+    {
       phase: 'Running',
       podIP: Lab.podIp(index),
       podIPs: [{ ip: Lab.podIp(index) }, { ip: Lab.podIp6(index) }],
     },
-  };
+  );
 }
 
 if (inPrivateNetwork(t, import.meta.url)) {
@@ -47,9 +47,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
   }
   for (const one of [
-    pod(0, 'default', { app: 'web' }),
-    pod(1, 'default', { app: 'client' }),
-    pod(2, 'other', { app: 'client' }),
+    labPod(0, 'default', { app: 'web' }),
+    labPod(1, 'default', { app: 'client' }),
+    labPod(2, 'other', { app: 'client' }),
   ]) {
     const created = await client.create(pods, one);
     await client.update(pods, { ...created, status: one.status! }, { subresource: 'status' });

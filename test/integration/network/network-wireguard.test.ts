@@ -6,6 +6,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { encryptionSetting, publicKeyAnnotation } from '../../../daemon/apimachinery/network-encryption.ts';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { loadNetlink } from '../../../daemon/netlink/netlink.ts';
@@ -223,14 +224,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('NetworkPolicy holds inside the tunnel', async (t) => {
-    const pod = (name: string, nodeName: string, ips: string[]) => ({
-      metadata: { name, namespace: 'default', labels: { app: name } },
-      spec: { nodeName, containers: [] },
-      status: { phase: 'Running', podIP: ips[0], podIPs: ips.map((ip) => ({ ip })) },
-    });
+    const runningPod = (name: string, nodeName: string, ips: string[]) =>
+      pod(
+        name,
+        { nodeName },
+        { labels: { app: name } },
+        { phase: 'Running', podIP: ips[0], podIPs: ips.map((ip) => ({ ip })) },
+      );
     put(resources.namespaces, { metadata: { name: 'default' } });
-    put(resources.pods, pod('a', 'a', podA.ips));
-    put(resources.pods, pod('b', 'b', podB.ips));
+    put(resources.pods, runningPod('a', 'a', podA.ips));
+    put(resources.pods, runningPod('b', 'b', podB.ips));
     const [from, to] = ['a', 'b'].map((app) => ({ podSelector: { matchLabels: { app } } }));
     const policy = { metadata, spec: { ...to, policyTypes: ['Ingress'], ingress: [{ from: [from] }] } };
     put(resources.networkpolicies, policy);

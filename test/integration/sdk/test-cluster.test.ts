@@ -8,6 +8,7 @@ import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { persistentvolumeclaims, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { processesWith } from '../../../daemon/lib/processes.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -40,12 +41,12 @@ const kubectl = async (...args: string[]) => (await run('kubectl', args, { env }
 const balsactl = (...args: string[]) =>
   run(process.execPath, [fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url)), ...args], { env });
 
-const pod = (name: string, simulation = '', spec = {}, container = {}) => ({
-  apiVersion: 'v1',
-  kind: 'Pod',
-  metadata: { name, annotations: { 'balsa.io/simulate': simulation } },
-  spec: { containers: [{ name: 'app', image: 'app:v1', ...container }], ...spec },
-});
+const simulatedPod = (name: string, simulation = '', spec = {}, container = {}) =>
+  pod(
+    name,
+    { containers: [{ name: 'app', image: 'app:v1', ...container }], ...spec },
+    { annotations: { 'balsa.io/simulate': simulation } },
+  );
 const containerOf = async (name: string, test) =>
   (await cluster.waitFor(`pod/${name}`, ({ status }) => status.containerStatuses?.some(test))).status
     .containerStatuses[0];
@@ -65,7 +66,7 @@ await t.test('nodes are Ready, and pods run at once with addresses, logs and met
     status: { capacity: { cpu: '4' } },
   });
   for (const name of 'abcdef')
-    await cluster.client.create(pods, { ...pod(name), metadata: { name, namespace: 'default' } });
+    await cluster.client.create(pods, { ...simulatedPod(name), metadata: { name, namespace: 'default' } });
   const running = await cluster.waitFor('pods', 'Ready');
   t.equal(new Set(running.map(({ status }) => status.podIP)).size, 6);
 
@@ -82,14 +83,16 @@ await t.test('nodes are Ready, and pods run at once with addresses, logs and met
 
 await t.test('pods fail as their annotation says', async (t) => {
   await cluster.apply(
-    pod('crash', '{exitCode: 3, output: boom}', {}, { terminationMessagePolicy: 'FallbackToLogsOnError' }),
-    pod('done', '{exitCode: 0, after: 100ms}', { restartPolicy: 'Never' }),
-    pod('unready', '{ready: false, output: no database}'),
-    pod('hung', 'live: false'),
-    pod('unpulled', 'pullError: no such tag', { nodeName: (await cluster.get('pod/a')).spec.nodeName }),
-    pod('setup', '{container: setup, running: true}', { initContainers: [{ name: 'setup', image: 'app:v1' }] }),
-    pod('typo', 'exitcode: 1'),
-    pod(
+    simulatedPod('crash', '{exitCode: 3, output: boom}', {}, { terminationMessagePolicy: 'FallbackToLogsOnError' }),
+    simulatedPod('done', '{exitCode: 0, after: 100ms}', { restartPolicy: 'Never' }),
+    simulatedPod('unready', '{ready: false, output: no database}'),
+    simulatedPod('hung', 'live: false'),
+    simulatedPod('unpulled', 'pullError: no such tag', { nodeName: (await cluster.get('pod/a')).spec.nodeName }),
+    simulatedPod('setup', '{container: setup, running: true}', {
+      initContainers: [{ name: 'setup', image: 'app:v1' }],
+    }),
+    simulatedPod('typo', 'exitcode: 1'),
+    simulatedPod(
       'unconfigured',
       '',
       { volumes: [{ name: 'v', configMap: { name: 'absent' } }] },
@@ -128,7 +131,7 @@ await t.test('claims bind, and nothing of a pod reaches the host', async (t) => 
       metadata: { name: 'lb' },
       spec: { type: 'LoadBalancer', ports: [{ port: 80 }] },
     },
-    pod(
+    simulatedPod(
       'stateful',
       '',
       { volumes, securityContext: { fsGroup: 7, runAsNonRoot: true } },
@@ -210,7 +213,7 @@ webhooks:
 });
 
 await t.test('mistakes get a clear error', async (t) => {
-  await t.rejects(cluster.apply(pod('x', '', { replicas: 2 })), /replicas/);
+  await t.rejects(cluster.apply(simulatedPod('x', '', { replicas: 2 })), /replicas/);
   await t.rejects(cluster.apply('kind: ['), /manifest 1/);
   await t.rejects(cluster.waitFor('gadget/x', 'Ready'), /doesn't have a resource type "gadget"/);
   await t.rejects(
@@ -241,7 +244,7 @@ await t.test('a test with fake timers is silent and ends; one that is killed lea
   };
   const faked = script(`mock.timers.enable();
     const cluster = await startCluster();
-    await cluster.apply(${JSON.stringify(pod('a', '{exitCode: 0, after: 100ms}', { restartPolicy: 'Never' }))});
+    await cluster.apply(${JSON.stringify(simulatedPod('a', '{exitCode: 0, after: 100ms}', { restartPolicy: 'Never' }))});
     await cluster.waitFor('pod/a', ({ status }) => status.phase === 'Succeeded');
     await cluster.client.list(${JSON.stringify(pods)});
     await cluster.stop();`);

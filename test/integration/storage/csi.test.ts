@@ -13,8 +13,7 @@ t.setTimeout(400_000);
 
 const [server, agent] = createTestNodes(t, 2) as [TestNode, TestNode];
 
-const apply = (object: object): Promise<string> =>
-  server.kubectl(['apply', '-f', '-'], { input: JSON.stringify(object) });
+const apply = (object: object): Promise<string> => server.apply(JSON.stringify(object));
 const get = (what: string, path: string): Promise<string> =>
   server.kubectl(['get', ...what.split(' '), '-o', `jsonpath=${path}`]);
 const driversOf = (node: TestNode): Promise<string> => get(`csinode ${node.name}`, '{.spec.drivers}');

@@ -39,7 +39,7 @@ spec:
 
 await t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
   await node.start();
-  await node.kubectl(['apply', '-f', '-'], { input: manifest });
+  await node.apply(manifest);
   await node.kubectl(['rollout', 'status', 'statefulset/db', '--timeout=90s']);
   const claims = await node.kubectl([
     'get',

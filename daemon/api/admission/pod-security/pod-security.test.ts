@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../../apimachinery/testing/objects.ts';
 import type { PodSpec } from '../../../apimachinery/types/core-v1.ts';
 import { TestingHttp } from '../../testing/http.ts';
 import { startTestingServer } from '../../testing/server.ts';
@@ -114,8 +115,7 @@ t.test('namespaces enforce and warn', async (t) => {
   t.equal((await http.post('/api/v1/namespaces', { metadata: { name: 'safe' } })).code, 201);
   await http.post('/api/v1/namespaces/safe/serviceaccounts', { metadata: { name: 'default' } });
   const pods = '/api/v1/namespaces/safe/pods';
-  const pod = (name: string, spec: PodSpec) => ({ metadata: { name }, spec });
-  t.equal((await http.post(pods, pod('early', plain))).code, 201);
+  t.equal((await http.post(pods, pod('early', plain, { namespace: undefined }))).code, 201);
 
   const labelled = await http.patch('/api/v1/namespaces/safe', 'merge-patch+json', {
     metadata: { labels: { [`${prefix}enforce`]: 'restricted' } },
@@ -124,13 +124,13 @@ t.test('namespaces enforce and warn', async (t) => {
     '299 - "existing pods in namespace \\"safe\\" violate the new PodSecurity enforce level \\"restricted:latest\\""',
     '299 - "early: allowPrivilegeEscalation != false, unrestricted capabilities, runAsNonRoot != true, seccompProfile"',
   ]);
-  const forbidden = await http.post(pods, pod('late', plain));
+  const forbidden = await http.post(pods, pod('late', plain, { namespace: undefined }));
   t.equal(forbidden.code, 403);
   t.equal(
     forbidden.body.message,
     `pods "late" is forbidden: violates PodSecurity "restricted:latest": ${restrictedText}`,
   );
-  t.equal((await http.post(pods, pod('good', hardened))).code, 201);
+  t.equal((await http.post(pods, pod('good', hardened, { namespace: undefined }))).code, 201);
   const relabelled = await http.patch(`${pods}/early`, 'merge-patch+json', { metadata: { labels: { a: 'b' } } });
   t.equal(relabelled.code, 200, 'what does not touch containers is let be');
 

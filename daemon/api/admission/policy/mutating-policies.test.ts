@@ -1,10 +1,10 @@
 import t from 'tap';
+import { pod } from '../../../apimachinery/testing/objects.ts';
 import { TestingHttp } from '../../testing/http.ts';
 import { startTestingServer } from '../../testing/server.ts';
 
 const base = '/apis/admissionregistration.k8s.io/v1';
 const pods = '/api/v1/namespaces/default/pods';
-const pod = (name: string) => ({ metadata: { name }, spec: { containers: [{ name: 'main', image: 'x' }] } });
 
 t.test('MutatingAdmissionPolicy', async (t) => {
   const server = await startTestingServer();
@@ -45,7 +45,7 @@ t.test('MutatingAdmissionPolicy', async (t) => {
       ],
       { variables: [{ name: 'image', expression: '"mesh:" + string(1 + 1)' }] },
     );
-    const made = await http.post(pods, pod('a'));
+    const made = await http.post(pods, pod('a', { image: 'x' }));
     t.equal(made.code, 201, made.text);
     t.match(made.body, {
       metadata: { labels: { from: 'a' } },
@@ -64,10 +64,10 @@ t.test('MutatingAdmissionPolicy', async (t) => {
         },
       },
     ]);
-    t.equal((await http.post(pods, pod('b'))).body.metadata.labels.x, 'y');
-    const other = await http.post(pods, pod('other'));
+    t.equal((await http.post(pods, pod('b', { image: 'x' }))).body.metadata.labels.x, 'y');
+    const other = await http.post(pods, pod('other', { image: 'x' }));
     t.same([other.code, other.body.metadata.labels], [201, undefined], 'a test that fails leaves the object alone');
-    const refused = await http.post(pods, pod('c'));
+    const refused = await http.post(pods, pod('c', { image: 'x' }));
     t.equal(refused.code, 403);
     t.match(refused.body.message, /^policy 'patch' with binding 'patch' denied request: JSON Patch: /);
     await drop('patch');

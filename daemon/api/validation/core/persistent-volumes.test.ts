@@ -36,7 +36,7 @@ t.test('volumes', (t) => {
 });
 
 t.test('volumes of other makers name what a node needs to find them', (t) => {
-  const pod = (source: object) => ({
+  const withVolume = (source: object) => ({
     spec: { containers: [{ name: 'c', image: 'i' }], volumes: [{ name: 'v', ...source }] },
   });
   for (const [source, ...refusals] of [
@@ -54,8 +54,8 @@ t.test('volumes of other makers name what a node needs to find them', (t) => {
   ] as [object, ...(string | RegExp)[]][]) {
     const kind = Object.keys(source)[0];
     const found = (at: string, clauses: string[]) => clauses.map((clause) => clause.replace(`${at}.${kind}.`, ''));
-    t.match(found('spec.volumes[0]', create('pods', pod(source))), refusals);
-    t.equal(create('pods', pod(source)).length, refusals.length);
+    t.match(found('spec.volumes[0]', create('pods', withVolume(source))), refusals);
+    t.equal(create('pods', withVolume(source)).length, refusals.length);
     const volume = volumeOf('csi' in source ? { csi: { ...(source.csi as object), volumeHandle: 'h' } } : source);
     t.match(found('spec', create('persistentvolumes', volume)), refusals);
   }

@@ -2,8 +2,8 @@ import t from 'tap';
 import { create, update, updateThrough } from '../testing/rules.ts';
 
 const container = { name: 'c', image: 'nginx' };
-const pod = (more: object, metadata: object = {}) => ({ metadata, spec: { containers: [container], ...more } });
-const contained = (more: object) => pod({ containers: [{ ...container, ...more }] });
+const withSpec = (more: object, metadata: object = {}) => ({ metadata, spec: { containers: [container], ...more } });
+const contained = (more: object) => withSpec({ containers: [{ ...container, ...more }] });
 
 t.test('names of resources', (t) => {
   const limits = (name: string) =>
@@ -22,7 +22,7 @@ t.test('names of resources', (t) => {
 });
 
 t.test('security contexts', (t) => {
-  t.same(create('pods', pod({ securityContext: { seccompProfile: { type: 'Localhost' } } })), [
+  t.same(create('pods', withSpec({ securityContext: { seccompProfile: { type: 'Localhost' } } })), [
     'spec.securityContext.seccompProfile.localhostProfile: Required value: must be set when seccomp type is Localhost',
   ]);
   t.same(create('pods', contained({ securityContext: { seccompProfile: { type: 'Mine' } } })), [
@@ -37,22 +37,22 @@ t.test('security contexts', (t) => {
   const sysctls = (...names: string[]) => ({
     securityContext: { sysctls: names.map((name) => ({ name, value: '1' })) },
   });
-  t.same(create('pods', pod(sysctls('net.ipv4.ip_forward', 'kernel/shm_rmid_forced'))), []);
-  t.same(create('pods', pod({ hostNetwork: true, ...sysctls('net.core.somaxconn') })), [
+  t.same(create('pods', withSpec(sysctls('net.ipv4.ip_forward', 'kernel/shm_rmid_forced'))), []);
+  t.same(create('pods', withSpec({ hostNetwork: true, ...sysctls('net.core.somaxconn') })), [
     `spec.securityContext.sysctls[0].name: Invalid value: "net.core.somaxconn": may not be specified when 'hostNetwork' is true`,
   ]);
-  t.match(create('pods', pod(sysctls('Bad'))), [/^spec\.securityContext\.sysctls\[0\]\.name: .* match regex \^/]);
-  t.same(create('pods', pod({ securityContext: { fsGroupChangePolicy: 'x' } })), [
+  t.match(create('pods', withSpec(sysctls('Bad'))), [/^spec\.securityContext\.sysctls\[0\]\.name: .* match regex \^/]);
+  t.same(create('pods', withSpec({ securityContext: { fsGroupChangePolicy: 'x' } })), [
     'spec.securityContext.fsGroupChangePolicy: Unsupported value: "x": supported values: "Always", "OnRootMismatch"',
   ]);
-  t.same(create('pods', pod({ os: { name: 'linux' }, securityContext: { windowsOptions: {} } })), [
+  t.same(create('pods', withSpec({ os: { name: 'linux' }, securityContext: { windowsOptions: {} } })), [
     'spec.securityContext.windowsOptions: Forbidden: windows options cannot be set for a linux pod',
   ]);
   t.end();
 });
 
 t.test('annotations that the system reads', (t) => {
-  const cost = (text: string) => pod({}, { annotations: { 'controller.kubernetes.io/pod-deletion-cost': text } });
+  const cost = (text: string) => withSpec({}, { annotations: { 'controller.kubernetes.io/pod-deletion-cost': text } });
   t.same(create('pods', cost('-10')), []);
   t.same(create('pods', cost('+10')), [
     'metadata.annotations[controller.kubernetes.io/pod-deletion-cost]: Invalid value: "+10": must be a 32bit integer',
@@ -68,15 +68,15 @@ t.test('annotations that the system reads', (t) => {
   t.same(create('pods', appArmor('mine')), [
     'metadata.annotations[container.apparmor.security.beta.kubernetes.io/c]: Invalid value: "mine": invalid AppArmor profile name: "mine"',
   ]);
-  t.same(update('pods', pod({}), { ...appArmor('unconfined'), spec: { containers: [container] } }).slice(0, 1), [
+  t.same(update('pods', withSpec({}), { ...appArmor('unconfined'), spec: { containers: [container] } }).slice(0, 1), [
     'metadata.annotations[container.apparmor.security.beta.kubernetes.io/c]: Forbidden: may not add AppArmor annotations',
   ]);
   const seccomp = { annotations: { 'container.seccomp.security.alpha.kubernetes.io/c': 'localhost/../x' } };
-  t.same(create('pods', pod({}, seccomp)), [
+  t.same(create('pods', withSpec({}, seccomp)), [
     `metadata.annotations.container.seccomp.security.alpha.kubernetes.io/c: Invalid value: "../x": must not contain '..'`,
   ]);
-  const mirror = pod({ nodeName: 'n' }, { annotations: { 'kubernetes.io/config.mirror': 'h' } });
-  t.same(update('pods', mirror, pod({ nodeName: 'n' })), [
+  const mirror = withSpec({ nodeName: 'n' }, { annotations: { 'kubernetes.io/config.mirror': 'h' } });
+  t.same(update('pods', mirror, withSpec({ nodeName: 'n' })), [
     'metadata.annotations[kubernetes.io/config.mirror]: Forbidden: may not remove or update mirror pod annotation',
   ]);
   t.end();
@@ -100,7 +100,7 @@ t.test('mounts that cannot be written anywhere below', (t) => {
 });
 
 t.test('files of the pod itself', (t) => {
-  const volume = (source: object) => create('pods', pod({ volumes: [{ name: 'v', ...source }] }));
+  const volume = (source: object) => create('pods', withSpec({ volumes: [{ name: 'v', ...source }] }));
   const path = 'a';
   const projected = (...sources: object[]) => volume({ projected: { sources } });
   const item = { name: 'c', items: [{ key: 'k', path }] };
@@ -141,7 +141,8 @@ t.test('variables out of files', (t) => {
 });
 
 t.test('claims that come and go with a pod', (t) => {
-  const volume = (volumeClaimTemplate: object) => pod({ volumes: [{ name: 'v', ephemeral: { volumeClaimTemplate } }] });
+  const volume = (volumeClaimTemplate: object) =>
+    withSpec({ volumes: [{ name: 'v', ephemeral: { volumeClaimTemplate } }] });
   const at = 'spec.volumes[0].ephemeral.volumeClaimTemplate';
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   t.same(create('pods', volume({ metadata: { labels: { a: 'b' } }, spec })), []);
@@ -153,14 +154,14 @@ t.test('claims that come and go with a pod', (t) => {
 });
 
 t.test('names, restarts and label keys', (t) => {
-  t.same(create('pods', pod({ dnsConfig: { searches: ['a_b.example.com.', '.'] } })), []);
-  t.match(create('pods', pod({ dnsConfig: { searches: ['A'] } })), [/^spec\.dnsConfig\.searches\[0\]: /]);
+  t.same(create('pods', withSpec({ dnsConfig: { searches: ['a_b.example.com.', '.'] } })), []);
+  t.match(create('pods', withSpec({ dnsConfig: { searches: ['A'] } })), [/^spec\.dnsConfig\.searches\[0\]: /]);
   t.same(create('pods', contained({ restartPolicy: 'Sometimes' })), [
     'spec.containers[0].restartPolicy: Unsupported value: "Sometimes": supported values: "Always", "Never", "OnFailure"',
   ]);
   const term = { topologyKey: 'zone', matchLabelKeys: ['a'] };
   t.same(
-    create('pods', pod({ affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } })),
+    create('pods', withSpec({ affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } })),
     [
       'spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].matchLabelKeys: Forbidden: must not be specified when labelSelector is not set',
     ],
@@ -173,7 +174,7 @@ t.test('names, restarts and label keys', (t) => {
 });
 
 t.test('a gated pod may change where it can run, not beside whom', (t) => {
-  const gated = (affinity: object) => pod({ schedulingGates: [{ name: 'g' }], affinity });
+  const gated = (affinity: object) => withSpec({ schedulingGates: [{ name: 'g' }], affinity });
   const terms = [{ matchExpressions: [{ key: 'a', operator: 'Exists' }] }];
   const node = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } } };
   const labelSelector = { matchLabels: { a: 'b' } };
@@ -198,10 +199,10 @@ t.test('a gated pod may change where it can run, not beside whom', (t) => {
 });
 
 t.test('names for hosts, and what a pod needs beside its containers', (t) => {
-  t.same(create('pods', pod({ hostnameOverride: 'a.b', hostNetwork: true })), [
+  t.same(create('pods', withSpec({ hostnameOverride: 'a.b', hostNetwork: true })), [
     'spec.hostnameOverride: Forbidden: may not be specified when hostNetwork is true',
   ]);
-  t.same(create('pods', pod({ overhead: { gpu: '1' } })), [
+  t.same(create('pods', withSpec({ overhead: { gpu: '1' } })), [
     'spec.overhead.limits[gpu]: Invalid value: "gpu": must be a standard resource type or fully qualified',
     'spec.overhead.limits[gpu]: Invalid value: "gpu": must be a standard resource for containers',
   ]);
@@ -209,17 +210,18 @@ t.test('names for hosts, and what a pod needs beside its containers', (t) => {
 });
 
 t.test('what an update may not change', (t) => {
-  const deadline = (activeDeadlineSeconds?: number) => pod({ ...(activeDeadlineSeconds && { activeDeadlineSeconds }) });
+  const deadline = (activeDeadlineSeconds?: number) =>
+    withSpec({ ...(activeDeadlineSeconds && { activeDeadlineSeconds }) });
   t.same(update('pods', deadline(5), deadline(4)), []);
   t.same(update('pods', deadline(4), deadline(5)), [
     'spec.activeDeadlineSeconds: Invalid value: 5: must be less than or equal to previous value',
   ]);
-  t.same(update('pods', pod({}), pod({ schedulingGates: [{ name: 'g' }] })), [
+  t.same(update('pods', withSpec({}), withSpec({ schedulingGates: [{ name: 'g' }] })), [
     "spec.schedulingGates[0].name: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
   ]);
   const padded = 'spec.containers[0].image: Invalid value: " x": must not have leading or trailing whitespace';
   t.same(
-    update('pods', pod({}), contained({ image: ' x', imagePullPolicy: 'Always' })),
+    update('pods', withSpec({}), contained({ image: ' x', imagePullPolicy: 'Always' })),
     [padded, padded],
     'the original says it twice',
   );
@@ -228,13 +230,13 @@ t.test('what an update may not change', (t) => {
 
 t.test('debug containers stay as they are', (t) => {
   const debug = (...names: string[]) =>
-    pod({ ephemeralContainers: names.map((name) => ({ name, image: 'i', command: ['a'] })) });
+    withSpec({ ephemeralContainers: names.map((name) => ({ name, image: 'i', command: ['a'] })) });
   const through = (from: object, to: object) => updateThrough('ephemeralcontainers', 'pods', from, to);
   t.same(through(debug('a'), debug('b', 'a')), []);
   t.same(through(debug('a'), debug()), [
     'spec.ephemeralContainers: Forbidden: existing ephemeral containers "a" may not be removed\n',
   ]);
-  const other = pod({ ephemeralContainers: [{ name: 'a', image: 'i', command: ['b'] }] });
+  const other = withSpec({ ephemeralContainers: [{ name: 'a', image: 'i', command: ['b'] }] });
   const [refusal] = through(debug('a'), other);
   t.match(refusal, /may not be changed\n@@ .*\n(.*\n)*-.*"a"\n\+.*"b"\n/);
   t.end();
@@ -242,7 +244,7 @@ t.test('debug containers stay as they are', (t) => {
 
 t.test('resources of the pod as a whole', (t) => {
   const whole = (resources: object, ...containers: object[]) =>
-    pod({
+    withSpec({
       resources,
       containers: containers.map((own, index) => ({ ...container, name: `c${index}`, resources: own })),
     });
@@ -271,7 +273,7 @@ t.test('resources of the pod as a whole', (t) => {
 });
 
 t.test('pods for windows', (t) => {
-  const options = (windowsOptions: object) => pod({ securityContext: { windowsOptions } });
+  const options = (windowsOptions: object) => withSpec({ securityContext: { windowsOptions } });
   t.same(create('pods', options({ runAsUserName: 'NT AUTHORITY\\SYSTEM' })), []);
   t.same(create('pods', options({ runAsUserName: 'a\\b\\c', gmsaCredentialSpec: '' })), [
     'spec.securityContext.windowsOptions.gmsaCredentialSpec: Invalid value: "": gmsaCredentialSpec cannot be an empty string',
@@ -285,8 +287,8 @@ t.test('pods for windows', (t) => {
     'spec.hostNetwork: Invalid value: false: hostNetwork must be true if pod contains any hostProcess containers',
   ]);
   const windows = { os: { name: 'windows' } };
-  t.same(create('pods', pod(windows)), []);
-  t.same(create('pods', pod({ ...windows, hostPID: true, securityContext: { runAsUser: 1 } })), [
+  t.same(create('pods', withSpec(windows)), []);
+  t.same(create('pods', withSpec({ ...windows, hostPID: true, securityContext: { runAsUser: 1 } })), [
     'spec.hostPID: Forbidden: cannot be set for a windows pod',
     'spec.securityContext.runAsUser: Forbidden: cannot be set for a windows pod',
   ]);
@@ -299,7 +301,7 @@ t.test('pods for windows', (t) => {
 t.test('resizing', (t) => {
   const sized = (resources: object, more: object = {}) => ({ ...container, resources, ...more });
   const resize = (from: object, to: object) => updateThrough('resize', 'pods', from, to);
-  const of = (...containers: object[]) => pod({ containers });
+  const of = (...containers: object[]) => withSpec({ containers });
   const old = of(sized({ requests: { cpu: '1', memory: '1Gi' }, limits: { memory: '2Gi' } }));
   t.same(resize(old, of(sized({ requests: { cpu: '2', memory: '1Gi' }, limits: { memory: '1Gi' } }))), []);
   t.same(resize(old, of(sized({ requests: { memory: '1Gi' }, limits: { memory: '2Gi' } }))), [
@@ -318,11 +320,11 @@ t.test('resizing', (t) => {
   ]);
   const init = (cpu: string, restartPolicy?: string) => {
     const own = { name: 'i', image: 'i', resources: { requests: { cpu } }, ...(restartPolicy && { restartPolicy }) };
-    return pod({ initContainers: [own] });
+    return withSpec({ initContainers: [own] });
   };
   t.same(resize(init('1', 'Always'), init('2', 'Always')), []);
   t.same(resize(init('1'), init('2')), ['spec: Forbidden: resources for non-sidecar init containers are immutable']);
-  const whole = (resources?: object) => pod({ ...(resources && { resources }) });
+  const whole = (resources?: object) => withSpec({ ...(resources && { resources }) });
   const one = { requests: { cpu: '1' } };
   t.same(resize(whole(one), whole({ requests: { cpu: '2' } })), []);
   t.same(resize(whole(one), whole()), [
@@ -332,7 +334,7 @@ t.test('resizing', (t) => {
   t.same(resize(whole({ requests: { cpu: '1', memory: '1' } }), whole(one)), [
     'spec.resources.requests: Forbidden: pod-level resource requests cannot be removed',
   ]);
-  const windows = pod({ os: { name: 'windows' } });
+  const windows = withSpec({ os: { name: 'windows' } });
   t.same(resize(windows, windows), ['[]: Forbidden: windows pods cannot be resized']);
   t.end();
 });

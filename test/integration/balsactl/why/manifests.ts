@@ -1,3 +1,4 @@
+import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
 /** Short ways to write the objects of a set-up. They get their namespace when they are applied. */
 export const image = 'balsa.local/demo:v1';
 
@@ -17,9 +18,9 @@ export function template(app, { container = {}, simulate = undefined, labels = {
   };
 }
 
-export function pod(name, options = {}, metadata = {}) {
+export function demoPod(name, options = {}, metadata = {}) {
   const { spec, metadata: own } = template(name, options);
-  return object('v1', 'Pod', name, { spec }, { ...own, ...metadata });
+  return pod(name, spec, { namespace: undefined, ...own, ...metadata });
 }
 
 const workload =

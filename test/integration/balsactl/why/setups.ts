@@ -5,13 +5,13 @@ import {
   claim,
   cronJob,
   daemonSet,
+  demoPod,
   deployment,
   image,
   ingress,
   job,
   mounting,
   object,
-  pod,
   policy,
   replicaSet,
   service,
@@ -101,7 +101,7 @@ const volume = (name, spec) =>
 const onceRefusing =
   (...objects) =>
   async ({ cluster, namespace, apply }: Place) => {
-    const probe = pod('probe', requests({ cpu: '2' }), { namespace });
+    const probe = demoPod('probe', requests({ cpu: '2' }), { namespace });
     const isRefused = () =>
       cluster.client.create(pods, probe, { dryRun: true }).then(
         () => false,
@@ -127,14 +127,14 @@ export const broken: Record<string, Setup> = {
   },
   'selector-with-a-label-too-many': {
     ask: 'service/web',
-    objects: [pod('web'), service('web', { selector: { app: 'web', tier: 'front' } })],
+    objects: [demoPod('web'), service('web', { selector: { app: 'web', tier: 'front' } })],
     causes: ['SelectorMatchesNothing'],
     says: /closest: pod\/web, with app=web\n/,
   },
   'selector-for-another-namespace': {
     ask: 'service/far',
     objects: [service('far')],
-    next: ({ cluster }) => cluster.apply(pod('far')),
+    next: ({ cluster }) => cluster.apply(demoPod('far')),
     causes: ['SelectorMatchesNothing'],
     says: /such pods run in namespace default/,
   },
@@ -167,7 +167,7 @@ export const broken: Record<string, Setup> = {
     ask: 'service/web',
     objects: [
       ...web,
-      pod('client'),
+      demoPod('client'),
       policy('in', 'web', { ingress: [{ from: [{ podSelector: { matchLabels: { app: 'clinet' } } }] }] }),
     ],
     causes: ['NetworkPolicy'],
@@ -178,7 +178,7 @@ export const broken: Record<string, Setup> = {
     from: 'client',
     objects: [
       ...web,
-      pod('client'),
+      demoPod('client'),
       policy('in', 'web', { ingress: [{ from: [{ namespaceSelector: inOwn('default') }] }] }),
     ],
     causes: ['NetworkPolicy'],
@@ -189,7 +189,7 @@ export const broken: Record<string, Setup> = {
     from: 'client',
     objects: [
       ...web,
-      pod('client'),
+      demoPod('client'),
       policy('out', 'client', { policyTypes: ['Egress'], egress: [{ ports: [{ port: 53, protocol: 'UDP' }] }] }),
     ],
     causes: ['NetworkPolicy'],
@@ -285,7 +285,7 @@ export const broken: Record<string, Setup> = {
   },
   'missing-secret': {
     ask: 'pod/web',
-    objects: [pod('web', mounting({ secret: { secretName: 'login' } }))],
+    objects: [demoPod('web', mounting({ secret: { secretName: 'login' } }))],
     causes: ['MissingSecret'],
     says: /Secret login does not exist\n.*volume data needs it/,
     commandFixes: true,
@@ -294,7 +294,7 @@ export const broken: Record<string, Setup> = {
     ask: 'pod/web',
     objects: [
       object('v1', 'Secret', 'login', { stringData: { password: 'hunter2-value' } }),
-      pod('web', variable({ secretKeyRef: { name: 'login', key: 'passwd' } })),
+      demoPod('web', variable({ secretKeyRef: { name: 'login', key: 'passwd' } })),
     ],
     causes: ['MissingKey'],
     says: /Secret login has no key passwd; did you mean password\?/,
@@ -313,7 +313,7 @@ export const broken: Record<string, Setup> = {
   },
   'readiness-gate': {
     ask: 'pod/web',
-    objects: [pod('web', { readinessGates: [{ conditionType: 'example.com/registered' }] })],
+    objects: [demoPod('web', { readinessGates: [{ conditionType: 'example.com/registered' }] })],
     causes: ['ReadinessGate'],
     says: /readiness gate example.com\/registered is not True/,
   },
@@ -399,7 +399,7 @@ export const broken: Record<string, Setup> = {
 
   'each-node-refuses': {
     ask: 'pod/big',
-    objects: [pod('big', { ...requests({ cpu: '3' }), nodeSelector: { disk: 'ssd' } })],
+    objects: [demoPod('big', { ...requests({ cpu: '3' }), nodeSelector: { disk: 'ssd' } })],
     causes: ['Unschedulable'],
     says: /\| a: lacks the nodeSelector's label disk=ssd \(it has hdd\)\n {2}\| b: lacks .*ssd; not enough cpu: the pod requests 3, and 2 of 2 is free\n[\s\S]*drained: cordoned; untolerated taint reserved=yes:NoSchedule/,
   },
@@ -412,7 +412,7 @@ export const broken: Record<string, Setup> = {
   'node-affinity': {
     ask: 'pod/web',
     objects: [
-      pod('web', {
+      demoPod('web', {
         affinity: {
           nodeAffinity: {
             requiredDuringSchedulingIgnoredDuringExecution: {
@@ -448,7 +448,7 @@ export const broken: Record<string, Setup> = {
   'topology-spread': {
     ask: 'pod/web',
     objects: [
-      pod('web', {
+      demoPod('web', {
         topologySpreadConstraints: [
           { maxSkew: 1, topologyKey: 'rack', whenUnsatisfiable: 'DoNotSchedule', labelSelector: {} },
         ],
@@ -473,21 +473,21 @@ export const broken: Record<string, Setup> = {
         },
       }),
       claim('data', { storageClassName: 'east' }),
-      pod('db', { ...using('data'), nodeSelector: { [zone]: 'west' } }),
+      demoPod('db', { ...using('data'), nodeSelector: { [zone]: 'west' } }),
     ],
     causes: ['Unschedulable'],
     says: /\| b: the volume of claim data needs topology.kubernetes.io\/zone In \(east\)\n/,
   },
   'scheduling-gate': {
     ask: 'pod/web',
-    objects: [pod('web', { schedulingGates: [{ name: 'example.com/approval' }] })],
+    objects: [demoPod('web', { schedulingGates: [{ name: 'example.com/approval' }] })],
     causes: ['SchedulingGates'],
     says: /gate example.com\/approval/,
     commandFixes: true,
   },
   'unknown-scheduler': {
     ask: 'pod/web',
-    objects: [pod('web', { schedulerName: 'volcano' })],
+    objects: [demoPod('web', { schedulerName: 'volcano' })],
     causes: ['NoScheduler'],
     says: /the scheduler volcano has not looked at it\n/,
   },
@@ -510,7 +510,7 @@ export const broken: Record<string, Setup> = {
   },
   'missing-claim': {
     ask: 'pod/db',
-    objects: [pod('db', using('data'))],
+    objects: [demoPod('db', using('data'))],
     causes: ['MissingClaim'],
     says: /PersistentVolumeClaim data does not exist/,
   },
@@ -533,7 +533,7 @@ export const broken: Record<string, Setup> = {
     ask: 'pvc/data',
     objects: [
       claim('data', { storageClassName: 'local-path' }),
-      pod('db', { ...using('data'), nodeSelector: { disk: 'tape' } }),
+      demoPod('db', { ...using('data'), nodeSelector: { disk: 'tape' } }),
     ],
     causes: ['Unschedulable'],
     says: /pod\/db: no node can take it/,
@@ -549,7 +549,7 @@ export const broken: Record<string, Setup> = {
   },
   'claim-in-use': {
     ask: 'pvc/data',
-    objects: [claim('data', { storageClassName: 'local-path' }), pod('db', using('data'))],
+    objects: [claim('data', { storageClassName: 'local-path' }), demoPod('db', using('data'))],
     next: ({ waitFor, remove }) => waitFor('pod/db', 'Ready').then(() => remove('pvc/data')),
     causes: ['Finalizer'],
     says: /pvc-protection holds its deletion while pod\/db uses it/,
@@ -729,7 +729,7 @@ export const healthy: Record<string, Setup> = {
   'optional-and-unused-references': {
     ask: 'pod/web',
     objects: [
-      pod('web', {
+      demoPod('web', {
         ...variable({ secretKeyRef: { name: 'none', key: 'a', optional: true } }),
         volumes: [{ name: 'unused', configMap: { name: 'none' } }],
       }),
@@ -752,7 +752,7 @@ export const healthy: Record<string, Setup> = {
     from: 'client',
     objects: [
       ...web,
-      pod('client'),
+      demoPod('client'),
       policy('deny', 'web', {}),
       policy('in', 'web', {
         ingress: [{ from: [{ podSelector: { matchLabels: { app: 'client' } } }], ports: [{ port: 'http' }] }],
@@ -766,7 +766,7 @@ export const healthy: Record<string, Setup> = {
     ask: 'service/web',
     objects: [
       ...web,
-      pod('client'),
+      demoPod('client'),
       policy('in', 'web', { ingress: [{ from: [{ podSelector: { matchLabels: { app: 'client' } } }] }] }),
     ],
     causes: ['NetworkPolicy'],
@@ -774,13 +774,13 @@ export const healthy: Record<string, Setup> = {
   },
   'isolated-neighbour': {
     ask: 'service/web',
-    objects: [...web, pod('batch'), policy('out', 'batch', { policyTypes: ['Egress'] })],
+    objects: [...web, demoPod('batch'), policy('out', 'batch', { policyTypes: ['Egress'] })],
     causes: ['NetworkPolicy'],
     says: /Note: NetworkPolicy out blocks egress from pod\/batch to port 8080/,
   },
   'isolated-pod': {
     ask: 'pod/batch',
-    objects: [pod('batch'), policy('out', 'batch', { policyTypes: ['Egress'] })],
+    objects: [demoPod('batch'), policy('out', 'batch', { policyTypes: ['Egress'] })],
     causes: ['NetworkPolicy'],
     says: /Note: NetworkPolicy out blocks all of its egress/,
   },

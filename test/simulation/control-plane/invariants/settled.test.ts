@@ -8,7 +8,7 @@ import {
   node,
   object,
   ownedBy,
-  pod,
+  podState,
   ready,
   requesting,
   stateAfter,
@@ -21,24 +21,24 @@ const oneReplica = { replicas: 1, template: { spec: running('new') } };
 const rollout = (kind) => (bad) => [
   node,
   object(kind, 'owner', oneReplica),
-  pod('owner-0', running(bad ? 'old' : 'new'), ready, ownedBy(kind)),
+  podState('owner-0', running(bad ? 'old' : 'new'), ready, ownedBy(kind)),
 ];
 
 /** For each check, objects that have its problem if `bad`, and none otherwise. */
 const states = {
   'PersistentVolumeClaim default/data is still terminating': (bad) => [
     object(claim.kind, 'data', {}, {}, terminating),
-    pod('a', usingClaim, {}, bad ? terminating : {}),
+    podState('a', usingClaim, {}, bad ? terminating : {}),
   ],
   'Pod default/a outlives its owners': (bad) => [
     object('ConfigMap', 'owner', {}, {}, bad ? { uid: 'successor' } : {}),
-    pod('a', {}, {}, ownedBy('ConfigMap')),
+    podState('a', {}, {}, ownedBy('ConfigMap')),
   ],
   'Node n1 is tainted or has no pod range': (bad) => [bad ? object('Node', 'n1') : node],
-  'Pod default/a fits a node and has none': (bad) => [node, pod('a', requesting(bad ? '2' : '3'))],
+  'Pod default/a fits a node and has none': (bad) => [node, podState('a', requesting(bad ? '2' : '3'))],
   'ReplicaSet default/owner has the wrong number of pods': (bad) => [
     object('ReplicaSet', 'owner', oneReplica),
-    pod('a', {}, bad ? { phase: 'Failed' } : ready, ownedBy('ReplicaSet')),
+    podState('a', {}, bad ? { phase: 'Failed' } : ready, ownedBy('ReplicaSet')),
   ],
   'Deployment default/web has not rolled out': (bad) => [
     object('Deployment', 'web', oneReplica, { replicas: 1, availableReplicas: 1, updatedReplicas: bad ? 0 : 1 }),
@@ -49,14 +49,14 @@ const states = {
   'PersistentVolume disk is not reclaimed': (bad) => [
     object(disk.kind, 'disk', { persistentVolumeReclaimPolicy: bad ? 'Delete' : 'Retain' }, { phase: 'Released' }),
   ],
-  'VolumeAttachment n2 has no pod': (bad) => [claim, disk, pod('a', usingClaim), attachment(bad ? 'n2' : 'n1')],
+  'VolumeAttachment n2 has no pod': (bad) => [claim, disk, podState('a', usingClaim), attachment(bad ? 'n2' : 'n1')],
   'ResourceQuota default/pods counts wrongly': (bad) => [
-    pod('a'),
+    podState('a'),
     object('ResourceQuota', 'pods', {}, { used: { pods: bad ? '2' : '1' } }),
   ],
   'Service default/owner has the wrong endpoints': (bad) => [
     object('Service', 'owner', { selector: { app: 'web' } }),
-    pod('a', {}, { ...ready, podIP: '10.244.0.1' }, { labels: { app: 'web' } }),
+    podState('a', {}, { ...ready, podIP: '10.244.0.1' }, { labels: { app: 'web' } }),
     {
       ...object('EndpointSlice', 'slice', {}, {}, ownedBy('Service')),
       endpoints: [{ addresses: ['10.244.0.1'], conditions: { ready: !bad } }],

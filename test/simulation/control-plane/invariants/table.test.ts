@@ -9,7 +9,7 @@ import {
   node,
   object,
   ownedBy,
-  pod,
+  podState,
   ready,
   remove,
   requesting,
@@ -19,13 +19,15 @@ import {
 } from './testing/states.ts';
 
 const onNode = { nodeName: 'n1' };
-const bind = (spec) => update(pod('new', { ...spec, nodeName: undefined }), pod('new', { ...spec, ...onNode }));
+const bind = (spec) =>
+  update(podState('new', { ...spec, nodeName: undefined }), podState('new', { ...spec, ...onNode }));
 const hostPort = (hostPort) => ({ ...onNode, containers: [{ ports: [{ hostPort }] }] });
-const member = (kind, name, status = {}, metadata = {}) => pod(name, {}, status, { ...ownedBy(kind), ...metadata });
+const member = (kind, name, status = {}, metadata = {}) =>
+  podState(name, {}, status, { ...ownedBy(kind), ...metadata });
 const jobPod = (name, index) =>
   member('Job', name, {}, { annotations: { 'batch.kubernetes.io/job-completion-index': index } });
 const cronRun = (minute, status = {}) => object('Job', `owner-${minute}`, {}, status, ownedBy('CronJob'));
-const guarded = (name) => pod(name, {}, ready, { labels: { app: 'guarded' } });
+const guarded = (name) => podState(name, {}, ready, { labels: { app: 'guarded' } });
 const deployment = (rollingUpdate) => object('Deployment', 'owner', { replicas: 2, strategy: { rollingUpdate } });
 
 function boundDisk(phase, persistentVolumeReclaimPolicy = 'Delete') {
@@ -40,7 +42,7 @@ function replicaSet(name, replicas) {
 function daemonPod(name, nodeName) {
   const nodeSelectorTerms = [{ matchFields: [{ values: [nodeName] }] }];
   const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
-  return pod(name, { affinity: { nodeAffinity } }, ready, ownedBy('DaemonSet'));
+  return podState(name, { affinity: { nodeAffinity } }, ready, ownedBy('DaemonSet'));
 }
 
 /** Two objects that get the same value, or two values. */
@@ -54,7 +56,7 @@ const histories = {
   ],
   'only a deleted namespace is emptied': (bad) => [
     object('Namespace', 'default', {}, { phase: bad ? 'Active' : 'Terminating' }),
-    remove(pod('a'), 'namespace-controller'),
+    remove(podState('a'), 'namespace-controller'),
   ],
   'a claim goes only by an order': (bad) => [remove(claim, bad ? 'statefulset-controller' : 'user')],
   'a claim gets only the owner that its retention policy names': (bad) => [
@@ -66,7 +68,7 @@ const histories = {
       'statefulset-controller',
     ),
   ],
-  'a claim stays while a pod uses it': (bad) => [pod('a', bad ? usingClaim : onNode), remove(claim, 'user')],
+  'a claim stays while a pod uses it': (bad) => [podState('a', bad ? usingClaim : onNode), remove(claim, 'user')],
   'a volume goes only by an order': (bad) => [remove(boundDisk('Released', bad ? 'Retain' : 'Delete'))],
   'a volume stays bound while its claim lives': (bad) => [
     bad ? claim : remove(claim),
@@ -78,19 +80,19 @@ const histories = {
     node,
     claim,
     disk,
-    pod('a', usingClaim, bad ? ready : { phase: 'Failed' }),
+    podState('a', usingClaim, bad ? ready : { phase: 'Failed' }),
     remove(attachment('n1')),
   ],
   'a ReadWriteOncePod claim has one pod': (bad) => [
     object(claim.kind, 'data', { volumeName: 'disk', accessModes: [bad ? 'ReadWriteOncePod' : 'ReadWriteOnce'] }),
-    pod('a', usingClaim),
+    podState('a', usingClaim),
     bind(usingClaim),
   ],
   'a pod is bound where its volumes can be reached': (bad) => {
     const nodeSelectorTerms = [{ matchExpressions: [{ operator: 'In', values: [bad ? 'n2' : 'n1'] }] }];
     return [claim, object(disk.kind, 'disk', { nodeAffinity: { required: { nodeSelectorTerms } } }), bind(usingClaim)];
   },
-  'a StatefulSet ordinal runs once': (bad) => [bad ? node : remove(node), remove(pod('db-0', onNode))],
+  'a StatefulSet ordinal runs once': (bad) => [bad ? node : remove(node), remove(podState('db-0', onNode))],
   'a Job index runs once at a time': (bad) => [
     object('Job', 'owner', { parallelism: 2 }),
     jobPod('a', '0'),
@@ -152,17 +154,17 @@ const histories = {
   ],
   'a node is not given more than its capacity': (bad) => [
     node,
-    pod('a', { ...onNode, ...requesting('1') }),
+    podState('a', { ...onNode, ...requesting('1') }),
     bind(requesting(bad ? '1001m' : '1')),
   ],
-  'a host port is given once': (bad) => [pod('a', hostPort(80)), bind(hostPort(bad ? 80 : 81))],
+  'a host port is given once': (bad) => [podState('a', hostPort(80)), bind(hostPort(bad ? 80 : 81))],
   'a device is given once': givenTwice((name, device) =>
     object('ResourceClaim', name, {}, { allocation: { devices: { results: [{ device }] } } }),
   ),
   'a quota is kept': (bad) => [
     create(object('ResourceQuota', 'pods', { hard: { pods: bad ? '1' : '2' } }), 'resourcequota-controller'),
-    pod('a'),
-    create(pod('b')),
+    podState('a'),
+    create(podState('b')),
   ],
   'a pod range is given once': givenTwice((name, range) => object('Node', name, { podCIDRs: [range] })),
   'a cluster IP or node port is given once': givenTwice((name, clusterIP) => object('Service', name, { clusterIP })),

@@ -14,7 +14,7 @@ export const object = (kind: string, name: string, spec = {}, status = {}, metad
     status,
   }) as KubernetesObject;
 
-export const pod = (name: string, spec = {}, status = {}, metadata = {}): KubernetesObject =>
+export const podState = (name: string, spec = {}, status = {}, metadata = {}): KubernetesObject =>
   object('Pod', name, { containers: [{}], ...spec }, status, metadata);
 
 export const ownedBy = (kind: string, name = 'owner'): object => ({ ownerReferences: [{ kind, name, uid: name }] });

@@ -3,18 +3,15 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { debianRoot, installOnHost } from '../../scripts/lib/debian.ts';
-import type { Switch } from '../harness/namespace.ts';
-import { makeCgroups, removeCgroup } from '../harness/own-cgroups.ts';
-import { eventually } from '../harness/test-node.ts';
+import { debianRoot, installOnHost } from '../../../scripts/lib/debian.ts';
+import type { Switch } from '../namespace.ts';
+import { makeCgroups, removeCgroup } from '../own-cgroups.ts';
+import { eventually } from '../test-node.ts';
+import { NamespaceMachine } from './machine.ts';
 
 /** A minimal Debian that systemd has booted, with its own processes, network and cgroups. */
-export interface SystemdHost {
+export interface SystemdHost extends NamespaceMachine {
   readonly address: string;
-  /** Runs a shell script as root; `output` has both of its streams. */
-  try(script: string): Promise<{ code: number; output: string }>;
-  /** The same, but a failure throws. */
-  sh(script: string): Promise<string>;
   destroy(): Promise<void>;
 }
 
@@ -69,44 +66,23 @@ export async function bootSystemdHost(
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   const ended = once(child, 'exit');
-  let systemd: string | undefined;
-
-  const host: SystemdHost = {
-    address: network.address,
-    async try(script) {
-      const environment = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'HOME=/root'];
-      const namespaces = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgroup'];
-      const command = ['env', '-i', ...environment, 'sh', '-euc', `exec 2>&1\n${script}`];
-      const shell = spawn('nsenter', ['--target', `${systemd}`, ...namespaces, ...command], {
-        stdio: ['ignore', 'pipe', 'pipe'],
-      });
-      let output = '';
-      for (const stream of [shell.stdout, shell.stderr]) stream.on('data', (chunk) => (output += chunk));
-      const [code] = await once(shell, 'close');
-      return { code, output: output.trim() };
-    },
-    async sh(script) {
-      const { code, output } = await host.try(script);
-      if (code !== 0) throw new Error(`${name}: ${script}: exit code ${code}\n${output}`);
-      return output;
-    },
-    async destroy() {
-      // Every process of the system is in this network namespace or ends with its systemd, which is.
-      network.destroy();
-      child.kill('SIGKILL');
-      await ended;
-      for (const path of cgroups) await eventually(`${path} is empty`, async () => removeCgroup(path) ?? true);
-      rmSync(directory, { recursive: true, force: true });
-    },
+  const destroy = async (): Promise<void> => {
+    // Every process of the system is in this network namespace or ends with its systemd, which is.
+    network.destroy();
+    child.kill('SIGKILL');
+    await ended;
+    for (const path of cgroups) await eventually(`${path} is empty`, async () => removeCgroup(path) ?? true);
+    rmSync(directory, { recursive: true, force: true });
   };
   try {
     const isSystemd = (pid: string): boolean => pid !== '' && readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n';
     const children = (): string[] => execFileSync('pgrep', ['-P', `${child.pid}`], { encoding: 'utf8' }).split('\n');
-    systemd = await eventually(`${name} starts systemd`, async () => children().find(isSystemd));
+    const systemd = await eventually(`${name} starts systemd`, async () => children().find(isSystemd));
+    const host = new NamespaceMachine(name, Number(systemd), ['mount', 'uts', 'ipc', 'net', 'pid', 'cgroup']);
     await eventually(`${name} has booted`, () => host.sh('systemctl is-active multi-user.target'), 180_000);
+    return Object.assign(host, { address: network.address, destroy });
   } catch (error) {
-    await host.destroy();
+    await destroy();
     throw error;
   }
-  return host;
 }

@@ -1,10 +1,11 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Image } from './image.ts';
+import { runCommand } from '../commands.ts';
+import { freePorts } from '../free-ports.ts';
+import { Machine, type ScriptResult } from './machine.ts';
+import type { Image } from './qemu-image.ts';
 
 /** `no_timer_check`: a busy host makes a timer come late, which the kernel would take for a broken one, and panic. */
 const kernelOptions = [
@@ -23,27 +24,11 @@ const withoutUnits = [
   ...['e2scrub_reap.service', 'systemd-update-utmp.service', 'containerd.service', 'haproxy.service'],
 ].map((unit) => `systemd.mask=${unit}`);
 
-export interface CommandResult {
-  readonly code: number;
-  readonly output: string;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
-}
-
 /**
  * A Debian that has really booted, in an emulated machine: about 20 times slower than this one, but it needs no virtualisation.
  * Its first network card leads to this host alone, its second to the machines started with the same `link`.
  */
-export class Machine {
-  readonly name: string;
+export class QemuMachine extends Machine {
   readonly sshPort: number;
   /** Here, for the API server's port there. */
   readonly apiPort: number;
@@ -52,7 +37,7 @@ export class Machine {
   readonly #qemu: ChildProcess;
 
   private constructor(name: string, image: Image, directory: string, ports: readonly [number, number], link: string) {
-    this.name = name;
+    super(name);
     [this.sshPort, this.apiPort] = ports;
     this.#image = image;
     this.#directory = directory;
@@ -80,9 +65,9 @@ export class Machine {
   }
 
   /** `link`: a multicast address and port of the loopback interface that stands for a cable. */
-  static async start(name: string, image: Image, directory: string, link: string): Promise<Machine> {
+  static async start(name: string, image: Image, directory: string, link: string): Promise<QemuMachine> {
     mkdirSync(directory, { recursive: true });
-    return new Machine(name, image, directory, [await freePort(), await freePort()], link);
+    return new QemuMachine(name, image, directory, (await freePorts(2)) as [number, number], link);
   }
 
   get console(): string {
@@ -90,7 +75,7 @@ export class Machine {
   }
 
   /** Runs a script of the shell as root there. Resolves with what it said whatever it ended with; 255: no connection. */
-  run(script: string, timeoutMs = 600_000): Promise<CommandResult> {
+  try(script: string, timeoutMs = 600_000): Promise<ScriptResult> {
     return this.#ssh(['sudo', 'sh', '-s'], script, timeoutMs);
   }
 
@@ -100,39 +85,22 @@ export class Machine {
     if (code !== 0) throw new Error(`${this.name}: cannot write ${path}: ${output}`);
   }
 
-  #ssh(command: readonly string[], input: string | Buffer, timeout: number): Promise<CommandResult> {
+  async #ssh(command: readonly string[], input: string | Buffer, timeout: number): Promise<ScriptResult> {
     const options = [
       ...['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'LogLevel=ERROR', 'ConnectTimeout=60'],
       ...['ControlMaster=auto', 'ControlPersist=600', `ControlPath=${join(this.#directory, `${this.name}.ssh`)}`],
       ...['ServerAliveInterval=15', 'ServerAliveCountMax=8'],
     ].flatMap((option) => ['-o', option]);
     const target = ['-p', String(this.sshPort), '-i', this.#image.privateKey, 'vagrant@127.0.0.1'];
-    return new Promise((resolve) => {
-      const child = execFile(
-        'ssh',
-        [...options, ...target, ...command],
-        { timeout, maxBuffer: 64 << 20, encoding: 'utf8' },
-        (error, stdout, stderr) => {
-          const code = error === null ? 0 : typeof error.code === 'number' ? error.code : 255;
-          resolve({ code, output: `${stdout}${stderr}`.trimEnd() });
-        },
-      );
-      child.stdin?.end(input);
-    });
-  }
-
-  /** The same, but a failure throws, with what was said. */
-  async must(script: string, timeoutMs?: number): Promise<string> {
-    const { code, output } = await this.run(script, timeoutMs);
-    if (code !== 0) throw new Error(`${this.name}: exit code ${code} of: ${script}\n${output}`);
-    return output;
+    const { code, stdout, stderr } = await runCommand('ssh', [...options, ...target, ...command], { input, timeout });
+    return { code: code === -1 ? 255 : code, output: `${stdout}${stderr}`.trimEnd() };
   }
 
   /** Resolves when it answers, with its boot id; `after`: one that is over. */
   async booted(after?: string, timeoutMs = 1_200_000): Promise<string> {
     for (const end = Date.now() + timeoutMs; Date.now() < end; await sleep(2000)) {
       if (this.#qemu.exitCode !== null) throw new Error(`${this.name} has ended:\n${this.#lastWords()}`);
-      const { code, output } = await this.run('cat /proc/sys/kernel/random/boot_id', 120_000);
+      const { code, output } = await this.try('cat /proc/sys/kernel/random/boot_id', 120_000);
       if (code === 0 && output !== after) return output;
     }
     throw new Error(`${this.name} does not answer:\n${this.#lastWords()}`);

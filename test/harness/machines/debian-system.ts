@@ -3,17 +3,14 @@ import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../scripts/lib/cache.ts';
-import { debianRoot } from '../../scripts/lib/debian.ts';
+import { cacheDirectory } from '../../../scripts/lib/cache.ts';
+import { debianRoot } from '../../../scripts/lib/debian.ts';
+import { NamespaceMachine } from './machine.ts';
 
 /** A minimal Debian in a mount namespace. It shares the host's network, cgroups and temporary directory. */
-export interface DebianSystem {
+export interface DebianSystem extends NamespaceMachine {
   /** Its root directory, as the host sees it. */
   readonly root: string;
-  /** The command line that runs `command` in it, with a login's environment. */
-  enter(...command: string[]): string[];
-  /** Runs a shell script in it and returns all that it printed. A failure throws with the end of that. */
-  sh(script: string): Promise<string>;
 }
 
 // pivot_root rather than chroot: runc cannot make a container below a chroot.
@@ -61,31 +58,8 @@ export async function startDebianSystem(
     ended.then(() => Promise.reject(new Error(`${suite} did not start`))),
   ]);
 
-  const environment = [
-    'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
-    'HOME=/root',
-    'DEBIAN_FRONTEND=noninteractive',
-    'NODE_EXTRA_CA_CERTS=/etc/host-cas.crt',
-  ];
-  const enter = (...command: string[]) => [
-    'nsenter',
-    '-t',
-    `${holder.pid}`,
-    '--mount',
-    'env',
-    '-i',
-    ...environment,
-    ...command,
-  ];
-  const sh = async (script: string): Promise<string> => {
-    const [program, ...args] = enter('sh', '-euc', `exec 2>&1; ${script}`);
-    const child = spawn(program!, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-    let output = '';
-    child.stdout.on('data', (chunk) => (output += chunk));
-    const [code] = await once(child, 'close');
-    if (code !== 0) throw new Error(`${script}: exit code ${code}\n${output.slice(-20_000)}`);
-    return output;
-  };
-  await sh('apt-get update -qq');
-  return { root, enter, sh };
+  const variables = ['DEBIAN_FRONTEND=noninteractive', 'NODE_EXTRA_CA_CERTS=/etc/host-cas.crt'];
+  const machine = new NamespaceMachine(suite, holder.pid!, ['mount'], variables);
+  await machine.sh('apt-get update -qq');
+  return Object.assign(machine, { root });
 }

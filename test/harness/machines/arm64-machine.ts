@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { installOnHost, unpackPackages } from '../../scripts/lib/debian.ts';
+import { installOnHost, unpackPackages } from '../../../scripts/lib/debian.ts';
 
 const suite = 'bookworm';
 const packages = [

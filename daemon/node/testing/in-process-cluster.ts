@@ -1,0 +1,88 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ApiServer } from '../../api/api-server.ts';
+import { startTestingServer, type TestingServer } from '../../api/testing/server.ts';
+import { createSharedInformers } from '../../client/shared-informers.ts';
+import { type ControllersOptions, startControllers } from '../../controllers/controllers.ts';
+import { discoveryOf } from '../../controllers/served-resources.ts';
+import { HollowRuntime } from '../../kubelet/hollow/hollow-runtime.ts';
+import { startHollowKubelet } from '../../kubelet/testing/hollow-node.ts';
+import { createLogger, type Logger } from '../../lib/logger.ts';
+import { startScheduler } from '../../scheduler/scheduler.ts';
+import { serviceAccount, systemUser } from '../identities.ts';
+
+export interface InProcessOptions {
+  /** What differs from a server's controllers; `rows` chooses among them. */
+  readonly controllers?: Partial<ControllersOptions>;
+  readonly scheduler?: boolean;
+  /** Starts the nodes `n1` and `n2`, which have these images and imagine their containers. */
+  readonly nodes?: { readonly images: readonly string[] };
+  readonly logger?: Logger;
+}
+
+export interface InProcessCluster extends TestingServer {
+  /** For files of the test; removed with the cluster. */
+  readonly directory: string;
+}
+
+interface Stoppable {
+  stop(): Promise<void>;
+}
+
+const testLogger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
+
+/** Starts the API server and the parts that `options` names in this process, each with its own rights. Needs no privileges. */
+export async function startInProcessCluster(options: InProcessOptions): Promise<InProcessCluster> {
+  const { logger = testLogger } = options;
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-in-process-'));
+  const server = await startTestingServer();
+  const { api } = server;
+  const parts: Stoppable[] = [server];
+  if (options.controllers) {
+    const informers = createSharedInformers(api.clientFor(systemUser('kube-controller-manager')), logger);
+    const controllers = await startControllers({
+      clientFor: (name) => api.clientFor(serviceAccount(name)),
+      informers,
+      logger,
+      rootCa: server.ca,
+      signToken: api.signToken,
+      clusterPodCidr: '10.244.0.0/16',
+      ...discoveryOf(api),
+      ...options.controllers,
+    });
+    parts.push(informers, controllers);
+  }
+  if (options.scheduler) {
+    const client = api.clientFor(systemUser('kube-scheduler'));
+    const informers = createSharedInformers(client, logger);
+    parts.push(informers, await startScheduler({ client, informers, logger }));
+  }
+  if (options.nodes) parts.push(...(await startHollowKubelets(api, directory, options.nodes.images)));
+  return {
+    ...server,
+    directory,
+    async stop() {
+      for (const part of parts.toReversed()) await part.stop();
+      rmSync(directory, { recursive: true });
+    },
+  };
+}
+
+/** Adds the nodes `n1` and `n2` to a running API server. */
+export function startHollowKubelets(
+  api: ApiServer,
+  directory: string,
+  images: readonly string[],
+): Promise<Stoppable[]> {
+  return Promise.all(
+    ['n1', 'n2'].map((nodeName, index) =>
+      startHollowKubelet(new HollowRuntime({ images: [...images] }), {
+        client: api.clientFor({ name: `system:node:${nodeName}`, groups: ['system:nodes', 'system:authenticated'] }),
+        nodeName,
+        nodeIp: `192.0.2.${index + 1}`,
+        dataDir: mkdtempSync(join(directory, `${nodeName}-`)),
+      }),
+    ),
+  );
+}
