@@ -14,6 +14,7 @@ interface Mechanism {
 }
 
 const productSource = /^(?!.*(\/testing\/|\.test\.ts$))(daemon|ctl|sdk)\/.*\.ts$/;
+const testSource = /^test\/.*\.ts$|\/testing\/.*\.ts$|\.test\.ts$/;
 
 const mechanisms: readonly Mechanism[] = [
   // Processes and files
@@ -41,6 +42,25 @@ const mechanisms: readonly Mechanism[] = [
     allowed: ['daemon/lib/uncaught-errors.ts'],
   },
   // Tests
+  {
+    copy: /\bfunction pod\(|\bconst pod = (async )?\((?!await |\()([^()]*\)(: \w+)? =>|$)/,
+    use: 'pod of daemon/apimachinery/testing/objects.ts',
+    allowed: ['daemon/apimachinery/testing/objects.ts'],
+    files: testSource,
+  },
+  {
+    copy: /\b(startApiServer|hollowHost)\(/,
+    use: 'startInProcessCluster, startTestingServer or startHollowKubelet: see docs/internals/testing.md',
+    allowed: ['daemon/api/testing/server.ts', 'daemon/kubelet/testing/hollow-node.ts'],
+    files: testSource,
+  },
+  {
+    copy: /'netns', 'add'|'qemu-system-|'systemd-nspawn'/,
+    use: 'the nodes, switches and machines of test/harness/',
+    // The network tests wire pods and routers, which are no hosts on a switch.
+    allowed: ['test/harness/', 'test/integration/network/'],
+    files: testSource,
+  },
 ];
 
 /** Returns the lines of `files` that build a mechanism again. `files` are relative to `root`. */

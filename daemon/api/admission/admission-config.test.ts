@@ -35,7 +35,8 @@ t.test('configured and optional plug-ins', async (t) => {
     enableAdmissionPlugins: ['AlwaysPullImages', 'EventRateLimit', 'NodeRestriction'],
     disableAdmissionPlugins: ['ServiceAccount'],
   });
-  const create = (namespace, spec, headers = {}) => http.post(`${pods(namespace)}?dryRun=All`, pod('p', spec, { namespace }), headers);
+  const create = (namespace, spec, headers = {}) =>
+    http.post(`${pods(namespace)}?dryRun=All`, pod('p', spec, { namespace }), headers);
   const hostPid = { hostPID: true };
 
   t.match((await create('default', hostPid)).body.message, /violates PodSecurity "baseline:latest"/);

@@ -108,12 +108,16 @@ t.test('limits of pods, of claims and of the ratio between limit and request', a
     requests: { cpu: '100m', memory: '64Mi' },
   });
   const twoContainerPod = (one: object, two: object) =>
-    pod('p', {
-      containers: [
-        { name: 'a', image: 'i', resources: one },
-        { name: 'b', image: 'i', resources: two },
-      ],
-    }, { namespace: undefined });
+    pod(
+      'p',
+      {
+        containers: [
+          { name: 'a', image: 'i', resources: one },
+          { name: 'b', image: 'i', resources: two },
+        ],
+      },
+      { namespace: undefined },
+    );
   t.equal(
     (await http.post(`${base}/pods`, twoContainerPod(resources('600m', '64Mi'), resources('600m', '64Mi')))).body
       .message,

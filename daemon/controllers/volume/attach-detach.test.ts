@@ -110,8 +110,7 @@ t.test('a volume for one node goes to the next when the first has died', async (
     await nodeStatus(cluster, 'n1', { volumesInUse: [unique], conditions: [{ type: 'Ready', status: 'Unknown' }] });
     await cluster.client.create(pods, podWithVolume('b', 'n2'));
     await cluster.advance(30);
-    const error =
-      'FailedAttachVolume Multi-Attach error for volume "pv-1" Volume is already used by pod(s) a';
+    const error = 'FailedAttachVolume Multi-Attach error for volume "pv-1" Volume is already used by pod(s) a';
     t.same(
       (await cluster.eventTexts()).filter((text) => text.startsWith('Failed')),
       [error],
