@@ -49,7 +49,7 @@ const mechanisms: readonly Mechanism[] = [
     files: testSource,
   },
   {
-    copy: /\b(startApiServer|hollowHost)\(/,
+    copy: /\bstartApiServer\(|\bhost: hollowHost\(/,
     use: 'startInProcessCluster, startTestingServer or startHollowKubelet: see docs/internals/testing.md',
     allowed: ['daemon/api/testing/server.ts', 'daemon/kubelet/testing/hollow-node.ts'],
     files: testSource,

@@ -58,7 +58,7 @@ async function autoscaled(name: string, metric: object) {
     const status = { ...pod.status, phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
     await admin.update(resources.pods, { ...pod, status }, { subresource: 'status' });
   }
-  const { lister } = informers.informer(resources.pods);
+  const { lister } = server.informers.informer(resources.pods);
   await eventually('the pods are seen', async () => lister.get(`default/${name}-1`)?.status?.phase === 'Running');
   await admin.create(resources.horizontalpodautoscalers, {
     metadata: { namespace, name },

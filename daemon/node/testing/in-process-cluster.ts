@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ApiServer } from '../../api/api-server.ts';
 import { startTestingServer, type TestingServer } from '../../api/testing/server.ts';
+import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { type ControllersOptions, startControllers } from '../../controllers/controllers.ts';
 import { discoveryOf } from '../../controllers/served-resources.ts';
@@ -24,6 +25,8 @@ export interface InProcessOptions {
 export interface InProcessCluster extends TestingServer {
   /** For files of the test; removed with the cluster. */
   readonly directory: string;
+  /** What the controllers see. */
+  readonly informers: SharedInformers;
 }
 
 interface Stoppable {
@@ -38,9 +41,9 @@ export async function startInProcessCluster(options: InProcessOptions): Promise<
   const directory = mkdtempSync(join(tmpdir(), 'balsa-in-process-'));
   const server = await startTestingServer();
   const { api } = server;
-  const parts: Stoppable[] = [server];
+  const informers = createSharedInformers(api.clientFor(systemUser('kube-controller-manager')), logger);
+  const parts: Stoppable[] = [server, informers];
   if (options.controllers) {
-    const informers = createSharedInformers(api.clientFor(systemUser('kube-controller-manager')), logger);
     const controllers = await startControllers({
       clientFor: (name) => api.clientFor(serviceAccount(name)),
       informers,
@@ -51,17 +54,18 @@ export async function startInProcessCluster(options: InProcessOptions): Promise<
       ...discoveryOf(api),
       ...options.controllers,
     });
-    parts.push(informers, controllers);
+    parts.push(controllers);
   }
   if (options.scheduler) {
     const client = api.clientFor(systemUser('kube-scheduler'));
-    const informers = createSharedInformers(client, logger);
-    parts.push(informers, await startScheduler({ client, informers, logger }));
+    const own = createSharedInformers(client, logger);
+    parts.push(own, await startScheduler({ client, informers: own, logger }));
   }
   if (options.nodes) parts.push(...(await startHollowKubelets(api, directory, options.nodes.images)));
   return {
     ...server,
     directory,
+    informers,
     async stop() {
       for (const part of parts.toReversed()) await part.stop();
       rmSync(directory, { recursive: true });
