@@ -10,13 +10,13 @@ const sourceFile = new URL(import.meta.url).searchParams.get('source');
 /** By row: the handler that the manager has put on its logger. */
 const owners = new Map();
 const owner = Symbol.for('balsa.uncaughtErrorOwner');
-Object.defineProperty(Object.prototype, owner, {
-  set(value) {
-    Object.defineProperty(this, owner, { value, writable: true });
-    const { component, part } = this.bindings();
-    owners.set(part === undefined ? component : `${component}/${part}`, value);
-  },
-});
+function set(handle) {
+  // The setter stays, as the loggers of a component's parts inherit from this one.
+  Object.defineProperty(this, owner, { get: () => handle, set });
+  const { component, part } = this.bindings();
+  owners.set(part === undefined ? component : `${component}/${part}`, handle);
+}
+Object.defineProperty(Object.prototype, owner, { set });
 
 let armed = false;
 if (isMainThread)
