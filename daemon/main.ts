@@ -9,7 +9,7 @@ import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir } from './cluster/run-dir.ts';
 import { addConfigOptions, type Config, ConfigError, resolveConfig } from './config/config.ts';
 import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
-import { commentsInVariables, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
+import { environmentWarnings, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
 import { errorMessage } from './lib/errors.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
@@ -27,7 +27,7 @@ const stopTimeoutMs = 30_000;
 let flags: Record<string, unknown> = {};
 let given: GivenOptions = new Map();
 /** Held until the options have said how to log. */
-const warnings = new Set(commentsInVariables(process.env));
+const warnings = new Set(environmentWarnings(process.env));
 const warn = (warning: string): void => void warnings.add(warning);
 
 const command = addCleanOptions(addConfigOptions(new Command('balsad'), warn))

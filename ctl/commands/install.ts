@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
 import { environmentName } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
-import { commentsInVariables } from '../../daemon/config/sources.ts';
+import { environmentWarnings } from '../../daemon/config/sources.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import {
   archiveCommand,
@@ -84,7 +84,7 @@ export function addInstall(program: Command): void {
       const variables = variablesOf(flags);
       // Wrong options are told now, not in the journal. Those kept below another root may name files that only exist there.
       loadConfig(flags, flags.root === '/' ? readOptions(options) : {});
-      for (const warning of commentsInVariables({ ...readOptions(options), ...variables }, options))
+      for (const warning of environmentWarnings({ ...readOptions(options), ...variables }, options))
         warnOnStderr(warning);
       placeProgram(flags.root);
       writeOptions(options, variables);

@@ -1,13 +1,12 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { normalizeText } from '../../daemon/apimachinery/text-file.ts';
 import { readVariables, withVariables } from '../../daemon/config/environment-file.ts';
 import { environmentName, kebab, optionRows } from '../../daemon/config/options.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 export { serviceOptionsFile } from '../../daemon/config/environment-file.ts';
 
-const textOf = (file: string): string => (existsSync(file) ? normalizeText(readFileSync(file, 'utf8')) : '');
+const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
 
 export const readOptions = (file: string): Record<string, string> => readVariables(textOf(file));
 

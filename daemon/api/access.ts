@@ -87,12 +87,15 @@ export function bearerTokens(
   serviceAccounts: readonly TokenSource[],
   secrets: ResourceCache,
   audiences: readonly string[],
+  logger: Logger,
 ): BearerTokens {
   const { tokenFile, openIdConnect: issuer, tokenWebhook } = options;
   return new BearerTokens(
     [
       ...serviceAccounts,
-      ...(tokenFile === undefined ? [] : [staticTokens(readTextFile(tokenFile), tokenFile)]),
+      ...(tokenFile === undefined
+        ? []
+        : [staticTokens(readTextFile(tokenFile), tokenFile, (warning) => logger.warn(warning))]),
       bootstrapTokens((name) => secrets.get(`kube-system/${name}`)?.object as Secret | undefined),
       issuer === undefined ? configuredIssuers(config) : openIdConnect(issuer),
       ...(tokenWebhook === undefined

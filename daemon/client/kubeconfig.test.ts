@@ -15,3 +15,16 @@ t.test('what is written is read again, each server by its own address too', asyn
     if ('servers' in context) t.match(text, 'name: balsa-10.0.0.1\n');
   }
 });
+
+t.test('a certificate that was pasted without base64 is named with its line', async (t) => {
+  const config = `current-context: c
+contexts: [{name: c, context: {cluster: k, user: u}}]
+users: [{name: u}]
+clusters:
+- name: k
+  cluster: {certificate-authority-data: -----BEGIN CERTIFICATE-----}`;
+  t.throws(
+    () => readKubeconfig(`${t.testdir({ config })}/config`),
+    /config:6: certificate-authority-data is not base64/,
+  );
+});

@@ -98,7 +98,15 @@ export function readKubeconfig(path: string): KubeconfigContext {
   const user = find('user', file.users, context.user).user ?? {};
   const pem = (section: Record<string, string | undefined>, field: string): string | undefined => {
     const inline = section[`${field}-data`];
-    if (inline) return Buffer.from(inline, 'base64').toString('utf8');
+    if (inline) {
+      const decoded = Buffer.from(inline, 'base64').toString('utf8');
+      if (decoded.includes('-----BEGIN') || /^[a-z\d+/=\s]+$/i.test(inline)) return decoded;
+      const entry =
+        section === cluster
+          ? `clusters[${file.clusters?.findIndex((one) => one?.cluster === section)}].cluster`
+          : `users[${file.users?.findIndex((one) => one?.user === section)}].user`;
+      throw invalid(`${entry}.${field}-data`, `${field}-data is not base64`);
+    }
     const at = section[field];
     // As for kubectl, a relative path starts at the kubeconfig.
     return at ? readTextFile(resolve(dirname(path), at)) : undefined;

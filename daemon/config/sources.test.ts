@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { loadConfig, resolveConfig } from './config.ts';
-import { commentsInVariables, givenOptions } from './sources.ts';
+import { environmentWarnings, givenOptions } from './sources.ts';
 
 t.test('an error in the configuration file names file, line and key', async (t) => {
   const config = join(t.testdir(), 'balsad.yaml');
@@ -28,6 +28,14 @@ t.test('a variable is traced to the environment file only if that set it', async
   const load = (name: string) => () => resolveConfig(givenOptions({}, { BALSA_NODE_NAME: name }, file));
   t.throws(load('A'), { message: `${file}:2: BALSA_NODE_NAME: "A" is not` });
   t.throws(load('B'), { message: /^BALSA_NODE_NAME: "B" is not/ });
-  t.match(commentsInVariables({ BALSA_TLS_SAN: 'a# b' }, file), [`${file}:3: BALSA_TLS_SAN: the text after #`]);
-  t.strictSame(commentsInVariables({ BALSA_OIDC_USERNAME_PREFIX: 'issuer#' }, file), []);
+  t.match(environmentWarnings({ BALSA_TLS_SAN: 'a# b' }, file), [`${file}:3: BALSA_TLS_SAN: the text after #`]);
+  t.strictSame(environmentWarnings({ BALSA_OIDC_USERNAME_PREFIX: 'issuer#' }, file), []);
+});
+
+t.test('lines that systemd skips are reported', async (t) => {
+  const file = join(
+    t.testdir({ balsad: '\uFEFFBALSA_ROLE=agent\n# export BALSA_JOIN=a\nexport BALSA_JOIN=b\n' }),
+    'balsad',
+  );
+  t.match(environmentWarnings({}, file), [/:1: BALSA_ROLE: .* byte order mark/, /:3: BALSA_JOIN: .* "export"/]);
 });

@@ -42,13 +42,17 @@ function readConfigFile({ value, source }: GivenOption): GivenOptions {
   return given;
 }
 
-function sourceOfVariable(name: string, value: string, environmentFile: string): string {
+function textOf(environmentFile: string): string {
   try {
-    const line = lineOfVariable(readFileSync(environmentFile, 'utf8'), name, value);
-    return line === undefined ? name : `${environmentFile}:${line}: ${name}`;
+    return readFileSync(environmentFile, 'utf8');
   } catch {
-    return name; // A file that is absent, or closed to this user, did not set it.
+    return ''; // A file that is absent, or closed to this user, has set nothing.
   }
+}
+
+function sourceOfVariable(name: string, value: string, environmentFile: string): string {
+  const line = lineOfVariable(textOf(environmentFile), name, value);
+  return line === undefined ? name : `${environmentFile}:${line}: ${name}`;
 }
 
 /**
@@ -83,15 +87,23 @@ export function withSources(message: string, given: GivenOptions): string {
   );
 }
 
-/** Warns of variables that seem to end in a comment. It is not cut off: the value may name a directory that holds data. */
-export function commentsInVariables(
+/** Warns of variables that systemd reads otherwise than they were meant. None is corrected: one may name the data directory. */
+export function environmentWarnings(
   environment: NodeJS.ProcessEnv,
   environmentFile: string = serviceOptionsFile,
 ): string[] {
-  return optionRows.flatMap(({ name }) => {
+  const skipped = textOf(environmentFile)
+    .split('\n')
+    .flatMap((line, index) => {
+      const [, bom, name] = /^(?:(\uFEFF)|\s*export\s+)(BALSA_\w+)=/.exec(line) ?? [];
+      if (name === undefined) return [];
+      return `${environmentFile}:${index + 1}: ${name}: systemd ignores this line; remove ${bom ? 'the byte order mark' : '"export"'}`;
+    });
+  const comments = optionRows.flatMap(({ name }) => {
     const variable = environmentName(name);
     const value = environment[variable] ?? '';
     if (!/\s#|#\s/.test(value)) return [];
     return `${sourceOfVariable(variable, value, environmentFile)}: the text after # is part of the value; put a comment on a line of its own`;
   });
+  return [...skipped, ...comments];
 }

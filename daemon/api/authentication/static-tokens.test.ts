@@ -21,3 +21,9 @@ t.test('a trailing comment adds no group, and a # in a name stays', async (t) =>
     t.same(user?.identity.groups, [group, 'system:authenticated'], written);
   }
 });
+
+t.test('a space after a comma is reported', async (t) => {
+  const warnings: string[] = [];
+  staticTokens('one,Anna B,1\ntwo, ben,2\n', 'f', (warning) => warnings.push(warning));
+  t.match(warnings, [/^f:2: spaces around/]);
+});

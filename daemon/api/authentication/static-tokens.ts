@@ -19,7 +19,7 @@ function withoutComment(line: string): string {
 }
 
 /** Tokens of a file: `token,user,uid,"group1,group2"` in each line. Throws on a line that is none. */
-export function staticTokens(text: string, path: string): TokenSource {
+export function staticTokens(text: string, path: string, warn?: (warning: string) => void): TokenSource {
   const users = new Map<string, TokenUser>();
   for (const [index, line] of text
     .split(/\r\n?|\n/)
@@ -32,6 +32,8 @@ export function staticTokens(text: string, path: string): TokenSource {
       throw new Error(`${path}:${index + 1}: a line has at least token, user name and user uid, separated by commas`);
     }
     const names = groups.split(',').filter((group) => group !== '');
+    if ([token, name, ...names].some((field) => field !== field.trim()))
+      warn?.(`${path}:${index + 1}: spaces around a token, user or group are part of it: remove them`);
     if (token !== '')
       users.set(token, { identity: authenticated({ name, ...(uid === '' ? {} : { uid }), groups: names }) });
   }

@@ -59,6 +59,7 @@ export function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop
     [serviceAccountTokens(tokens), legacyTokens(tokens, registry, logger)],
     cacheOf('', 'secrets'),
     audiences,
+    logger,
   );
   const authenticators = authenticatorsOf(
     access,

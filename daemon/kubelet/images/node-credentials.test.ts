@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../lib/logger.ts';
+import { recordingLogger } from '../../lib/testing/recording-logger.ts';
 import { CredentialProvider } from './credential-provider.ts';
 import { readProviderConfig } from './credential-provider-config.ts';
 import { createNodeCredentials } from './node-credentials.ts';
@@ -115,4 +116,11 @@ t.test('the auth file is checked at the start, and read at each pull', async (t)
   t.same(await lookUp('nginx:1'), { auths: [{ username: 'u', password: 'p' }], problems: [] });
   writeFileSync(authFile, 'hunter2');
   t.same(await lookUp('nginx:1'), { auths: [], problems: [`--registry-auth-file: ${authFile}:1: not valid JSON`] });
+});
+
+t.test('an auth that is not base64 is reported with its line', async (t) => {
+  const authFile = join(t.testdir({ auth: '{"auths": {\n"quay.io": {"auth": "u:p"}}}' }), 'auth');
+  const { logger, lines } = recordingLogger();
+  createNodeCredentials({ authFile, providerConfig: '', providerBinDir: '' }, logger);
+  t.match(lines, [{ msg: `${authFile}:2: auth of quay.io is not user:password in base64` }]);
 });

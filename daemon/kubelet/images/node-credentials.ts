@@ -22,7 +22,7 @@ interface Source {
 
 const loginFields = ['auth', 'password', 'identitytoken', 'registrytoken'];
 
-function readAuthFile(path: string): Entries {
+function readAuthFile(path: string, logger: Logger): Entries {
   const text = readTextFile(path);
   let auths: unknown;
   try {
@@ -32,13 +32,18 @@ function readAuthFile(path: string): Entries {
   }
   if (typeof auths !== 'object' || auths === null)
     throw new InputError(path, lineOfField(text, 'auths'), 'has no "auths", as docker login writes them');
-  for (const [registry, entry] of Object.entries(auths))
+  for (const [registry, entry] of Object.entries(auths)) {
     if (!loginFields.some((field) => typeof entry?.[field] === 'string' && entry[field] !== ''))
       throw new InputError(
         path,
         lineOfField(text, ['auths', registry]),
         `auths has no password for ${registry}: log in without "credsStore" and "credHelpers"`,
       );
+    if (entry.auth && !Buffer.from(String(entry.auth), 'base64').includes(':'))
+      logger.warn(
+        `${path}:${lineOfField(text, ['auths', registry, 'auth'])}: auth of ${registry} is not user:password in base64`,
+      );
+  }
   return auths as Entries;
 }
 
@@ -48,11 +53,11 @@ export function createNodeCredentials(paths: CredentialPaths, logger: Logger): N
   const sources: Source[] = [];
   if (authFile !== '') {
     try {
-      readAuthFile(authFile);
+      readAuthFile(authFile, logger);
     } catch (error) {
       throw new Error(`--registry-auth-file: ${errorMessage(error)}`);
     }
-    sources.push({ name: '--registry-auth-file', entries: () => readAuthFile(authFile) });
+    sources.push({ name: '--registry-auth-file', entries: () => readAuthFile(authFile, logger) });
   }
   for (const config of providerConfig === '' ? [] : readProviderConfig(providerConfig, providerBinDir)) {
     const provider = new CredentialProvider(config);
