@@ -4,15 +4,14 @@ import {
   type ObjectList,
   type Resource,
 } from '../../daemon/apimachinery/resource.ts';
-import type { Status } from '../../daemon/apimachinery/types/meta-v1.ts';
+import type { WatchEvent } from '../../daemon/client/api-client.ts';
+import { listAndWatch, type Retry } from '../../daemon/client/list-and-watch.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
-import { backoffMs } from '../../daemon/lib/backoff.ts';
+import { systemClock } from '../../daemon/lib/clock.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawChunks, rawJson } from '../client/raw.ts';
-import type { WatchEvent } from '../objects/objects.ts';
 import { linesOf } from '../objects/pod-logs.ts';
 import { failureText, isForbidden, isNotFound } from './failure.ts';
-import { pause } from './timing.ts';
 
 export interface MirrorOptions {
   /** Tried in order until one is not forbidden; undefined stands for all namespaces. */
@@ -48,26 +47,31 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
     this.resource = resource;
     this.#client = client;
     this.#options = options;
-    void this.#run();
+    void listAndWatch<T>({
+      list: () => this.#listFirstAllowed(),
+      watch: (resourceVersion) => this.#watch(resourceVersion),
+      onSet: (object) => {
+        this.objects.set(keyOf(object), this.#slim(object));
+        this.version++;
+      },
+      onDelete: (object) => {
+        this.objects.delete(keyOf(object));
+        this.version++;
+      },
+      onError: (error, step) => this.#failed(error, step),
+      backoff: { initialMs: 250, maxMs: 4000 },
+      clock: systemClock,
+      signal: options.signal,
+    });
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#options;
-    for (let failures = 0; !signal.aborted; ) {
-      try {
-        let resourceVersion: string | undefined = await this.#listFirstAllowed();
-        while (resourceVersion !== undefined && !signal.aborted) {
-          resourceVersion = await this.#watch(resourceVersion);
-          failures = 0;
-          await pause(200, signal);
-        }
-      } catch (error) {
-        const state = isForbidden(error) ? 'forbidden' : isNotFound(error) ? 'absent' : 'stale';
-        if (state !== 'stale') this.objects = new Map();
-        this.#become(state, failureText(error));
-        await pause(state === 'stale' ? backoffMs(failures++, { initialMs: 250, maxMs: 4000 }) : recheckMs, signal);
-      }
-    }
+  #failed(error: unknown, step: 'list' | 'watch'): Retry {
+    // A user who may list but not watch gets a list every few seconds.
+    if (step === 'watch' && isForbidden(error)) return { relist: true, afterMs: 5000 };
+    const state = isForbidden(error) ? 'forbidden' : isNotFound(error) ? 'absent' : 'stale';
+    if (state !== 'stale') this.objects = new Map();
+    this.#become(state, failureText(error));
+    return { relist: true, afterMs: state === 'stale' ? undefined : recheckMs };
   }
 
   #become(state: MirrorState, error?: string): void {
@@ -113,31 +117,8 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
     return page.metadata.resourceVersion ?? '';
   }
 
-  /** Applies changes until the server ends the watch. Returns where to go on, or undefined if that takes a new list. */
-  async #watch(from: string): Promise<string | undefined> {
-    let resourceVersion = from;
-    const { signal } = this.#options;
+  async *#watch(resourceVersion: string): AsyncGenerator<WatchEvent<T>> {
     const path = this.#path(this.namespace, { watch: true, resourceVersion, allowWatchBookmarks: true });
-    try {
-      for await (const line of linesOf(rawChunks(this.#client, path, signal))) {
-        const { type, object } = JSON.parse(line) as WatchEvent<T>;
-        if (type === 'ERROR') {
-          const { code, message } = object as Status;
-          if (code === 410) return undefined;
-          throw new Error(message);
-        }
-        resourceVersion = object.metadata?.resourceVersion ?? resourceVersion;
-        if (type === 'BOOKMARK') continue;
-        if (type === 'DELETED') this.objects.delete(keyOf(object));
-        else this.objects.set(keyOf(object), this.#slim(object));
-        this.version++;
-      }
-      return resourceVersion;
-    } catch (error) {
-      if (!isForbidden(error)) throw error;
-      // A user who may list but not watch gets a list every few seconds.
-      await pause(5000, signal);
-      return undefined;
-    }
+    for await (const line of linesOf(rawChunks(this.#client, path, this.#options.signal))) yield JSON.parse(line);
   }
 }

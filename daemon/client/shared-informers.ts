@@ -1,14 +1,13 @@
-import { isApiError } from '../apimachinery/api-error.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
 import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
-import { backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from './informer.ts';
+import { listAndWatch, type Retry } from './list-and-watch.ts';
 
 export interface SharedInformersOptions {
   readonly clock?: Clock;
@@ -19,8 +18,6 @@ export interface SharedInformersOptions {
 
 /** Delay between failed attempts: up to as much again is added as jitter. */
 const retryBackoff = { initialMs: 800, maxMs: 30_000 };
-/** A watch that ends sooner than this without having told anything counts as a failure. */
-const shortWatchMs = 1_000;
 const minWatchSeconds = 300;
 /**
  * Resources of which nothing is deleted because one is absent: their informers sync without the objects that cannot be read. Of any
@@ -35,9 +32,6 @@ const syncsWithoutUnreadable: ReadonlySet<string> = new Set([
   'autoscaling/horizontalpodautoscalers',
 ]);
 
-/** Why a watch ended: list again, or go on from the last version seen. */
-type WatchEnd = 'expired' | 'ended' | 'empty';
-
 class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   readonly lister: IndexedCache<T>;
   readonly #client: ApiClient;
@@ -51,8 +45,6 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   readonly synced: Promise<void>;
   #markSynced: () => void = () => {};
   #hasSynced = false;
-  #resourceVersion = '';
-  #failures = 0;
   #running: Promise<void> | undefined;
 
   constructor(
@@ -100,126 +92,54 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     this.#markSynced();
   }
 
-  async #run(): Promise<void> {
-    while (!this.#abort.signal.aborted) {
-      try {
-        await this.#list();
-        this.#failures = 0;
-        await this.#watchUntilExpired();
-      } catch (error) {
-        if (!this.#abort.signal.aborted) {
-          this.#logger.warn({ resource: this.#resource.resource, err: error }, 'list or watch failed; will retry');
-          if (isUnreadableError(error) && this.#syncsWithoutUnreadable) this.#markSynced();
-          await this.#backOff();
-        }
-      }
-    }
+  #run(): Promise<void> {
+    const { signal } = this.#abort;
+    return listAndWatch<T>({
+      list: () => this.#list(),
+      watch: (resourceVersion) =>
+        this.#client.watch(this.#resource, {
+          ...this.#options,
+          resourceVersion,
+          allowWatchBookmarks: true,
+          // The cache keeps the last state of an object that becomes unreadable.
+          skipUnreadable: true,
+          timeoutSeconds: Math.round(minWatchSeconds * (1 + this.#random())),
+          signal,
+        }),
+      onSet: (object) => this.#set(object),
+      onDelete: (object) => this.#delete(object),
+      onError: (error, step) => this.#failed(error, step),
+      backoff: retryBackoff,
+      jitter: this.#random,
+      clock: this.#clock,
+      signal,
+    });
+  }
+
+  #failed(error: unknown, step: 'list' | 'watch'): Retry {
+    const fields = { resource: this.#resource.resource, err: error };
+    if (step === 'watch') this.#logger.info(fields, 'watch failed; will resume from the last resource version');
+    else this.#logger.warn(fields, 'list or watch failed; will retry');
+    if (isUnreadableError(error) && this.#syncsWithoutUnreadable) this.#markSynced();
+    return { relist: false };
   }
 
   get #syncsWithoutUnreadable(): boolean {
     return syncsWithoutUnreadable.has(`${this.#resource.group}/${this.#resource.resource}`);
   }
 
-  async #list(): Promise<void> {
+  async #list(): Promise<string> {
     const list = await this.#client.list(this.#resource, {
       ...this.#options,
       skipUnreadable: this.#syncsWithoutUnreadable,
-      // Any state not older than the one last seen will do: a watch cache may answer.
-      resourceVersion: this.#resourceVersion === '' ? '0' : this.#resourceVersion,
+      // A watch cache may answer.
+      resourceVersion: '0',
     });
-    if (this.#abort.signal.aborted) {
-      return;
-    }
+    this.#abort.signal.throwIfAborted();
     await this.#replace(list.items);
-    this.#resourceVersion = list.metadata.resourceVersion ?? '';
-    if (!this.#hasSynced) {
-      this.#hasSynced = true;
-      this.#markSynced();
-    }
-  }
-
-  async #watchUntilExpired(): Promise<void> {
-    while (!this.#abort.signal.aborted) {
-      const startedAt = this.#clock.elapsed();
-      let end: WatchEnd;
-      try {
-        end = await this.#watch();
-      } catch (error) {
-        if (isApiError(error, 'Expired') || isApiError(error, 'Gone')) {
-          end = 'expired';
-        } else {
-          if (this.#abort.signal.aborted) {
-            return;
-          }
-          this.#logger.info(
-            { resource: this.#resource.resource, err: error },
-            'watch failed; will resume from the last resource version',
-          );
-          end = 'empty';
-        }
-      }
-      if (end === 'expired') {
-        this.#logger.debug({ resource: this.#resource.resource }, 'resource version too old; will relist');
-        // A fresh list, since one "not older than" this version could come from where it is still unknown.
-        this.#resourceVersion = '';
-        return;
-      }
-      if (end === 'empty' && this.#clock.elapsed() - startedAt < shortWatchMs) {
-        await this.#backOff();
-      } else {
-        this.#failures = 0;
-      }
-    }
-  }
-
-  async #watch(): Promise<WatchEnd> {
-    let end: WatchEnd = 'empty';
-    const events = this.#client.watch(this.#resource, {
-      ...this.#options,
-      resourceVersion: this.#resourceVersion,
-      allowWatchBookmarks: true,
-      // The cache keeps the last state of an object that becomes unreadable.
-      skipUnreadable: true,
-      timeoutSeconds: Math.round(minWatchSeconds * (1 + this.#random())),
-      signal: this.#abort.signal,
-    });
-    for await (const event of events) {
-      if (this.#abort.signal.aborted) {
-        return 'ended';
-      }
-      if (event.type === 'ERROR') {
-        if (event.object.code === 410) {
-          return 'expired';
-        }
-        throw new Error(`watch error: ${event.object.message ?? event.object.reason ?? 'unknown'}`);
-      }
-      end = 'ended';
-      if (event.type === 'DELETED') {
-        this.#delete(event.object);
-      } else if (event.type !== 'BOOKMARK') {
-        this.#set(event.object);
-      }
-      this.#resourceVersion = event.object.metadata?.resourceVersion ?? this.#resourceVersion;
-    }
-    return end;
-  }
-
-  async #backOff(): Promise<void> {
-    const delay = backoffMs(this.#failures, retryBackoff) * (1 + this.#random());
-    this.#failures++;
-    const signal = this.#abort.signal;
-    if (signal.aborted) {
-      return;
-    }
-    await new Promise<void>((resolve) => {
-      const done = () => {
-        cancel();
-        signal.removeEventListener('abort', done);
-        resolve();
-      };
-      const cancel = this.#clock.after(delay, done);
-      signal.addEventListener('abort', done, { once: true });
-    });
+    this.#hasSynced = true;
+    this.#markSynced();
+    return list.metadata.resourceVersion ?? '';
   }
 
   /** Brings the cache to what a list says, telling handlers only of what differs. */

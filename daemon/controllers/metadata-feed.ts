@@ -1,7 +1,6 @@
-import { ApiError, isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { backoffMs } from '../lib/backoff.ts';
+import { listAndWatch } from '../client/list-and-watch.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { isNotServed } from './served-resources.ts';
@@ -62,28 +61,25 @@ export class MetadataFeed {
     for (const uid of this.#uids) this.#gone(uid, false);
   }
 
-  async #run(): Promise<void> {
+  #run(): Promise<void> {
     const { signal } = this.#abort;
-    let failures = 0;
-    while (!signal.aborted) {
-      try {
-        let version = await this.#list();
-        while (!signal.aborted) {
-          const end = await this.#watch(version);
-          failures = 0;
-          if (end === version) await this.#pause(retryBackoff.initialMs);
-          version = end;
-        }
-      } catch (error) {
-        if (signal.aborted) return;
-        const isExpired = isApiError(error) && error.code === 410;
-        this.#logger[isExpired || isNotServed(error) ? 'debug' : 'warn'](
+    return listAndWatch<KubernetesObject>({
+      list: () => this.#list(),
+      watch: (resourceVersion) =>
+        this.#client.watch(this.#resource, { resourceVersion, allowWatchBookmarks: true, signal }),
+      onSet: (object) => this.#seen(object),
+      onDelete: (object) => this.#gone(object.metadata?.uid ?? '', true),
+      onError: (error) => {
+        this.#logger[isNotServed(error) ? 'debug' : 'warn'](
           { resource: this.#resource.resource, err: error },
           'cannot list or watch a resource; will retry',
         );
-        await this.#pause(backoffMs(isExpired ? 0 : failures++, retryBackoff));
-      }
-    }
+        return { relist: true };
+      },
+      backoff: retryBackoff,
+      clock: this.#clock,
+      signal,
+    });
   }
 
   async #list(): Promise<string> {
@@ -103,21 +99,6 @@ export class MetadataFeed {
     }
   }
 
-  /** Returns the version to go on from. */
-  async #watch(from: string): Promise<string> {
-    const { signal } = this.#abort;
-    let version = from;
-    const events = this.#client.watch(this.#resource, { resourceVersion: from, allowWatchBookmarks: true, signal });
-    for await (const event of events) {
-      if (signal.aborted) break;
-      if (event.type === 'ERROR') throw new ApiError(event.object);
-      if (event.type === 'DELETED') this.#gone(event.object.metadata?.uid ?? '', true);
-      else if (event.type !== 'BOOKMARK') this.#seen(event.object);
-      version = event.object.metadata?.resourceVersion ?? version;
-    }
-    return version;
-  }
-
   #seen(object: KubernetesObject): void {
     // An aggregated API may serve objects without a UID.
     if (!object.metadata?.uid) return;
@@ -128,19 +109,5 @@ export class MetadataFeed {
   #gone(uid: string, wasDeleted: boolean): void {
     this.#uids.delete(uid);
     this.#handler.onGone(uid, wasDeleted);
-  }
-
-  async #pause(ms: number): Promise<void> {
-    const { signal } = this.#abort;
-    if (signal.aborted) return;
-    await new Promise<void>((resolve) => {
-      const done = (): void => {
-        cancel();
-        signal.removeEventListener('abort', done);
-        resolve();
-      };
-      const cancel = this.#clock.after(ms, done);
-      signal.addEventListener('abort', done, { once: true });
-    });
   }
 }
