@@ -2,8 +2,10 @@ import { isIP } from 'node:net';
 import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
 import { type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { hostOf, hostPort } from '../../daemon/lib/host-port.ts';
+import { controlChannel } from '../../daemon/transport/grpc/channel-options.ts';
 import { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { findKubeconfig } from './find-kubeconfig.ts';
+import { proxyRoute } from './proxy-route.ts';
 
 export interface ConnectionFlags {
   readonly kubeconfig?: string;
@@ -52,9 +54,12 @@ export function connect(flags: ConnectionFlags, client: ClientClass<unknown> = C
     throw new Error(`${path}: the user has no client certificate, which the control API asks for`);
   const channel = credentials.createSsl(Buffer.from(context.ca), Buffer.from(context.key), Buffer.from(context.cert));
   const target = flags.server === undefined ? anyOf(context) : at(flags.server);
-  // What is checked is that the peer serves this cluster's control API, at whatever address it is reached.
-  return new client(target, channel, {
-    'grpc.ssl_target_name_override': 'balsa-control',
+  const server =
+    flags.server === undefined ? hostPort(hostOf(context.server), context.controlPort ?? defaultControlPort) : target;
+  const route = proxyRoute(server, [context.server, ...(context.servers ?? [])].map(hostOf));
+  return new client(route?.target ?? target, channel, {
+    ...controlChannel,
+    ...route?.options,
     // The default of two minutes would keep a long-running command away from a server that is back.
     'grpc.max_reconnect_backoff_ms': 3000,
   });

@@ -17,7 +17,13 @@ import {
   removeOldReleases,
 } from '../installation/archive.ts';
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
-import { readOptions, serviceOptionsFile, variablesOf, writeOptions } from '../installation/service-options.ts';
+import {
+  inheritedProxy,
+  readOptions,
+  serviceOptionsFile,
+  variablesOf,
+  writeOptions,
+} from '../installation/service-options.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
 const unit = 'balsad.service';
@@ -81,7 +87,9 @@ export function addInstall(program: Command): void {
     .action((flags: OutputFlags & Record<string, unknown> & { root: string; start: boolean }) => {
       requireRoot();
       const options = join(flags.root, serviceOptionsFile);
-      const variables = variablesOf(flags);
+      // An image is for another network than this shell's.
+      const proxy = flags.root === '/' ? inheritedProxy(readOptions(options), process.env) : {};
+      const variables = { ...proxy, ...variablesOf(flags) };
       // Wrong options are told now, not in the journal. Those kept below another root may name files that only exist there.
       loadConfig(flags, flags.root === '/' ? readOptions(options) : {});
       for (const warning of environmentWarnings({ ...readOptions(options), ...variables }, options))

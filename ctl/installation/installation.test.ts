@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import fc from 'fast-check';
 import t from 'tap';
 import { readVariables, withVariables } from '../../daemon/config/environment-file.ts';
-import { variablesOf } from './service-options.ts';
+import { inheritedProxy, variablesOf } from './service-options.ts';
 
 const before = '# Options of balsad\n# BALSA_TOKEN=example\nBALSA_ROLE=agent\nBALSA_TOKEN=secret\n';
 
@@ -38,4 +38,10 @@ t.test('flags become variables that mean the same to the service', async (t) => 
     BALSA_ROLE: 'agent',
   });
   t.throws(() => variablesOf({ token: 'one\nBALSA_ROLE=server' }), /--token: the value must be one line/);
+});
+
+t.test("the service gets the shell's proxy, unless it has its own", async (t) => {
+  const env = { https_proxy: 'http://proxy:3128', NO_PROXY: '.corp', HTTP_PROXY: '', HOME: '/root' };
+  t.strictSame(inheritedProxy({}, env), { HTTPS_PROXY: 'http://proxy:3128', NO_PROXY: '.corp' });
+  t.strictSame(inheritedProxy({ https_proxy: '' }, env), {});
 });

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { dirname, resolve } from 'node:path';
 import { readVariables, withVariables } from '../../daemon/config/environment-file.ts';
 import { environmentName, kebab, optionRows } from '../../daemon/config/options.ts';
+import { proxyVariables } from '../../daemon/transport/http/proxy-environment.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 export { serviceOptionsFile } from '../../daemon/config/environment-file.ts';
@@ -30,3 +31,7 @@ export function variablesOf(flags: Readonly<Record<string, unknown>>): Record<st
     }),
   );
 }
+
+/** The proxy variables of `env`, which systemd would not pass on. None if `options` has its own, even an empty one. */
+export const inheritedProxy = (options: Record<string, string>, env: NodeJS.ProcessEnv): Record<string, string> =>
+  Object.keys(options).some((name) => /^(https?|no)_proxy$/i.test(name)) ? {} : proxyVariables(env);

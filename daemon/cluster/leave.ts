@@ -7,6 +7,7 @@ import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
 import type { Config } from '../config/config.ts';
 import { bracketHost, httpsUrl } from '../lib/host-port.ts';
+import { controlChannel } from '../transport/grpc/channel-options.ts';
 import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
 import { markRemoved } from './left-cluster.ts';
@@ -49,9 +50,7 @@ async function removedBy(
   channel: ChannelCredentials,
   say: (text: string) => void,
 ): Promise<boolean> {
-  const client = new NodesClient(`${server}:${config.controlPort}`, channel, {
-    'grpc.ssl_target_name_override': 'balsa-control',
-  });
+  const client = new NodesClient(`${server}:${config.controlPort}`, channel, controlChannel);
   let hasBegun = false;
   try {
     for await (const step of client.remove({ node: config.nodeName, drainSeconds })) {

@@ -1,8 +1,6 @@
-import type { ClientHttp2Session } from 'node:http2';
-import { connect } from 'node:net';
 import { errorMessage } from '../lib/errors.ts';
+import { GrpcSession } from '../transport/grpc/client.ts';
 import { GrpcError } from '../transport/grpc/status.ts';
-import { callGrpc, grpcSession } from './grpc-call.ts';
 import { RuntimeError, rpcCodes } from './runtime.ts';
 
 const maxResponseBytes = 64 * 1024 * 1024;
@@ -29,33 +27,27 @@ export interface UnaryClient {
 /** The service behind `endpoint` (`unix:///path`). Connects on the first call and again whenever the link is lost. */
 export function connectUnary(endpoint: string): UnaryClient {
   const path = endpoint.replace(/^unix:(\/\/)?/, '');
-  let session: ClientHttp2Session | undefined;
+  const session = new GrpcSession({ url: 'http://localhost', socketPath: path, isThirdParty: true, maxResponseBytes });
   let inFlight = 0;
   let isClosed = false;
   return {
     async call(method, request, timeoutMs, signal) {
       if (isClosed) throw new RuntimeError('Unavailable', 'the client is closed');
-      if (session === undefined || session.closed || session.destroyed)
-        session = grpcSession(connect(path), 'localhost');
-      // Only calls in flight keep the process alive.
       inFlight++;
-      session.ref();
       try {
-        const limits = { timeoutMs, maxResponseBytes, signal };
         return method.responseDeserialize(
-          await callGrpc(session, method.path, method.requestSerialize(request), limits),
+          await session.call(method.path, method.requestSerialize(request), timeoutMs, signal),
         );
       } catch (error) {
         const code = error instanceof GrpcError ? (rpcCodes[error.status] ?? 'Unknown') : 'Internal';
         throw new RuntimeError(code, errorMessage(error));
       } finally {
-        if (--inFlight === 0) session.unref();
-        if (isClosed && inFlight === 0) session.destroy();
+        if (--inFlight === 0 && isClosed) session.close();
       }
     },
     close() {
       isClosed = true;
-      if (inFlight === 0) session?.destroy();
+      if (inFlight === 0) session.close();
     },
   };
 }

@@ -1,7 +1,7 @@
-import { request } from 'node:http';
 import type { Logger } from '../lib/logger.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
 import { inBackground } from '../lib/uncaught-errors.ts';
+import { openRequest } from '../transport/http/client.ts';
 
 /**
  * What became of one question to a node. `healthy`: its service proxy says that it takes traffic. `alive`: its kernel answers,
@@ -118,7 +118,8 @@ export class PeerHealth {
 export function askHealth(address: string, port: number): Promise<Answer> {
   return new Promise((resolve) => {
     let connected = false;
-    const question = request({ host: address, port, path: '/healthz', agent: false }, (response) => {
+    const question = openRequest('http', { host: address, port, path: '/healthz', agent: false });
+    question.on('response', (response) => {
       response.resume();
       answered(response.statusCode === 200 ? 'healthy' : 'alive');
     });

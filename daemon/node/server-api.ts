@@ -18,6 +18,7 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import { isDiskFull } from '../lib/replace-file.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
+import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { accessOf } from './api-access.ts';
@@ -31,13 +32,14 @@ export const adminKubeconfigPath = (config: Config): string => join(config.dataD
 
 export async function startApi(
   needs: NodeNeeds<'plugins' | 'certificates' | 'store' | 'secrets-encryption'>,
-  { config, node, logger, log, signal }: NodeContext,
+  { config, node, logger, log, signal, onStop }: NodeContext,
 ): Promise<ApiServer> {
   const { pki, removedNodes, lastAddress } = needs.certificates;
   const { running, isOnlyServer } = needs.store;
   const { renewals } = pki;
   const { ca } = pki.cas;
   const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
+  onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
   const api = await startApiServer({
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
     listen: { host: config.bindAddress, port: config.apiPort },

@@ -1,16 +1,15 @@
 import type { IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { RestClient, type RestRequest, type RestResponse, statusError, textOf } from '../../client/rest-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { isStaleConnection } from '../../transport/tls/stale-connection.ts';
+import { sendRequest, textChunks } from '../../transport/http/client.ts';
 import type { TextTarget } from '../http/get-text.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
 
 const requestTimeoutMs = 10_000;
 /** A watch is restarted this often, because a dead connection looks like a quiet one. */
 const watchTimeoutMs = 5 * 60_000;
-const maxResponseCharacters = 64 * 2 ** 20;
+const maxResponseBytes = 64 * 2 ** 20;
 
 type Connection = Omit<TextTarget, 'path'>;
 
@@ -27,7 +26,7 @@ export class ExtensionClient extends RestClient {
 
   protected async send(request: RestRequest): Promise<RestResponse> {
     const response = await this.#request(request);
-    const stream = Object.assign(boundedChunks(response), { close: () => response.destroy() });
+    const stream = Object.assign(textChunks(response, maxResponseBytes), { close: () => response.destroy() });
     const code = response.statusCode ?? 0;
     if (code >= 200 && code < 300) return { stream };
     const text = await textOf(stream);
@@ -43,30 +42,11 @@ export class ExtensionClient extends RestClient {
     const headers = {
       ...this.#connection.headers,
       accept: 'application/json',
-      ...(body === undefined ? {} : { 'content-type': contentType, 'content-length': Buffer.byteLength(body) }),
+      ...(body === undefined ? {} : { 'content-type': contentType }),
     };
-    return new Promise((resolve, reject) => {
-      const sent = httpsRequest({ ...this.#connection, method, path, headers, signal }, resolve);
-      const timer = setTimeout(() => sent.destroy(new Error('timed out')), isWatch ? watchTimeoutMs : requestTimeoutMs);
-      let mayRetry = method === 'GET';
-      sent.on('response', () => {
-        mayRetry = false;
-      });
-      sent.on('close', () => clearTimeout(timer));
-      sent.on('error', (error) => {
-        if (mayRetry && isStaleConnection(sent, error)) resolve(this.#request(request));
-        else reject(serviceUnavailable(`an extension server did not answer ${method} ${path}: ${errorMessage(error)}`));
-      });
-      sent.end(body);
+    const timeoutMs = isWatch ? watchTimeoutMs : requestTimeoutMs;
+    return sendRequest({ ...this.#connection, method, path, headers, body, signal, timeoutMs }).catch((error) => {
+      throw serviceUnavailable(`an extension server did not answer ${method} ${path}: ${errorMessage(error)}`);
     });
-  }
-}
-
-async function* boundedChunks(response: IncomingMessage): AsyncGenerator<string> {
-  let characters = 0;
-  for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
-    characters += chunk.length;
-    if (characters > maxResponseCharacters) throw new Error('the response is too large');
-    yield chunk;
   }
 }

@@ -1,4 +1,4 @@
-import { type RequestOptions, request } from 'node:https';
+import { type HttpRequest, requestText, targetOf } from '../../transport/http/client.ts';
 
 const maxAnswerBytes = 4 * 1024 * 1024;
 const defaultTimeoutMs = 10_000;
@@ -17,43 +17,29 @@ export class NoAnswerError extends Error {
 const passingCodes: ReadonlySet<number> = new Set([429, 500, 503, 504]);
 
 /** Asks another server for JSON. Rejects with a `NoAnswerError`. */
-export function requestJson(url: string, options: RequestOptions, body?: object): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const fail = (error: NodeJS.ErrnoException, isPassing = error.code === 'ECONNRESET'): void =>
-      reject(new NoAnswerError(`${url}: ${error.message}`, isPassing));
-    const text = body === undefined ? undefined : JSON.stringify(body);
-    const headers = {
-      accept: 'application/json',
-      ...(text === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }),
-      ...options.headers,
-    };
-    const sent = request(url, {
+export async function requestJson(
+  url: string,
+  options: Pick<HttpRequest, 'agent' | 'headers' | 'signal'>,
+  body?: object,
+): Promise<unknown> {
+  let isPassing = false;
+  try {
+    const parsed = new URL(url);
+    if (parsed.protocol !== 'https:') throw new Error('the URL must begin with https://');
+    const { code, text } = await requestText({
+      ...targetOf(parsed),
       ...options,
-      method: text === undefined ? 'GET' : 'POST',
-      headers,
-      signal: options.signal ?? AbortSignal.timeout(defaultTimeoutMs),
+      method: body === undefined ? 'GET' : 'POST',
+      headers: { accept: 'application/json', ...(body && { 'content-type': 'application/json' }), ...options.headers },
+      body: body && JSON.stringify(body),
+      timeoutMs: options.signal === undefined ? defaultTimeoutMs : 'none',
+      maxBytes: maxAnswerBytes,
     });
-    sent.on('error', fail);
-    sent.on('response', (response) => {
-      const chunks: Buffer[] = [];
-      let length = 0;
-      response.on('error', fail);
-      response.on('data', (chunk: Buffer) => {
-        length += chunk.length;
-        chunks.push(chunk);
-        if (length > maxAnswerBytes) response.destroy(new Error('the answer is too long'));
-      });
-      response.on('end', () => {
-        const { statusCode = 0 } = response;
-        if (statusCode < 200 || statusCode > 299)
-          return fail(new Error(`status ${statusCode}`), passingCodes.has(statusCode));
-        try {
-          resolve(JSON.parse(Buffer.concat(chunks).toString()));
-        } catch (error) {
-          fail(error as Error);
-        }
-      });
-    });
-    sent.end(text);
-  });
+    isPassing = passingCodes.has(code);
+    if (code < 200 || code > 299) throw new Error(`status ${code}`);
+    return JSON.parse(text);
+  } catch (error) {
+    const { message, code } = error as NodeJS.ErrnoException;
+    throw new NoAnswerError(`${url}: ${message}`, isPassing || code === 'ECONNRESET');
+  }
 }

@@ -1,5 +1,6 @@
 import { compactVerify, decodeProtectedHeader, errors, type JSONWebKeySet, type JWTPayload } from 'jose';
 import { goQuoted } from '../../apimachinery/go-value.ts';
+import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
 import { requestJson } from './https-json.ts';
 
 export interface IdTokenIssuer {
@@ -74,14 +75,14 @@ export class IdTokenVerifier {
 
   async #fetch(): Promise<JSONWebKeySet> {
     const { issuerUrl, discoveryUrl, ca } = this.#issuer;
-    const tls = ca === undefined ? {} : { ca };
+    const agent = new ProxyAgent({ ca });
     const discovery = discoveryUrl ?? `${issuerUrl.replace(/\/$/, '')}/.well-known/openid-configuration`;
-    const found = (await requestJson(discovery, tls)) as { issuer?: string; jwks_uri?: string };
+    const found = (await requestJson(discovery, { agent })) as { issuer?: string; jwks_uri?: string };
     if (found.issuer !== issuerUrl || found.jwks_uri === undefined)
       throw new Error(
         `oidc: issuer did not match the issuer returned by provider, expected "${issuerUrl}" got "${found.issuer}"`,
       );
-    const set = (await requestJson(found.jwks_uri, tls)) as JSONWebKeySet | null;
+    const set = (await requestJson(found.jwks_uri, { agent })) as JSONWebKeySet | null;
     if (!Array.isArray(set?.keys)) throw new Error(`oidc: ${found.jwks_uri} has no keys`);
     return set;
   }

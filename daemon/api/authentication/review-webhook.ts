@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { Agent } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { KubeconfigContext } from '../../client/kubeconfig.ts';
+import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
 import { NoAnswerError, requestJson } from './https-json.ts';
 
 const maxCached = 4096;
@@ -14,7 +14,7 @@ const retryAfterMs = [500, 750, 1125, 1688];
  */
 export class ReviewWebhook<Review extends { status?: unknown }> {
   readonly #target: KubeconfigContext;
-  readonly #agent: Agent;
+  readonly #agent: ProxyAgent;
   readonly #ttlOf: (answer: Review) => number;
   readonly #timeoutMs: number | undefined;
   readonly #answers = new Map<string, { readonly answer: Promise<Review>; found?: Review; until: number }>();
@@ -25,7 +25,11 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
     this.#target = target;
     this.#ttlOf = ttlOf;
     const { ca, cert, key } = target;
-    this.#agent = new Agent({ ca, keepAlive: true, ...(cert === undefined || key === undefined ? {} : { cert, key }) });
+    this.#agent = new ProxyAgent({
+      ca,
+      keepAlive: true,
+      ...(cert === undefined || key === undefined ? {} : { cert, key }),
+    });
   }
 
   /** Rejects when the server does not answer; that is not kept. */

@@ -17,7 +17,7 @@ interface RecordsJson extends Omit<Records, 'entries'> {
   readonly entries: readonly (Omit<Entry, 'value'> & { readonly value: string })[];
 }
 
-const limits = { timeoutMs: 3000, mostCharacters: 16 * 2 ** 20 };
+const limits = { timeoutMs: 3000, maxBytes: 16 * 2 ** 20 };
 
 export function encodeRecords(records: Records): string {
   const entries = records.entries.map((entry) => ({ ...entry, value: entry.value.toString('base64') }));

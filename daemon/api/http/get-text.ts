@@ -1,7 +1,7 @@
-import { type Agent, request as httpsRequest } from 'node:https';
-import { isStaleConnection } from '../../transport/tls/stale-connection.ts';
+import type { Agent } from 'node:https';
+import { requestText, type TextResponse } from '../../transport/http/client.ts';
 
-const defaultLimits = { timeoutMs: 5000, mostCharacters: 4 * 1024 * 1024 };
+const defaultLimits = { timeoutMs: 5000, maxBytes: 4 * 1024 * 1024 };
 
 export interface TextTarget {
   readonly host: string;
@@ -12,33 +12,5 @@ export interface TextTarget {
 }
 
 /** GETs a document of another server: an extension server's, a kubelet's. */
-export function getText(
-  { headers, ...target }: TextTarget,
-  limits = defaultLimits,
-): Promise<{ readonly code: number; readonly text: string }> {
-  return new Promise((resolve, reject) => {
-    const request = httpsRequest(
-      {
-        ...target,
-        method: 'GET',
-        headers: { ...headers, accept: 'application/json' },
-        signal: AbortSignal.timeout(limits.timeoutMs),
-      },
-      (response) => {
-        let text = '';
-        response.setEncoding('utf8');
-        response.on('data', (chunk: string) => {
-          text += chunk;
-          if (text.length > limits.mostCharacters) request.destroy(new Error('the document is too large'));
-        });
-        response.on('end', () => resolve({ code: response.statusCode ?? 0, text }));
-        response.on('error', reject);
-      },
-    );
-    request.on('error', (error) => {
-      if (isStaleConnection(request, error)) resolve(getText({ ...target, headers }, limits));
-      else reject(error);
-    });
-    request.end();
-  });
-}
+export const getText = (target: TextTarget, limits = defaultLimits): Promise<TextResponse> =>
+  requestText({ ...target, ...limits, headers: { ...target.headers, accept: 'application/json' } });

@@ -1,8 +1,7 @@
 import { hostPort } from '../../lib/host-port.ts';
 
-/** Why a connection failed, as the original words it: people search for these words. `signal`: what ends the attempt. */
-export function goNetworkError(error: Error, host: string, port: number, signal?: AbortSignal): string {
-  if (signal?.aborted === true) return 'context deadline exceeded';
+/** Why a connection failed, as the original words it: people search for these words. */
+export function goNetworkError(error: Error, host: string, port: number): string {
   const { code = '' } = error as NodeJS.ErrnoException;
   const at = `dial tcp ${hostPort(host, port)}`;
   if (code === 'ECONNREFUSED') return `${at}: connect: connection refused`;

@@ -1,9 +1,10 @@
-import { type ClientRequest, request as httpRequest, type IncomingMessage, STATUS_CODES } from 'node:http';
-import { type Agent, request as httpsRequest } from 'node:https';
+import { type ClientRequest, type IncomingMessage, STATUS_CODES } from 'node:http';
+import type { Agent } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { hostPort } from '../../lib/host-port.ts';
-import { isStaleConnection } from '../../transport/tls/stale-connection.ts';
+import { openRequest } from '../../transport/http/client.ts';
+import { isStaleConnection } from '../../transport/http/stale-connection.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
 import { auditIdOf, commonHeaders, sendText } from '../http/response.ts';
@@ -75,12 +76,8 @@ function framing({ method, headers, http1 }: Exchange): Record<string, string> |
 
 function open(upstream: Upstream, method: string, headers: Record<string, string | string[]>): ClientRequest {
   const options = { host: upstream.host, port: upstream.port, path: upstream.path, method, headers };
-  return upstream.protocol === 'https'
-    ? httpsRequest({
-        ...options,
-        ...(upstream.agent === undefined ? { rejectUnauthorized: false } : { agent: upstream.agent }),
-      })
-    : httpRequest(options);
+  const tls = upstream.agent === undefined ? { rejectUnauthorized: false } : { agent: upstream.agent };
+  return openRequest(upstream.protocol, upstream.protocol === 'https' ? { ...options, ...tls } : options);
 }
 
 /** What is read of a refusal's text. */

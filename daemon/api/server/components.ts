@@ -16,6 +16,7 @@ import { type Admission, createAdmission } from './admission.ts';
 import { type Auth, createAuth } from './auth.ts';
 import { type History, startHistory } from './history.ts';
 import { type Listener, openAudit, startFairness, startListener } from './listener.ts';
+import { bypassProxyForNodes } from './proxy-bypass.ts';
 import { createExtensions, createResources, type Extensions, type Resources } from './resources.ts';
 import { type Encryption, startRegistry, wrapStore } from './storage.ts';
 import { writeSystemObjects } from './system-objects.ts';
@@ -52,6 +53,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   encryption: row({ start: wrapStore }),
   admission: row({ start: createAdmission }),
   registry: row({ needs: ['encryption', 'admission'], start: startRegistry }),
+  'proxy-bypass': row({ needs: ['registry'], start: ({ registry }) => bypassProxyForNodes(registry) }),
   'webhook-client': row({ needs: ['registry'], start: ({ registry }) => new WebhookClient(registry) }),
   auth: row({ needs: ['registry'], start: createAuth }),
   history: row({

@@ -6,6 +6,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import type { Member } from '../../store/store.ts';
+import { controlChannel } from '../../transport/grpc/channel-options.ts';
 
 /** How one server reaches the control API of the others: at its own port, with the administrator's certificate. */
 export interface PeerAccess {
@@ -22,7 +23,7 @@ export async function callPeer<C extends Client, Reply>(
 ): Promise<Reply> {
   const channel = credentials.createSsl(Buffer.from(tls.ca), Buffer.from(tls.key), Buffer.from(tls.cert));
   const target = `${new URL(member.peerUrls[0] ?? '').hostname}:${port}`;
-  const client = new service(target, channel, { 'grpc.ssl_target_name_override': 'balsa-control' });
+  const client = new service(target, channel, controlChannel);
   try {
     return await new Promise<Reply>((resolve, reject) => {
       send(client, (error, reply) => (error === null ? resolve(reply) : reject(error)));

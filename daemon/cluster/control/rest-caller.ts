@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { WebSocket } from 'ws';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
+import { sendRequest } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface RestRequest {
@@ -71,28 +71,20 @@ export function createRestCallers(endpoint: RestEndpoint): { as(identity: Identi
       ...headersOf(identity),
       accept: options.accept ?? 'application/json',
     };
-    if (options.body !== undefined) {
-      headers['content-type'] = options.contentType ?? 'application/json';
-      headers['content-length'] = String(Buffer.byteLength(options.body));
-    }
-    return new Promise((resolve, reject) => {
-      const outgoing = request(
-        {
-          agent,
-          host: endpoint.host,
-          port: endpoint.port,
-          method: options.method,
-          path: query.size === 0 ? options.path : `${options.path}?${query}`,
-          headers,
-          ...(options.signal === undefined ? {} : { signal: options.signal }),
-        },
-        resolve,
-      );
-      outgoing.on('error', (error) =>
-        reject(apiError('ServiceUnavailable', `the API server does not answer: ${error.message}`)),
-      );
-      if (options.upload === undefined) outgoing.end(options.body);
-      else options.upload.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
+    if (options.body !== undefined) headers['content-type'] = options.contentType ?? 'application/json';
+    return sendRequest({
+      agent,
+      host: endpoint.host,
+      port: endpoint.port,
+      method: options.method,
+      path: query.size === 0 ? options.path : `${options.path}?${query}`,
+      headers,
+      body: options.upload ?? options.body,
+      signal: options.signal,
+      // The API server, in this process, applies --request-timeout to all but streams.
+      timeoutMs: 'none',
+    }).catch((error) => {
+      throw apiError('ServiceUnavailable', `the API server does not answer: ${error.message}`);
     });
   }
 

@@ -2,6 +2,7 @@ import { type CallOptions, type ClientUnaryCall, credentials, type ServiceError,
 import { JoinClient } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { hostOf, hostPort } from '../../lib/host-port.ts';
 import { setClockAdvice } from '../../lib/plausible-clock.ts';
+import { controlChannel } from '../../transport/grpc/channel-options.ts';
 
 export const defaultJoinPort = 6441;
 /** A join waits for a change of the store's members, which needs a quorum. */
@@ -56,9 +57,11 @@ export async function callJoinServer<Result>(
   ca: string,
   use: (call: Caller) => Promise<Result>,
 ): Promise<Result> {
-  const client = new JoinClient(hostPort(address.host, address.port), credentials.createSsl(Buffer.from(ca)), {
-    'grpc.ssl_target_name_override': 'balsa-control',
-  });
+  const client = new JoinClient(
+    hostPort(address.host, address.port),
+    credentials.createSsl(Buffer.from(ca)),
+    controlChannel,
+  );
   try {
     return await use(
       (send) =>

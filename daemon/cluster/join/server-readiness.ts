@@ -1,7 +1,7 @@
-import { request } from 'node:https';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
+import { sendRequest, targetOf } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface ReadinessOptions {
@@ -48,16 +48,11 @@ export class Readiness {
   }
 
   async #check(server: string): Promise<void> {
-    const code = await new Promise<number | undefined>((resolve) => {
-      const signal = AbortSignal.timeout(answerWithinMs);
-      const asked = request(`${server}/readyz`, { agent: this.#agent, signal }, (response) => {
-        response.resume();
-        response.on('error', () => resolve(undefined));
-        resolve(response.statusCode);
-      });
-      asked.on('error', () => resolve(undefined));
-      asked.end();
-    });
+    const target = targetOf(new URL(`${server}/readyz`));
+    const code = await sendRequest({ ...target, agent: this.#agent, timeoutMs: answerWithinMs }).then(
+      (response) => response.resume().statusCode,
+      () => undefined,
+    );
     const misses = code === 200 ? 0 : (this.#misses.get(server) ?? 0) + 1;
     this.#misses.set(server, misses);
     // Where no other is ready, as without any quorum, its connections stay: it still serves watches and cached reads.

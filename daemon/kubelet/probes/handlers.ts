@@ -1,15 +1,16 @@
-import { request as httpRequest, type OutgoingHttpHeaders, type RequestOptions } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { OutgoingHttpHeaders, RequestOptions } from 'node:http';
+import { Agent as HttpsAgent } from 'node:https';
 import { connect } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { Container, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { hostPort, unbracketHost } from '../../lib/host-port.ts';
+import { hostPort } from '../../lib/host-port.ts';
 import { runningTimeout } from '../../lib/running-timeout.ts';
+import { GrpcSession } from '../../transport/grpc/client.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
-import { callGrpc, grpcSession } from '../grpc-call.ts';
+import { openRequest, targetOf } from '../../transport/http/client.ts';
 import { type ContainerRuntime, isRuntimeError } from '../runtime.ts';
 
 export interface Finding {
@@ -76,15 +77,16 @@ function connectionOptions(url: URL, host: string, port: number): RequestOptions
 
 function get(url: URL, headers: OutgoingHttpHeaders, timeoutMs: number): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
-    const host = unbracketHost(url.hostname);
-    const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+    if (!/^https?:$/.test(url.protocol)) throw new Error(`Get "${url.href}": unsupported protocol scheme`);
+    const { protocol, ...target } = targetOf(url);
+    const { host, port } = target;
     const options: RequestOptions = {
+      ...target,
       headers,
       defaultPort: url.protocol === 'https:' ? 443 : 80,
       ...connectionOptions(url, host, port),
     };
-    const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
-    const request = send(url, options, (response) => {
+    const request = openRequest(protocol, options).on('response', (response) => {
       let body = '';
       response.setEncoding('utf8');
       const done = (): void => {
@@ -202,19 +204,15 @@ const HEALTH_CHECK = '/grpc.health.v1.Health/Check';
 export async function probeGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<Finding> {
   const address = hostPort(host, port);
   const request = service === '' ? Buffer.alloc(0) : new BinaryWriter().uint32(0x0a).string(service).finish();
-  const session = grpcSession(connect({ host, port, noDelay: true }), address);
-  let isConnected = false;
-  session.once('remoteSettings', () => {
-    isConnected = true;
-  });
+  const session = new GrpcSession({ url: `http://${address}`, isThirdParty: true, maxResponseBytes: MAX_OUTPUT });
   try {
-    const response = await callGrpc(session, HEALTH_CHECK, request, { timeoutMs, maxResponseBytes: MAX_OUTPUT });
+    const response = await session.call(HEALTH_CHECK, request, timeoutMs);
     const status = response[0] === 0x08 ? (response[1] ?? 0) : 0;
     if (status === 1) return success('service healthy');
     return failure(`service unhealthy (responded with "${servingStatus[status] ?? status}")`);
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
-    if (!isConnected)
+    if (!session.hasConnected)
       return failure(`timeout: failed to connect service "${address}" within ${timeoutMs / 1000}s: ${error.message}`);
     if (error.status === grpcStatus.unimplemented)
       return failure(
@@ -222,6 +220,6 @@ export async function probeGrpc(host: string, port: number, service: string, tim
       );
     return failure(`error: health rpc failed: rpc error: code = ${error.status} desc = ${error.message}`);
   } finally {
-    session.destroy();
+    session.close();
   }
 }

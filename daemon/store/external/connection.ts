@@ -9,6 +9,7 @@ import {
 } from '@grpc/grpc-js';
 import { AuthenticateRequest, AuthenticateResponse } from '../../../proto/generated/etcd/messages.ts';
 import { LeaseClient, MaintenanceClient, WatchClient } from '../../../proto/generated/etcd/rpc.ts';
+import { directChannel } from '../../transport/grpc/channel-options.ts';
 import { StoreError, type StoreErrorCode } from '../store.ts';
 import { storeErrorTable } from '../store-error-table.ts';
 import { type ClientTls, secureChannel } from './external-tls.ts';
@@ -66,7 +67,7 @@ export class Connection {
       'grpc.use_local_subchannel_pool': 1,
       'grpc.enable_retries': 0,
       // A proxy in balsad's environment is meant for registries.
-      'grpc.enable_http_proxy': 0,
+      ...directChannel,
     };
     const url = `dns:${target}`;
     this.#client = new Client(url, channel, settings);

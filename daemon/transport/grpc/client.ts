@@ -1,9 +1,12 @@
 import { isIP, connect as netConnect, type Socket } from 'node:net';
+import { unescape as percentDecode } from 'node:querystring';
 import { connect as tlsConnect } from 'node:tls';
-import { unbracketHost } from '../../lib/host-port.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { every } from '../../lib/periodic.ts';
+import { runningTimeout } from '../../lib/running-timeout.ts';
+import { originOf } from '../http/proxy-environment.ts';
 import { Http2Connection } from '../http2/connection.ts';
-import { errorCode } from '../http2/frames.ts';
+import { errorCode, Http2Error } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
@@ -13,10 +16,18 @@ import { GrpcError, grpcStatus } from './status.ts';
 
 export interface GrpcSessionOptions {
   readonly url: string;
+  /** A Unix socket to connect to in place of the URL's host. */
+  readonly socketPath?: string;
   /** Read for each new connection. */
-  readonly tls: (() => { readonly cert: string; readonly key: string; readonly ca: string } | undefined) | undefined;
+  readonly tls?: (() => { readonly cert: string; readonly key: string; readonly ca: string } | undefined) | undefined;
   /** Sent along with every call. */
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  /**
+   * The server is not a Raft peer. It gets no pings, for which grpc-go hangs up; it is told each call's timeout, and may finish its
+   * calls as it shuts down. Only calls in flight keep the process alive.
+   */
+  readonly isThirdParty?: boolean;
+  readonly maxResponseBytes?: number;
 }
 
 /**
@@ -25,6 +36,11 @@ export interface GrpcSessionOptions {
  */
 const pingInterval = 1_000;
 const connectTimeout = 2_000;
+
+/** `grpc-timeout` has at most eight digits. */
+const maxTimeoutValue = 99_999_999;
+const timeoutText = (ms: number): string =>
+  ms <= maxTimeoutValue ? `${Math.ceil(ms)}m` : `${Math.min(Math.ceil(ms / 1000), maxTimeoutValue)}S`;
 
 /** A call that sends many messages. */
 export interface GrpcUpload {
@@ -44,17 +60,24 @@ export class GrpcSession {
   readonly #address: { readonly host: string; readonly port: number };
   readonly #blocks = new Map<string, Buffer>();
   readonly #timeoutMs = new AdaptiveTimeout();
+  /** The current connection, and retired ones that still have calls. */
+  readonly #open = new Set<Http2Connection>();
   #connection: Http2Connection | undefined;
+  #calls = 0;
 
   constructor(options: GrpcSessionOptions) {
     this.#options = options;
-    const { hostname, port } = new URL(options.url);
-    // A URL has brackets around an IPv6 address; a socket's address has none.
-    this.#address = { host: unbracketHost(hostname), port: Number(port) };
+    const { host, port } = originOf(new URL(options.url));
+    this.#address = { host, port };
+  }
+
+  /** Whether the server has answered on the latest connection. */
+  get hasConnected(): boolean {
+    return this.#connection?.hasPeerSettings ?? false;
   }
 
   upload(path: string): GrpcUpload {
-    const call = new Call(path);
+    const call = new Call(path, this.#options.maxResponseBytes);
     const stream = this.#request(path, call);
     const upload: GrpcUpload = {
       send: (message) => stream.write(frame(message)),
@@ -67,20 +90,34 @@ export class GrpcSession {
     return upload;
   }
 
-  /** Rejects when there is no answer within so many milliseconds. */
-  async call(path: string, request: Uint8Array, timeout: number): Promise<Buffer> {
-    const call = new Call(path);
-    const stream = this.#request(path, call);
-    const timer = setTimeout(() => {
-      call.fail(new GrpcError(grpcStatus.deadlineExceeded, 'timed out'));
-      stream.reset(errorCode.cancel);
-    }, timeout);
-    stream.write(frame(request));
-    stream.end();
+  /** Makes a unary call, and rejects with a GrpcError. `timeoutMs` 0: no timeout. */
+  async call(path: string, request: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Buffer> {
+    const cancelled = (): GrpcError => new GrpcError(grpcStatus.cancelled, 'context canceled');
+    const timedOut = (): GrpcError => new GrpcError(grpcStatus.deadlineExceeded, 'context deadline exceeded');
+    if (signal?.aborted) throw cancelled();
+    const { isThirdParty, maxResponseBytes } = this.#options;
+    const began = performance.now();
+    const call = new Call(path, maxResponseBytes);
+    const stream = this.#request(path, call, isThirdParty ? timeoutMs : 0);
+    const cancelTimeout = timeoutMs === 0 ? undefined : runningTimeout(timeoutMs, () => call.fail(timedOut()));
+    const cancel = (): void => call.fail(cancelled());
+    signal?.addEventListener('abort', cancel);
+    this.#calls++;
+    this.#connection?.socket.ref();
+    stream.endWith(frame(request));
     try {
       return await call.answer;
+    } catch (error) {
+      stream.reset(errorCode.cancel);
+      if (error instanceof GrpcError) throw error;
+      // grpc-go resets the stream when `grpc-timeout` has passed.
+      const isReset = error instanceof Http2Error && error.code === errorCode.cancel;
+      if (isReset && timeoutMs > 0 && performance.now() - began >= timeoutMs) throw timedOut();
+      throw new GrpcError(grpcStatus.unavailable, errorMessage(error));
     } finally {
-      clearTimeout(timer);
+      cancelTimeout?.();
+      signal?.removeEventListener('abort', cancel);
+      if (--this.#calls === 0 && isThirdParty) this.#connection?.socket.unref();
     }
   }
 
@@ -90,11 +127,11 @@ export class GrpcSession {
   }
 
   close(): void {
-    this.#connection?.close();
+    for (const connection of this.#open) connection.close();
     this.#connection = undefined;
   }
 
-  #request(path: string, handler: StreamHandler): Http2Stream {
+  #request(path: string, handler: StreamHandler, timeoutMs = 0): Http2Stream {
     let block = this.#blocks.get(path);
     if (block === undefined) {
       const { url, headers } = this.#options;
@@ -109,24 +146,34 @@ export class GrpcSession {
       });
       this.#blocks.set(path, block);
     }
+    if (timeoutMs > 0) block = Buffer.concat([block, encodeHeaders({ 'grpc-timeout': timeoutText(timeoutMs) })]);
     return this.#connected().request(block, handler);
   }
 
   #connected(): Http2Connection {
-    if (this.#connection !== undefined && !this.#connection.closed) return this.#connection;
+    if (this.#connection?.acceptsRequests) return this.#connection;
+    this.#connection?.retire();
+    const { isThirdParty = false } = this.#options;
     const socket = this.#connect();
-    const made = within(connectTimeout, () => socket.destroy(new Error('no connection in time')));
-    socket.once('connect', made);
-    socket.once('close', made);
+    if (!isThirdParty) {
+      const made = within(connectTimeout, () => socket.destroy(new Error('no connection in time')));
+      socket.once('connect', made);
+      socket.once('close', made);
+    }
     const connection = new Http2Connection(socket, {
       side: 'client',
       streamWindow: 1024 * 1024,
       connectionWindow: 4 * 1024 * 1024,
       maxStreams: 0,
+      finishesStreams: isThirdParty,
       // Every call on it fails with the reason.
-      onClose: () => void timer.stop(),
+      onClose: () => {
+        void timer?.stop();
+        this.#open.delete(connection);
+      },
     });
-    const timer = every(pingInterval, {}, () => this.#ping(connection));
+    const timer = isThirdParty ? undefined : every(pingInterval, {}, () => this.#ping(connection));
+    this.#open.add(connection);
     this.#connection = connection;
     return connection;
   }
@@ -146,7 +193,8 @@ export class GrpcSession {
   }
 
   #connect(): Socket {
-    const { tls, url } = this.#options;
+    const { tls, url, socketPath } = this.#options;
+    if (socketPath !== undefined) return netConnect(socketPath);
     const address = { ...this.#address, noDelay: true, keepAlive: true };
     if (!url.startsWith('https:')) return netConnect(address);
     // An address is not a server name; the certificate is held to the address all the same.
@@ -166,11 +214,12 @@ class Call implements StreamHandler {
   fail!: (error: unknown) => void;
   #message: Buffer | undefined;
   #status: { readonly code: number; readonly text: string } | undefined;
-  readonly #unframer = new Unframer(Number.MAX_SAFE_INTEGER, (message) => {
-    this.#message = message;
-  });
+  readonly #unframer: Unframer;
 
-  constructor(path: string) {
+  constructor(path: string, maxBytes = Number.MAX_SAFE_INTEGER) {
+    this.#unframer = new Unframer(maxBytes, (message) => {
+      this.#message = message;
+    });
     this.#path = path;
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve;
@@ -183,11 +232,16 @@ class Call implements StreamHandler {
   onHeaders(headers: Headers): void {
     const code = headers['grpc-status'];
     if (code === undefined) return;
-    this.#status = { code: Number(code), text: decodeURIComponent(headers['grpc-message'] ?? '') };
+    this.#status = { code: Number(code), text: percentDecode(headers['grpc-message'] ?? '') };
   }
 
   onData(bytes: Buffer): void {
-    this.#unframer.push(bytes);
+    try {
+      this.#unframer.push(bytes);
+    } catch (error) {
+      // The other calls on the connection go on.
+      this.fail(error);
+    }
   }
 
   onEnd(): void {}
@@ -198,6 +252,8 @@ class Call implements StreamHandler {
 
   onClose(error: Error | undefined): void {
     if (this.#status?.code === grpcStatus.ok && this.#message !== undefined) this.#resolve(this.#message);
+    else if (this.#status?.code === grpcStatus.ok)
+      this.fail(new GrpcError(grpcStatus.internal, 'the response has no message'));
     else if (this.#status !== undefined) this.fail(new GrpcError(this.#status.code, this.#status.text));
     else this.fail(error ?? new GrpcError(grpcStatus.unavailable, `${this.#path}: the connection is lost`));
   }

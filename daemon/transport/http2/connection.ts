@@ -19,6 +19,8 @@ export interface ConnectionOptions {
   readonly dismissAfterMs?: number;
   /** Until when frames are gathered for one write; by default the end of this turn of the event loop. */
   readonly defer?: (flush: () => void) => void;
+  /** Of a client: after a GOAWAY, the streams that the server has accepted go on. By default they fail at once. */
+  readonly finishesStreams?: boolean;
   /** A stream the other side has opened; whoever takes it says who handles it. */
   onStream?(stream: Http2Stream, headers: Headers): StreamHandler;
   /** The connection is over, and all its streams are; `error` when not by agreement. */
@@ -59,6 +61,9 @@ export class Http2Connection {
   #pings: (() => void)[] = [];
   #abandoned = 0;
   #closed = false;
+  #isRetired = false;
+  /** Undefined until the other side's first settings. */
+  #peerMaxStreams: number | undefined;
 
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
@@ -90,6 +95,23 @@ export class Http2Connection {
 
   get socket(): Socket {
     return this.#socket;
+  }
+
+  /** Whether the other side has shown that it speaks HTTP/2. */
+  get hasPeerSettings(): boolean {
+    return this.#peerMaxStreams !== undefined;
+  }
+
+  /** Of a client: whether the server would take another stream. */
+  get acceptsRequests(): boolean {
+    const hasRoom = this.#streams.size < (this.#peerMaxStreams ?? Infinity) && this.#nextStream < 2 ** 31;
+    return hasRoom && !this.#closed && !this.#isRetired;
+  }
+
+  /** Of a client: ends the connection once its streams are over. */
+  retire(): void {
+    this.#isRetired = true;
+    if (this.#streams.size === 0) this.close();
   }
 
   /** Opens a stream (of a client) with an encoded header block. */
@@ -227,6 +249,7 @@ export class Http2Connection {
     if (error !== undefined && !stream.isAnswered) this.#abandoned++;
     stream.closed(error);
     if (this.#lastServed !== undefined) this.drain();
+    else if (this.#isRetired) this.retire();
   }
 
   #over(error: Error | undefined): void {
@@ -281,15 +304,24 @@ export class Http2Connection {
         else this.writer.write(frameType.ping, frameFlag.ack, 0, payload);
         return;
       case frameType.goAway:
-        // A client's streams are asked for again by whoever needs them.
-        if (this.#options.side === 'client' || payload.readUInt32BE(4) !== errorCode.none) this.close();
-        else this.drain();
+        this.#peerGoesAway(payload.readUInt32BE() & 0x7fff_ffff, payload.readUInt32BE(4));
         return;
       case frameType.pushPromise:
         throw new Http2Error(errorCode.protocol, 'nothing may be pushed');
       default:
         // Priorities, and what is not known.
         return;
+    }
+  }
+
+  #peerGoesAway(lastAccepted: number, code: number): void {
+    const { side, finishesStreams } = this.#options;
+    if (code !== errorCode.none || (side === 'client' && !finishesStreams)) this.close();
+    else if (side === 'server') this.drain();
+    else {
+      for (const stream of this.#streams.values())
+        if (stream.id > lastAccepted) this.#forget(stream, new Error('the server is shutting down'));
+      this.retire();
     }
   }
 
@@ -389,7 +421,8 @@ export class Http2Connection {
     this.schedule(stream);
   }
 
-  #settings({ headerTableSize, initialWindowSize = this.#peerStreamWindow }: Settings): void {
+  #settings({ headerTableSize, initialWindowSize = this.#peerStreamWindow, maxConcurrentStreams }: Settings): void {
+    this.#peerMaxStreams = maxConcurrentStreams ?? this.#peerMaxStreams ?? Infinity;
     this.writer.write(frameType.settings, frameFlag.ack, 0);
     if (headerTableSize !== undefined) this.writer.owesTableSize = true;
     const change = initialWindowSize - this.#peerStreamWindow;

@@ -1,9 +1,11 @@
-import { Agent, request as httpsRequest } from 'node:https';
+import { Agent } from 'node:https';
 import { isIP } from 'node:net';
 import { parseExact, stringifyExact } from '../../../apimachinery/exact-json.ts';
 import type { WebhookClientConfig } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Service } from '../../../apimachinery/types/core-v1.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
+import { requestText, targetOf } from '../../../transport/http/client.ts';
+import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
 import { goNetworkError } from '../../http/network-error.ts';
 import type { Registry } from '../../registry/registry.ts';
 
@@ -14,6 +16,8 @@ interface Target {
   readonly url: URL;
   readonly host: string;
   readonly servername: string;
+  /** Whether the proxy variables apply. */
+  readonly isExternal: boolean;
 }
 
 /** A call that failed; the message is in the words of Go's HTTP client. */
@@ -37,9 +41,26 @@ export class WebhookClient {
 
   /** POSTs `body` and yields the parsed answer. Throws a `WebhookCallError`. */
   async post(config: WebhookClientConfig, body: object, timeoutMs: number, query = true): Promise<unknown> {
-    const target = this.#target(config, query ? `?timeout=${Math.round(timeoutMs / 1000)}s` : '');
-    const fail = (why: string) => new WebhookCallError(`Post "${target.url.href}": ${why}`);
-    const { code, text } = await this.#send(target, config.caBundle, stringifyExact(body), timeoutMs, fail);
+    const { url, host, servername, isExternal } = this.#target(
+      config,
+      query ? `?timeout=${Math.round(timeoutMs / 1000)}s` : '',
+    );
+    const { port, path } = targetOf(url);
+    const { code, text } = await requestText({
+      host,
+      port,
+      path,
+      servername,
+      agent: this.#agent(config.caBundle, isExternal),
+      method: 'POST',
+      headers: { host: url.host, 'content-type': 'application/json', accept: 'application/json, */*' },
+      body: stringifyExact(body),
+      isIdempotent: true,
+      timeoutMs,
+      maxBytes: maxAnswerBytes,
+    }).catch((error) => {
+      throw new WebhookCallError(`Post "${url.href}": ${goNetworkError(error, host, port)}`);
+    });
     if (code < 200 || code > 299) {
       throw new WebhookCallError(
         code === 404
@@ -58,7 +79,7 @@ export class WebhookClient {
     if (url !== undefined) {
       const parsed = new URL(url + query);
       const host = unbracketHost(parsed.hostname);
-      return { url: parsed, host, servername: isIP(host) === 0 ? host : '' };
+      return { url: parsed, host, servername: isIP(host) === 0 ? host : '', isExternal: true };
     }
     if (service === undefined) throw new WebhookCallError('neither url nor service is given');
     const { name, namespace, path = '', port = 443 } = service;
@@ -75,65 +96,17 @@ export class WebhookClient {
     if (host === '' || host === 'None') {
       throw new WebhookCallError(`Post ${JSON.stringify(shown)}: no endpoints available for service "${name}"`);
     }
-    return { url: new URL(shown), host, servername };
+    return { url: new URL(shown), host, servername, isExternal: spec.type === 'ExternalName' };
   }
 
-  #agent(caBundle: string | undefined): Agent {
-    const key = caBundle ?? '';
+  #agent(caBundle: string | undefined, isExternal: boolean): Agent {
+    const key = `${isExternal} ${caBundle ?? ''}`;
     let agent = this.#agents.get(key);
     if (agent === undefined) {
       const ca = caBundle === undefined ? {} : { ca: Buffer.from(caBundle, 'base64').toString() };
-      agent = new Agent({ ...ca, keepAlive: true });
+      agent = new (isExternal ? ProxyAgent : Agent)({ ...ca, keepAlive: true });
       this.#agents.set(key, agent);
     }
     return agent;
-  }
-
-  #send(
-    target: Target,
-    caBundle: string | undefined,
-    body: string,
-    timeoutMs: number,
-    fail: (why: string) => WebhookCallError,
-  ): Promise<{ code: number; text: string }> {
-    const { url, host, servername } = target;
-    return new Promise((resolve, reject) => {
-      const signal = AbortSignal.timeout(timeoutMs);
-      const request = httpsRequest(
-        {
-          agent: this.#agent(caBundle),
-          host,
-          port: url.port === '' ? 443 : Number(url.port),
-          path: `${url.pathname}${url.search}`,
-          ...(servername === '' ? {} : { servername }),
-          method: 'POST',
-          headers: {
-            host: url.host,
-            'content-type': 'application/json',
-            accept: 'application/json, */*',
-            'content-length': Buffer.byteLength(body),
-          },
-          signal,
-        },
-        (response) => {
-          const chunks: Buffer[] = [];
-          let length = 0;
-          response.on('data', (chunk: Buffer) => {
-            length += chunk.length;
-            if (length > maxAnswerBytes) request.destroy(new Error('the answer is too large'));
-            else chunks.push(chunk);
-          });
-          response.on('end', () => resolve({ code: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() }));
-          response.on('error', (error) => reject(fail(goNetworkError(error, host, Number(url.port || 443), signal))));
-        },
-      );
-      request.on('error', (error: NodeJS.ErrnoException) => {
-        // A kept connection that the webhook gave up just now: it has not seen the request.
-        if (request.reusedSocket && error.code === 'ECONNRESET' && !signal.aborted)
-          this.#send(target, caBundle, body, timeoutMs, fail).then(resolve, reject);
-        else reject(fail(goNetworkError(error, host, Number(url.port || 443), signal)));
-      });
-      request.end(body);
-    });
   }
 }

@@ -1,6 +1,7 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
-import { pipeline } from 'node:stream/promises';
+import type { IncomingMessage } from 'node:http';
+import { Readable } from 'node:stream';
+import { sendRequest, targetOf } from '../../../transport/http/client.ts';
+import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
 
 export interface HttpFetchOptions {
   /** PEM. Undefined: Node's own CAs. */
@@ -26,19 +27,15 @@ function toResponse(message: IncomingMessage): Response {
 export const httpFetch =
   ({ ca, idleTimeoutMs, signal }: HttpFetchOptions): typeof fetch =>
   (url, { method, headers, body } = {}) =>
-    new Promise<IncomingMessage>((resolve, reject) => {
-      const send = String(url).startsWith('https:') ? httpsRequest : httpRequest;
-      const options = { method, headers: headers as Record<string, string>, ca, signal, timeout: idleTimeoutMs };
-      const request = send(String(url), { ...options, agent: false });
-      let response: IncomingMessage | undefined;
-      request.on('error', reject);
-      request.on('timeout', () =>
-        (response ?? request).destroy(new Error(`no progress for ${idleTimeoutMs / 1000} s (--etcd-s3-timeout)`)),
-      );
-      request.on('response', (message) => {
-        response = message;
-        resolve(message);
-      });
-      if (body instanceof ReadableStream) pipeline(body, request).catch(reject);
-      else request.end(body || undefined);
+    sendRequest({
+      ...targetOf(new URL(String(url))),
+      agent: new ProxyAgent({ ca }),
+      method,
+      headers: headers as Record<string, string>,
+      body:
+        body instanceof ReadableStream ? Readable.from(body) : (body as string | Uint8Array | undefined) || undefined,
+      signal,
+      timeoutMs: 'none',
+      idleTimeoutMs,
+      timeoutMessage: `no progress for ${idleTimeoutMs / 1000} s (--etcd-s3-timeout)`,
     }).then(toResponse);

@@ -1,0 +1,45 @@
+import http from 'node:http';
+import { networkInterfaces } from 'node:os';
+import type { ClientOptions } from '@grpc/grpc-js';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { hostPort } from '../../daemon/lib/host-port.ts';
+import { originOf, proxyFor } from '../../daemon/transport/http/proxy-environment.ts';
+
+export interface Route {
+  /** What grpc-js connects to. */
+  readonly target: string;
+  readonly options: ClientOptions;
+}
+
+const isOwnAddress = (host: string): boolean =>
+  Object.values(networkInterfaces()).some((list) =>
+    list?.some(({ address, internal }) => !internal && address === host),
+  );
+
+/**
+ * Returns the route to `server` (`host:port`) through HTTPS_PROXY, or undefined for a direct connection. The rules are kubectl's,
+ * except that a host that is itself one of `clusterHosts` uses no proxy.
+ */
+export function proxyRoute(server: string, clusterHosts: readonly string[], env = process.env): Route | undefined {
+  if (!URL.canParse(`https://${server}`)) return undefined;
+  try {
+    const proxy = proxyFor(originOf(new URL(`https://${server}`)), {
+      ...env,
+      // gRPC's own variables take precedence.
+      HTTPS_PROXY: env['grpc_proxy'] || env['HTTPS_PROXY'],
+      NO_PROXY: env['no_grpc_proxy'] || env['NO_PROXY'],
+    });
+    if (proxy === undefined || clusterHosts.some(isOwnAddress)) return undefined;
+    if (proxy.protocol !== 'http') throw new Error('balsactl needs an http:// proxy in HTTPS_PROXY');
+    // grpc-js sends its CONNECT with this agent, which under NODE_USE_ENV_PROXY would proxy it a second time.
+    http.globalAgent = new http.Agent();
+    const login = proxy.credentials === undefined ? {} : { 'grpc.http_connect_creds': proxy.credentials };
+    return {
+      target: `dns:${hostPort(proxy.host, proxy.port)}`,
+      options: { 'grpc.http_connect_target': `dns:${server}`, ...login },
+    };
+  } catch (error) {
+    process.stderr.write(`Warning: connecting to ${server} without a proxy: ${errorMessage(error)}\n`);
+    return undefined;
+  }
+}

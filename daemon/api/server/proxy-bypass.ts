@@ -1,0 +1,16 @@
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+import type { Stoppable } from '../../lib/components/component.ts';
+import { parseIp } from '../../lib/ip.ts';
+import { bypassProxyFor } from '../../transport/http/proxy-environment.ts';
+import type { Registry } from '../registry/registry.ts';
+
+/** Keeps requests to the nodes' addresses from an HTTP proxy. Their names do not count: a node could call itself "com". */
+export function bypassProxyForNodes(registry: Registry): Stoppable {
+  return bypassProxyFor(() =>
+    registry.hub
+      .cacheOf(registry.require('', 'v1', 'nodes'))
+      .list('')
+      .flatMap(({ object }) => (object as Node).status?.addresses ?? [])
+      .flatMap(({ type, address }) => (type === 'InternalIP' && parseIp(address) !== undefined ? address : [])),
+  );
+}

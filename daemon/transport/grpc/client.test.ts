@@ -1,0 +1,44 @@
+import { once } from 'node:events';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import t from 'tap';
+import { GrpcSession } from './client.ts';
+import { frame } from './framing.ts';
+import { grpcStatus } from './status.ts';
+
+t.test('calls to a server of another make', async (t) => {
+  const server = createServer({ settings: { maxConcurrentStreams: 2 } });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const session = new GrpcSession({ url, isThirdParty: true, maxResponseBytes: 10 });
+  t.teardown(() => {
+    session.close();
+    server.close();
+  });
+  const begin = async () => {
+    const response = session.call('/test/Call', Buffer.alloc(0), 60_000).then(String);
+    const [stream, headers] = (await once(server, 'stream')) as [ServerHttp2Stream, Record<string, string>];
+    t.equal(headers['grpc-timeout'], '60000m');
+    const finish = (text: string, trailers: Record<string, string> = { 'grpc-status': '0' }) => {
+      stream.resume().respond({}, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers(trailers)).end(frame(Buffer.from(text)));
+      return response;
+    };
+    return { stream, finish };
+  };
+
+  const slow = await begin();
+  await t.rejects((await begin()).finish('x'.repeat(11)), { status: grpcStatus.resourceExhausted });
+  await t.rejects((await begin()).finish('', { 'grpc-status': '5', 'grpc-message': '100%' }), /100%/);
+  t.equal(await slow.finish('a'), 'a', 'a bad response fails only its own call');
+
+  const beyondLimit = [await begin(), await begin(), await begin()];
+  t.same(await Promise.all(beyondLimit.map(({ finish }) => finish('b'))), ['b', 'b', 'b']);
+
+  const last = await begin();
+  const connection = last.stream.session!;
+  connection.goaway(0, last.stream.id);
+  await new Promise((resolve) => connection.ping(resolve));
+  t.equal(await last.finish('c'), 'c', 'a call outlives a graceful shutdown');
+  t.equal(await (await begin()).finish('d'), 'd');
+});
