@@ -3,6 +3,7 @@ import { Registry } from 'prom-client';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../lib/logger.ts';
+import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
 import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { nativeProgram } from '../lib/native-addon.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
@@ -139,6 +140,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     await zone.completed();
     isWritten = true;
   });
+  const excludeMetrics = includeInApiMetrics(metrics);
 
   return {
     listening: serving.completed(),
@@ -147,6 +149,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     metrics,
     async stop() {
       isStopped = true;
+      excludeMetrics();
       await Promise.all([zone.stop(), serving.stop(), service.stop(), custom.stop(), address?.stop()]);
       await informers.stop();
       responder.release();

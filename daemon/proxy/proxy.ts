@@ -8,6 +8,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../lib/logger.ts';
+import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
 import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
@@ -178,6 +179,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   ];
   const healthServer = await listen(options, health, () => nodeEligible);
   const metricsServer = await listenForMetrics(options, backend.name);
+  const excludeMetrics = includeInApiMetrics(() => registry.metrics());
   const started = informers.start().then(
     () => {
       informersReady = true;
@@ -193,6 +195,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
       if (table.setSilentNodes(silentNodes)) request();
     },
     async stop() {
+      excludeMetrics();
       watch.stop();
       for (const stop of unsubscribe) stop();
       if (options.informers === undefined) await informers.stop();

@@ -1,6 +1,6 @@
 import { builtInGroups } from '../../apimachinery/codec/schema.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
-import { metrics } from '../../lib/metrics/metrics.ts';
+import { apiMetricsText, metrics } from '../../lib/metrics/metrics.ts';
 import type { ServiceAccountTokens } from '../authentication/service-account-token.ts';
 import type { Discovery } from '../discovery/discovery.ts';
 import { versionInfo } from '../discovery/version.ts';
@@ -171,7 +171,7 @@ function aggregatedVersion(accept: string | undefined): 'v2' | 'v2beta1' | undef
 }
 
 async function metricsText({ exchange }: PathContext): Promise<void> {
-  sendBytes(exchange, 200, commonHeaders(exchange), metrics.contentType, await metrics.metrics());
+  sendBytes(exchange, 200, commonHeaders(exchange), metrics.contentType, await apiMetricsText());
 }
 
 function healthHandler(health: HealthChecks, path: string): Handler | undefined {

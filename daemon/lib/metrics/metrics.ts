@@ -1,7 +1,33 @@
 import { Registry } from 'prom-client';
+import { errorMessage } from '../errors.ts';
+import { runningTimeout } from '../running-timeout.ts';
 
 /** The metrics of the API, the store, the scheduler and the controllers, served at the API's `/metrics`. Names are those Kubernetes and etcd dashboards already use. */
 export const metrics: Registry = new Registry();
+
+const included = new Set<() => Promise<string>>();
+
+/** Shows a component's own metrics at the API's `/metrics` too, until the returned function is called. */
+export function includeInApiMetrics(collect: () => Promise<string>): () => void {
+  included.add(collect);
+  return () => void included.delete(collect);
+}
+
+/** Well below Prometheus' scrape timeout. */
+const collectTimeoutMs = 2000;
+
+/** A component that fails or hangs costs the scrape only its own metrics, and leaves a comment in their place. */
+function collectIncluded(collect: () => Promise<string>): Promise<string> {
+  return new Promise((resolve) => {
+    const omit = (error: unknown): void =>
+      resolve(`# Some metrics are missing: ${JSON.stringify(errorMessage(error))}\n`);
+    const cancelTimeout = runningTimeout(collectTimeoutMs, () => omit(new Error('timed out')));
+    void collect().then(resolve, omit).finally(cancelTimeout);
+  });
+}
+
+export const apiMetricsText = async (): Promise<string> =>
+  (await Promise.all([metrics.metrics(), ...[...included].map(collectIncluded)])).join('');
 
 const processMetricNames = [
   'process_cpu_seconds_total',

@@ -10,6 +10,7 @@ import { endpointslices, namespaces, nodes, services } from '../../../daemon/api
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { startDns } from '../../../daemon/dns/dns.ts';
 import { stopResponder } from '../../../daemon/dns/responder.ts';
+import { apiMetricsText } from '../../../daemon/lib/metrics/metrics.ts';
 import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { removeNetwork } from '../../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../../daemon/proxy/proxy.ts';
@@ -148,6 +149,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(ofDns, /^coredns_dns_request_duration_seconds_count/m);
     t.notMatch(ofDns, /^(?!coredns_|process_|#|$)/m, 'each port shows its own component');
     t.notMatch(text, /^(?!kubeproxy_|process_|#|$)/m);
+    for (const family of [/^coredns_dns_requests_total/m, /^kubeproxy_sync_proxy_rules/m])
+      t.match(await apiMetricsText(), family, 'the API shows them too');
     for (const name of [
       'kubeproxy_sync_proxy_rules_duration_seconds_count',
       'kubeproxy_sync_proxy_rules_last_timestamp_seconds',
