@@ -1,11 +1,11 @@
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { closeSync, openSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { basename, join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../lib/logger.ts';
-import { killProcesses, processesWith } from '../lib/processes.ts';
+import { commandLineOf } from '../lib/processes.ts';
+import { processesOf, type Service, stopService } from '../lib/supervisor/service.ts';
+import { Supervisor } from '../lib/supervisor/supervisor.ts';
 
 export interface ResponderOptions {
   readonly program: string;
@@ -20,20 +20,22 @@ export interface ResponderOptions {
 /** The one-byte requests of native/dns/control.h. */
 const requests = { id: 'i', metrics: 'm' } as const;
 const replyTimeoutMs = 10_000;
-const startTimeoutMs = 30_000;
 
 export const dnsDirectory = (runDir: string): string => resolve(runDir, 'dns');
 
-const respondersOf = (runDir: string): number[] =>
-  processesWith(([program = '', directory]) => basename(program) === 'balsa-dns' && directory === dnsDirectory(runDir));
+const responderService = (runDir: string): Service => ({
+  name: 'the DNS responder',
+  matches: ([program = '', directory]) => basename(program) === 'balsa-dns' && directory === dnsDirectory(runDir),
+});
 
 /** Ends this node's responder, whichever balsad started it. */
-export const stopResponder = (runDir: string): Promise<void> => killProcesses(respondersOf(runDir));
+export const stopResponder = (runDir: string): Promise<void> => stopService(responderService(runDir));
 
 /** The process that answers DNS queries. It outlives balsad; the next one adopts it, or has it replaced if it is out of date. */
 export class Responder {
   readonly #options: ResponderOptions;
   readonly #directory: string;
+  readonly #supervisor: Supervisor;
   /** A responder with the same beginning of its id has sockets that ours can take over. */
   readonly #socketsId: string;
   #version: string | undefined;
@@ -45,25 +47,37 @@ export class Responder {
     this.#options = options;
     this.#directory = dnsDirectory(options.runDir);
     this.#socketsId = `${readlinkSync('/proc/self/ns/net')},${options.listen.host}#${options.listen.port},`;
+    this.#supervisor = new Supervisor({
+      ...responderService(options.runDir),
+      name: `the DNS responder for ${options.listen.host} port ${options.listen.port}`,
+      logFile: join(this.#directory, 'responder.log'),
+      maxLogBytes: 1 << 20,
+      startTimeoutMs: 30_000,
+      backoff: { initialMs: 20, maxMs: 5000, stableMs: 10_000 },
+      restart: options.onLost,
+      logger: options.logger,
+    });
   }
 
   /** Resolves when the right responder runs and answers. */
   async ensure(): Promise<void> {
-    const { program, runDir, domain, logger } = this.#options;
+    const { program, runDir, listen, domain, logger } = this.#options;
     this.#version ??= createHash('sha256').update(readFileSync(program)).digest('hex');
     // A responder keeps its root directory, even when that is removed and made again.
     const id = `${this.#socketsId}${this.#version},${domain},${statSync(join(this.#directory, 'zone')).ino}`;
-    const wasKnown = this.#connection !== undefined;
+    const isReady = async (): Promise<boolean> => (await this.#identify()) === id;
     // Twice: the first timeout may be our own, if this process was frozen.
     const running = (await this.#identify()) ?? (await this.#identify());
     if (running === id) {
-      if (!wasKnown) logger.info('adopted the running DNS responder');
-      return;
+      if (this.#supervisor.pid !== undefined) return;
+      const pid = processesOf(responderService(runDir)).find((one) => commandLineOf(one).includes(id));
+      if (pid !== undefined && (await this.#supervisor.adopt(pid, isReady))) return;
     }
     const isReplacement = running?.startsWith(this.#socketsId) === true;
-    if (!isReplacement) await stopResponder(runDir);
-    await this.#launch(id);
-    logger.info(this.#options.listen, isReplacement ? 'replaced the DNS responder' : 'started the DNS responder');
+    if (!isReplacement) await this.#supervisor.stop();
+    const args = [this.#directory, `${listen.host}#${listen.port}`, domain, id];
+    await this.#supervisor.start({ program, args }, isReady);
+    logger.info(listen, isReplacement ? 'replaced the DNS responder' : 'started the DNS responder');
   }
 
   /** In Prometheus' text format. Callers share one request: any pod can ask, and must not fill the control socket's backlog. */
@@ -83,6 +97,11 @@ export class Responder {
 
   /** Leaves it running. */
   release(): void {
+    this.#supervisor.release();
+    this.#disconnect();
+  }
+
+  #disconnect(): void {
     const connection = this.#connection;
     this.#connection = undefined;
     connection?.destroy();
@@ -100,7 +119,7 @@ export class Responder {
     return new Promise((done) => {
       const socket = this.#request(requests.id);
       socket.once('data', (id: string) => {
-        this.release();
+        this.#disconnect();
         this.#connection = socket.setTimeout(0).unref();
         done(id.trim());
       });
@@ -109,34 +128,8 @@ export class Responder {
         done(undefined);
         if (this.#connection !== socket) return;
         this.#connection = undefined;
-        this.#options.onLost();
+        this.#supervisor.reportExit('it closed its control socket');
       });
     });
-  }
-
-  async #launch(id: string): Promise<void> {
-    const { program, listen, domain } = this.#options;
-    const logFile = join(this.#directory, 'responder.log');
-    const log = openSync(logFile, 'w');
-    const args = [this.#directory, `${listen.host}#${listen.port}`, domain, id];
-    const child = spawn(program, args, { detached: true, env: {}, stdio: ['ignore', log, log] });
-    closeSync(log);
-    child.unref();
-    let failure: string | undefined;
-    child.on('error', (error) => {
-      failure = error.message;
-    });
-    child.on('exit', (code, signal) => {
-      failure = `it ended with ${signal ?? `exit code ${code}`}`;
-    });
-    const deadline = performance.now() + startTimeoutMs;
-    while ((await this.#identify()) !== id) {
-      if (failure !== undefined || performance.now() > deadline) {
-        child.kill('SIGKILL');
-        const cause = readFileSync(logFile, 'utf8').trim() || failure || 'it does not answer';
-        throw new Error(`the DNS responder for ${listen.host} port ${listen.port} did not start: ${cause}`);
-      }
-      await sleep(10);
-    }
   }
 }

@@ -1,3 +1,4 @@
+import type { UserIds } from '../lib/supervisor/unprivileged-user.ts';
 import { answer, type Backend, Backends, serverOptions } from './backend-config.ts';
 import { checked, digest, integer, word } from './encoding.ts';
 import { forwardingRules, trustedFile } from './forwarding-headers.ts';
@@ -13,7 +14,7 @@ export interface HaproxySettings {
   /** False where the kernel has none. */
   readonly ipv6: boolean;
   /** User and group to become; absent: stays who it is. */
-  readonly user?: string;
+  readonly user?: UserIds;
   /** PEM of certificate and key for clients that ask for no known name. */
   readonly defaultCertificate: string;
   readonly trustedProxies: readonly string[];
@@ -102,7 +103,7 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
       // Room for the headers that routes add, beside 15 kB of the client's.
       'tune.bufsize 24576',
       'tune.maxrewrite 8192',
-      ...(user === undefined ? [] : [`user ${user}`, `group ${user}`]),
+      ...(user === undefined ? [] : [`uid ${user.uid}`, `gid ${user.gid}`]),
       ...(backends.usesLua ? ['lua-load-per-thread balsa.lua'] : []),
     ]),
     section('defaults', [

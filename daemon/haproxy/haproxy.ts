@@ -1,30 +1,17 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { backoffMs } from '../lib/backoff.ts';
 import type { Logger } from '../lib/logger.ts';
-import { commandLineOf, killProcesses, signalProcess, waitForExit } from '../lib/processes.ts';
+import { commandLineOf } from '../lib/processes.ts';
+import { isMissingProgram, ProgramError, runProgram } from '../lib/run-program.ts';
+import { recordedPid, type Service, stopService } from '../lib/supervisor/service.ts';
+import { Supervisor } from '../lib/supervisor/supervisor.ts';
+import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { configFiles, type HaproxyConfig, type HaproxySettings, haproxyConfig, mapCommands } from './haproxy-config.ts';
 import { Rejections } from './rejections.ts';
 import { type Endpoint, InvalidValue, type Routing, type Upstream } from './routing.ts';
 import { assignSlots, type Slots, slotCount } from './slots.ts';
 import { batchesOf, isRefusal, runtimeCommand } from './stats-socket.ts';
-
-const run = promisify(execFile);
 
 export interface HaproxyOptions {
   /** Configurations and certificates are written to `ingress` in it. */
@@ -35,8 +22,8 @@ export interface HaproxyOptions {
   readonly proxyProtocol: boolean;
   /** The file that requests are logged to. */
   readonly accessLog?: string | undefined;
-  /** The process ended by itself: `apply` is due again, in so many milliseconds. */
-  readonly onLost: (delayMs: number) => void;
+  /** The process ended by itself: `apply` is due again. */
+  readonly onLost: () => void;
   /** Where haproxy is, unless it is on PATH. */
   readonly binary?: string | undefined;
   readonly logger: Logger;
@@ -51,11 +38,7 @@ export class NotInstalled extends Error {}
 class Refused extends Error {}
 
 const maxAccessLogBytes = 100 << 20;
-const restartBackoff = { initialMs: 500, maxMs: 30_000 };
-const readyTimeoutMs = 15_000;
-const stopTimeoutMs = 2000;
-/** Who lived this long did not fail at once. */
-const soundAfterMs = 10_000;
+const variables = /^(OPENSSL_|SSL_CERT_)/;
 
 /** The HAProxy of this node. It follows the routing that it is given, and goes on with the last one when balsad stops. */
 export class Haproxy {
@@ -63,12 +46,10 @@ export class Haproxy {
   readonly #options: HaproxyOptions;
   readonly #directory: string;
   readonly #socket: string;
-  readonly #pidFile: string;
-  readonly #logFile: string;
-  #child: ChildProcess | undefined;
+  readonly #service: Service;
+  readonly #supervisor: Supervisor;
   #serving: { readonly config: HaproxyConfig; readonly slots: ReadonlyMap<string, Slots> } | undefined;
   #generation = 0;
-  #failures = 0;
   /** When the reloads of the last minute began. */
   #reloads: number[] = [];
 
@@ -76,17 +57,25 @@ export class Haproxy {
     this.#options = options;
     this.#directory = ingressDirectory(options.dataDir);
     this.#socket = join(ingressDirectory(options.runDir), 'haproxy.sock');
-    this.#pidFile = join(ingressDirectory(options.runDir), 'haproxy.pid');
-    this.#logFile = join(ingressDirectory(options.runDir), 'haproxy.log');
+    this.#service = haproxyService(options.dataDir, options.runDir);
+    this.#supervisor = new Supervisor({
+      ...this.#service,
+      logFile: join(ingressDirectory(options.runDir), 'haproxy.log'),
+      maxLogBytes: 1 << 20,
+      startTimeoutMs: 30_000,
+      backoff: { initialMs: 500, maxMs: 30_000, stableMs: 10_000 },
+      restart: options.onLost,
+      logger: options.logger,
+    });
   }
 
   get running(): boolean {
-    return this.#child !== undefined;
+    return this.#supervisor.pid !== undefined;
   }
 
   /** The ports of the process that serves, whichever balsad started it. */
   get ports(): number[] {
-    const pid = runningPid(this.#options.dataDir, this.#options.runDir);
+    const pid = recordedPid(this.#service);
     const file = pid === undefined ? undefined : commandLineOf(pid).find((word) => word.endsWith('haproxy.cfg'));
     if (file === undefined || !existsSync(file)) return [];
     return [...readFileSync(file, 'utf8').matchAll(/^ {2}bind \S*:(\d+)/gm)].map(([, port]) => Number(port));
@@ -97,13 +86,12 @@ export class Haproxy {
    * else by a new process that takes over without a lost connection. If this rejects, the configuration before stays in force.
    */
   async apply(routing: Routing, environment: Environment): Promise<void> {
-    this.#takeLog();
     const { trustedProxies, proxyProtocol, accessLog } = this.#options;
     const settings: HaproxySettings = {
       ...environment,
       socket: this.#socket,
       ipv6: existsSync('/proc/net/if_inet6'),
-      ...(/^haproxy:/m.test(readFileSync('/etc/passwd', 'utf8')) && { user: 'haproxy' }),
+      ...(process.getuid?.() === 0 && { user: unprivilegedUser('haproxy') }),
       trustedProxies,
       proxyProtocol,
       accessLog: accessLog !== undefined,
@@ -172,22 +160,12 @@ export class Haproxy {
 
   /** Leaves HAProxy running, for the next start to take over. */
   release(): void {
-    this.#child = undefined;
+    this.#supervisor.release();
   }
 
   async stop(): Promise<void> {
     this.release();
     await stopHaproxy(this.#options.dataDir, this.#options.runDir);
-  }
-
-  /** Returns the end of what HAProxy has written since the last call. A file, because a pipe would block it while balsad is frozen. */
-  #takeLog(): string {
-    if (!existsSync(this.#logFile)) return '';
-    const text = readFileSync(this.#logFile, 'utf8').trim().slice(-2000);
-    if (text === '') return '';
-    truncateSync(this.#logFile);
-    this.#options.logger.debug({ haproxy: text });
-    return text;
   }
 
   /** False: it takes a reload. */
@@ -220,14 +198,14 @@ export class Haproxy {
       for (const [file, text] of configFiles(config, slots))
         writeFileSync(join(directory, file), text, { mode: 0o600 });
       const args = ['-c', '-f', join(directory, 'haproxy.cfg')];
-      await run(this.#binary, args, { cwd: directory, timeout: 60_000, maxBuffer: 64 << 20 });
+      await runProgram(this.#binary, args, { cwd: directory, timeoutMs: 60_000, maxOutputBytes: 64 << 20 });
       return directory;
     } catch (error) {
       // On a full disk every retry would leave another directory behind.
       rmSync(directory, { recursive: true, force: true });
-      const { code, syscall, stderr = '' } = error as { code?: unknown; syscall?: string; stderr?: string };
-      if (code === 'ENOENT' && syscall?.startsWith('spawn')) throw new NotInstalled('haproxy is not installed');
-      throw code === 1 ? new Refused(firstAlert(stderr)) : error;
+      if (!(error instanceof ProgramError)) throw error;
+      if (isMissingProgram(error)) throw new NotInstalled('haproxy is not installed');
+      throw error.exitCode === 1 ? new Refused(firstAlert(error.stderr)) : error;
     }
   }
 
@@ -250,59 +228,23 @@ export class Haproxy {
     }
     for (const other of readdirSync(this.#directory).map((name) => join(this.#directory, name)))
       if (/\/config-\d+$/.test(other) && other !== directory) rmSync(other, { recursive: true, force: true });
-    this.#options.logger.info({ pid: this.#child?.pid, backends: slots.size }, 'HAProxy serves a new configuration');
+    this.#options.logger.info(
+      { pid: this.#supervisor.pid, backends: slots.size },
+      'HAProxy serves a new configuration',
+    );
   }
 
   async #launch(directory: string): Promise<void> {
-    const { logger, accessLog } = this.#options;
-    const before = this.#child?.pid ?? runningPid(this.#options.dataDir, this.#options.runDir);
+    const { accessLog } = this.#options;
+    const before = this.#supervisor.pid ?? recordedPid(this.#service);
     const args = ['-db', '-f', join(directory, 'haproxy.cfg')];
     // The new process takes the listening sockets over from the old one, which then finishes what it has.
     if (before !== undefined) args.push('-x', this.#socket, '-sf', String(before));
     if (accessLog !== undefined) mkdirSync(dirname(accessLog), { recursive: true });
-    const outputs = [accessLog ?? this.#logFile, this.#logFile].map((file) => openSync(file, 'a', 0o640));
-    const child = spawn(this.#binary, args, { cwd: directory, detached: true, stdio: ['ignore', ...outputs] });
-    for (const output of outputs) closeSync(output);
-    child.unref();
-    // At once: it serves before it is seen to, and a daemon that is killed meanwhile must leave word of it for the next.
-    this.#notePid(child.pid);
-    let spawnError = '';
-    let ended = false;
-    const started = performance.now();
-    child.once('error', (error) => {
-      ended = true;
-      spawnError = error.message;
-    });
-    child.once('exit', (code, signal) => {
-      ended = true;
-      if (this.#child !== child) return;
-      this.#child = undefined;
-      if (performance.now() - started > soundAfterMs) this.#failures = 0;
-      const delay = backoffMs(this.#failures++, restartBackoff);
-      logger.warn({ code, signal, said: this.#takeLog(), delay }, 'HAProxy exited: restarting it');
-      this.#options.onLost(delay);
-    });
-    for (let waited = 0; waited < readyTimeoutMs && !ended; waited += 20) {
-      const info = await runtimeCommand(this.#socket, ['show info']).catch(() => '');
-      if (new RegExp(`^Pid: ${child.pid}$`, 'm').test(info)) {
-        this.#child = child;
-        return;
-      }
-      await sleep(20);
-    }
-    child.kill('SIGTERM');
-    this.#notePid(before);
-    throw new Error(`HAProxy did not start: ${this.#takeLog() || spawnError || 'no answer on its stats socket'}`);
-  }
-
-  #notePid(pid: number | undefined): void {
-    if (pid === undefined) {
-      rmSync(this.#pidFile, { force: true });
-      return;
-    }
-    const draft = `${this.#pidFile}.new`;
-    writeFileSync(draft, `${pid}\n`);
-    renameSync(draft, this.#pidFile);
+    await this.#supervisor.start(
+      { program: this.#binary, args, cwd: directory, variables, outputFile: accessLog },
+      async (pid) => (await runtimeCommand(this.#socket, ['show info'])).split('\n').includes(`Pid: ${pid}`),
+    );
   }
 }
 
@@ -324,20 +266,18 @@ function firstAlert(stderr: string): string {
   return text.length > 400 ? `${text.slice(0, 200)} ... ${text.slice(-200)}` : text;
 }
 
-/** The pid of the HAProxy that serves, whichever balsad started it. */
-function runningPid(dataDir: string, runDir: string): number | undefined {
-  const pidFile = join(ingressDirectory(runDir), 'haproxy.pid');
-  const pid = existsSync(pidFile) ? Number(readFileSync(pidFile, 'utf8')) : 0;
-  return pid > 0 && commandLineOf(pid).some((word) => word.startsWith(ingressDirectory(dataDir))) ? pid : undefined;
-}
-
 const ingressDirectory = (parent: string): string => join(parent, 'ingress');
+
+const haproxyService = (dataDir: string, runDir: string): Required<Service> => ({
+  name: 'HAProxy',
+  matches: (words) => words.includes('-db') && words.some((word) => word.startsWith(`${ingressDirectory(dataDir)}/`)),
+  pidFile: join(ingressDirectory(runDir), 'haproxy.pid'),
+  gracefulStop: { signal: 'SIGUSR1', timeoutMs: 2000 },
+});
 
 /** Ends this node's HAProxy, if it has one: no new connections, and those in flight get two seconds. */
 export async function stopHaproxy(dataDir: string, runDir: string): Promise<void> {
-  const pid = runningPid(dataDir, runDir);
-  if (pid === undefined) return;
-  signalProcess(pid, 'SIGUSR1');
-  if (!(await waitForExit([pid], stopTimeoutMs))) await killProcesses([pid]);
-  rmSync(join(ingressDirectory(runDir), 'haproxy.pid'), { force: true });
+  const service = haproxyService(dataDir, runDir);
+  // A node without routes calls this in every round, and need not search all processes.
+  if (existsSync(service.pidFile)) await stopService(service);
 }

@@ -88,7 +88,6 @@ export class Router {
   #defaultCertificate: string | undefined;
   #told = new Set<string>();
   #trouble: string | undefined;
-  #retry: NodeJS.Timeout | undefined;
 
   constructor(options: RouterOptions) {
     const { client, logger, nodeName } = options;
@@ -104,10 +103,7 @@ export class Router {
       failure: 'cannot update HAProxy',
       logger,
     });
-    const onLost = (delayMs: number): void => {
-      this.#retry = setTimeout(changed, delayMs);
-    };
-    this.#haproxy = new Haproxy({ ...options, onLost });
+    this.#haproxy = new Haproxy({ ...options, onLost: changed });
     this.#references = new ReferencedObjects(client, logger, changed);
     this.#names = new ExternalNames({ ...options, changed });
     this.#recorder = createEventRecorder(client, { component: 'balsa-ingress', host: nodeName, logger });
@@ -135,7 +131,6 @@ export class Router {
   /** Leaves HAProxy running. */
   async stop(): Promise<void> {
     await Promise.all([this.#loop.stop(), this.#references.stop(), this.#informers.stop()]);
-    clearTimeout(this.#retry);
     await this.#names.follow(new Set());
     this.#haproxy.release();
     await this.#recorder.flush();

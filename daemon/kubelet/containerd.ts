@@ -1,11 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { backoffMs } from '../lib/backoff.ts';
+import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Logger } from '../lib/logger.ts';
+import { environmentOf } from '../lib/processes.ts';
 import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
+import { recordedPid, type Service } from '../lib/supervisor/service.ts';
+import { Supervisor } from '../lib/supervisor/supervisor.ts';
 import { removePodCgroup, removeTiers } from './container/cgroups.ts';
 import { cgroupHost, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
 import { connectRuntime } from './cri.ts';
@@ -37,10 +37,21 @@ export interface Containerd {
 }
 
 const MAX_SOCKET_PATH = 107;
-/** A cold start on a machine that is short of everything takes half a minute and more. */
-const READY_TIMEOUT_MS = 180_000;
-const STOP_TIMEOUT_MS = 10_000;
-const RESTART_BACKOFF = { initialMs: 500, maxMs: 30_000 };
+/** What image pulls depend on. */
+const pullVariables = [
+  'HTTP_PROXY',
+  'HTTPS_PROXY',
+  'NO_PROXY',
+  'http_proxy',
+  'https_proxy',
+  'no_proxy',
+  'SSL_CERT_FILE',
+  'SSL_CERT_DIR',
+];
+/** Also the settings of Go, and of the shims, runtimes and CNI plug-ins that containerd runs. */
+const variables = new RegExp(
+  `^(${pullVariables.join('|')}|HOME|TMPDIR|GO(DEBUG|GC|MAXPROCS|MEMLIMIT|TRACEBACK)|(CONTAINERD|OTEL|DBUS|XDG|XTABLES|RUNC|KATA|NVIDIA)_.*)$`,
+);
 
 /** The directory for sockets of the node whose data is in `dataDir`; differs per data directory, and is short. */
 export function containerdStateDir(dataDir: string, runDir: string): string {
@@ -50,58 +61,18 @@ export function containerdStateDir(dataDir: string, runDir: string): string {
   return join(directory, 'containerd.sock.ttrpc').length <= MAX_SOCKET_PATH ? directory : `/run/balsa-${hash}`;
 }
 
-/** The pid in `pidFile` if that process is still the containerd that uses `configFile`; pids are used again after a reboot. */
-function runningPid(pidFile: string, configFile: string): number | undefined {
-  try {
-    const pid = Number(readFileSync(pidFile, 'utf8').trim());
-    if (!Number.isInteger(pid) || pid <= 1) return undefined;
-    const commandLine = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-    return commandLine.includes(configFile) ? pid : undefined;
-  } catch {
-    return undefined; // Never started, or gone.
-  }
-}
-
-const isAlive = (pid: number): boolean => {
-  try {
-    // A zombie (our own child not yet reaped) is not alive.
-    return !/^\d+ \(.*\) [ZX]/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    return false;
-  }
-};
-
 /** containerd rewrites each container's status file when it starts, and loses track of the containers for which it cannot. */
 function isNearlyFull(directory: string): boolean {
   const { bavail, blocks, bsize, ffree, files } = statfsSync(directory);
   return (blocks > 0 && bavail * bsize < 1024 * 1024) || (files > 0 && ffree < 64);
 }
 
-async function waitForExit(pid: number, timeoutMs: number): Promise<boolean> {
-  for (let waited = 0; waited < timeoutMs; waited += 50) {
-    if (!isAlive(pid)) return true;
-    await sleep(50);
-  }
-  return !isAlive(pid);
-}
-
-/**
- * Runs a containerd of our own, beside any the host has: own root, state, socket and configuration. One that an earlier
- * `balsad` left behind is adopted when its configuration is still what we would write, else replaced (containers live on
- * under their shims either way). It is started again, with back-off, whenever it dies.
- * Rejects when it does not answer within 30 s.
- */
-export async function startContainerd(options: ContainerdOptions): Promise<Containerd> {
-  const { logger } = options;
-  const directory = join(options.dataDir, 'containerd');
-  const state = containerdStateDir(options.dataDir, options.runDir ?? '/run/balsa');
-  const socket = join(state, 'containerd.sock');
-  const configFile = join(directory, 'config.toml');
-  const pidFile = join(state, 'containerd.pid');
-  const logFile = join(directory, 'containerd.log');
+/** Returns whether the file has changed. */
+function writeConfig(options: ContainerdOptions, configFile: string, socket: string): boolean {
+  const directory = dirname(configFile);
+  const state = dirname(socket);
   const registryConfigDir = join(directory, 'certs.d');
   for (const path of [directory, state, registryConfigDir, options.cniConfDir]) mkdirSync(path, { recursive: true });
-
   const config = renderContainerdConfig({
     root: join(directory, 'root'),
     state: join(state, 'state'),
@@ -115,145 +86,97 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     registryConfigDirs: [registryConfigDir, '/etc/containerd/certs.d'],
     runtimeHandlers: installedRuntimeHandlers(process.env['PATH'] ?? ''),
   });
-  let unchanged = true;
   try {
-    unchanged = !replaceFile(configFile, config);
+    return replaceFile(configFile, config, 0o644);
   } catch (error) {
     // Without containerd nobody could evict the pod that filled the disk.
     if (!isDiskFull(error) || !existsSync(configFile)) throw error;
-    logger.warn({ err: error }, 'the disk is full: containerd keeps its previous configuration until balsad restarts');
+    options.logger.warn(
+      { err: error },
+      'the disk is full: containerd keeps its previous configuration until balsad restarts',
+    );
+    return false;
   }
+}
 
-  let stopping = false;
-  let pid: number | undefined;
-  let child: ChildProcess | undefined;
-  let watching: NodeJS.Timeout | undefined;
-  let failures = 0;
-  let spawnError: NodeJS.ErrnoException | undefined;
+function hasOurPullVariables(pid: number): boolean {
+  const environment = environmentOf(pid);
+  return pullVariables.every(
+    (name) => environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) === process.env[name],
+  );
+}
 
-  function launch(): void {
-    rmSync(socket, { force: true });
-    const log = openSync(logFile, 'a');
-    // Detached, with its log in a file: it must outlive us.
-    child = spawn(options.binary ?? 'containerd', ['--config', configFile], {
-      detached: true,
-      stdio: ['ignore', log, log],
-    });
-    closeSync(log);
-    child.on('error', (error) => {
-      spawnError = error;
-      logger.error({ err: error }, 'cannot run containerd');
-      lost();
-    });
-    child.on('exit', (code, signal) => {
-      if (!stopping) logger.warn({ code, signal, log: logFile }, 'containerd ended');
-      lost();
-    });
-    child.unref();
-    pid = child.pid;
-    if (pid !== undefined) writeFileSync(pidFile, `${pid}\n`);
-  }
-
-  function lost(): void {
-    pid = undefined;
-    if (stopping) return;
-    const delay = backoffMs(failures++, RESTART_BACKOFF);
-    watching = setTimeout(() => {
-      launch();
-      void ready().then(
-        () => {
-          failures = 0;
-        },
-        (err: unknown) => logger.error({ err }, 'containerd does not answer'),
-      );
-    }, delay);
-    watching.unref();
-  }
-
-  /** An adopted process is not our child: look at it now and then. */
-  function watchAdopted(adopted: number): void {
-    watching = setInterval(() => {
-      if (isAlive(adopted)) return;
-      clearInterval(watching);
-      if (!stopping) logger.warn({ pid: adopted }, 'containerd ended');
-      lost();
-    }, 1000);
-    watching.unref();
-  }
-
-  async function ready(): Promise<void> {
-    let last: unknown;
-    for (let waited = 0; waited < READY_TIMEOUT_MS; waited += 50) {
-      if (spawnError?.code === 'ENOENT') throw new Error('containerd is not installed (or not on PATH)');
-      if (existsSync(socket)) {
-        const runtime = connectRuntime(`unix://${socket}`);
-        try {
-          await runtime.version();
-          await runtime.status();
-          return;
-        } catch (error) {
-          last = error;
-        } finally {
-          runtime.close();
-        }
-      }
-      await sleep(50);
-    }
-    throw new Error(`containerd did not answer on ${socket} within ${READY_TIMEOUT_MS / 1000} s; see ${logFile}`, {
-      cause: last,
-    });
-  }
-
-  const earlier = runningPid(pidFile, configFile);
-  if (earlier !== undefined && unchanged) {
-    logger.info({ pid: earlier }, 'adopting the running containerd');
-    pid = earlier;
-    watchAdopted(earlier);
-  } else {
-    if (earlier !== undefined) await terminate(earlier);
-    launch();
-  }
+async function answers(socket: string): Promise<boolean> {
+  if (!existsSync(socket)) return false;
+  const runtime = connectRuntime(`unix://${socket}`);
   try {
-    await ready();
-  } catch (error) {
-    stopping = true;
-    clearTimeout(watching);
-    if (pid !== undefined) await terminate(pid);
-    throw error;
+    await runtime.version();
+    await runtime.status();
+    return true;
+  } finally {
+    runtime.close();
   }
-  logger.info({ pid, socket }, 'containerd is ready');
-  const stopLooking = removeStrayShims(socket, logger);
+}
 
-  async function terminate(target: number): Promise<void> {
-    try {
-      process.kill(target, 'SIGTERM');
-      if (await waitForExit(target, STOP_TIMEOUT_MS)) return;
-      process.kill(target, 'SIGKILL');
-      await waitForExit(target, STOP_TIMEOUT_MS);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
+/**
+ * Runs a containerd of our own, beside any the host has: own root, state, socket and configuration. One that an earlier
+ * `balsad` left behind is adopted when its configuration and proxy are still ours, else replaced (containers live on
+ * under their shims either way). Rejects when it does not start.
+ */
+export async function startContainerd(options: ContainerdOptions): Promise<Containerd> {
+  const { logger, binary: program = 'containerd' } = options;
+  const directory = join(options.dataDir, 'containerd');
+  const state = containerdStateDir(options.dataDir, options.runDir ?? '/run/balsa');
+  const socket = join(state, 'containerd.sock');
+  const configFile = join(directory, 'config.toml');
+  const hasChanged = writeConfig(options, configFile, socket);
+  const service: Service = {
+    name: 'containerd',
+    matches: (words) => words.at(-2) === '--config' && words.at(-1) === configFile,
+    pidFile: join(state, 'containerd.pid'),
+    gracefulStop: { signal: 'SIGTERM', timeoutMs: 10_000 },
+  };
+  const isReady = (): Promise<boolean> => answers(socket);
+  const start = (): Promise<void> => {
+    rmSync(socket, { force: true });
+    return supervisor.start({ program, args: ['--config', configFile], variables }, isReady);
+  };
+  const supervisor = new Supervisor({
+    ...service,
+    logFile: join(directory, 'containerd.log'),
+    maxLogBytes: 10 << 20,
+    // A cold start on a machine that is short of everything takes half a minute and more.
+    startTimeoutMs: 180_000,
+    backoff: { initialMs: 500, maxMs: 30_000, stableMs: 10_000 },
+    restart: start,
+    logger,
+  });
+
+  const earlier = recordedPid(service);
+  const isUsable = earlier !== undefined && !hasChanged && (hasOurPullVariables(earlier) || isNearlyFull(directory));
+  if (!isUsable || !(await supervisor.adopt(earlier, isReady))) {
+    await supervisor.stop();
+    await start();
   }
+  logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
+  const stopShimChecks = removeStrayShims(socket, logger);
 
   return {
     endpoint: `unix://${socket}`,
     socket,
     async stop({ keepContainers = true } = {}) {
-      stopping = true;
-      stopLooking();
-      clearTimeout(watching);
-      clearInterval(watching);
+      const { pid } = supervisor;
+      stopShimChecks();
+      supervisor.release();
       if (pid === undefined) return;
       if (keepContainers && existsSync(directory) && isNearlyFull(directory)) {
         logger.warn({ pid }, 'the disk is full: containerd is left running, and the next start adopts it');
         return;
       }
       if (!keepContainers) await removeAllPods(`unix://${socket}`);
-      await terminate(pid);
+      await supervisor.stop();
       // With no containerd left, nobody else would ever end these.
       if (!keepContainers) findShims(socket).forEach(endShim);
-      pid = undefined;
-      rmSync(pidFile, { force: true });
     },
   };
 }

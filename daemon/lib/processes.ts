@@ -20,6 +20,12 @@ export const commandLineOf = (pid: number): string[] => readProc(pid, 'cmdline')
 /** False for a zombie too, which has closed its files. */
 export const isRunning = (pid: number): boolean => /\) [^ZX] [^)]*$/.test(readProc(pid, 'stat'));
 
+/** As `NAME=value`. */
+export const environmentOf = (pid: number): string[] => readProc(pid, 'environ').split('\0').slice(0, -1);
+
+/** False for a process in a container, which has a second pid there. */
+export const isInOurPidNamespace = (pid: number): boolean => !/^NSpid:\t\d+\t/m.test(readProc(pid, 'status'));
+
 export const processesWith = (matches: (commandLine: readonly string[]) => boolean): number[] =>
   readdirSync('/proc')
     .map(Number)

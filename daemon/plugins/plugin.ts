@@ -11,9 +11,10 @@ import type {
 } from '../apimachinery/plugin-hooks.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { backoffMs } from '../lib/backoff.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { RestartTimer } from '../lib/supervisor/restart-timer.ts';
+import { guarded } from '../lib/uncaught-errors.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { checkCrd, ForeignCrdError, grantPermissions, identityOf, installCrd } from './cluster-objects.ts';
 import { describeFault, type Fault, PluginError } from './fault.ts';
@@ -36,11 +37,9 @@ export interface PluginOptions {
 
 const restartBackoff = { initialMs: 100, maxMs: 10_000 };
 /** Whoever may create an object can make a faulty hook throw, so these restarts become rare. */
-const replaceBackoff = { initialMs: 100, maxMs: 300_000 };
+const replaceBackoff = { initialMs: 100, maxMs: 300_000, stableMs: 300_000 };
 const loadBackoff = { initialMs: 5000, maxMs: 300_000 };
 const installBackoff = { initialMs: 200, maxMs: 30_000 };
-/** A process that has run this long is restarted without delay. */
-const stableMs = 60_000;
 
 type Retried = 'load' | 'restart' | 'replace' | 'install';
 
@@ -56,8 +55,12 @@ export class Plugin implements PluginHooks {
   readonly #logger: Logger;
   /** Also those that are loading or finishing their calls. */
   readonly #processes = new Set<PluginProcess>();
-  readonly #timers: Partial<Record<Retried, NodeJS.Timeout>> = {};
-  readonly #failures = { load: 0, restart: 0, replace: 0, install: 0 };
+  readonly #timers: Record<Retried, RestartTimer> = {
+    load: new RestartTimer(loadBackoff),
+    restart: new RestartTimer(restartBackoff),
+    replace: new RestartTimer(replaceBackoff),
+    install: new RestartTimer(installBackoff),
+  };
   #version: Version | undefined;
   /** Runs `#version`; undefined while it restarts. */
   #process: PluginProcess | undefined;
@@ -154,7 +157,7 @@ export class Plugin implements PluginHooks {
 
   /** Brings the role and the CRD up to date, and on the leader starts the controller. Resolves after the first attempt. */
   install(): Promise<void> {
-    clearTimeout(this.#timers.install);
+    this.#timers.install.cancel();
     this.#installing = this.#installing.then(() => this.#install());
     return this.#installing;
   }
@@ -162,7 +165,7 @@ export class Plugin implements PluginHooks {
   /** With `finishCalls`, the calls in flight are answered first. */
   async stop(finishCalls = false): Promise<void> {
     this.#isStopped = true;
-    for (const timer of Object.values(this.#timers)) clearTimeout(timer);
+    for (const timer of Object.values(this.#timers)) timer.cancel();
     const current = this.#process;
     this.#process = undefined;
     if (finishCalls) current?.retire();
@@ -188,9 +191,8 @@ export class Plugin implements PluginHooks {
     this.#logger.warn({ location: fault.location, err: message }, what);
   }
 
-  #retry(what: Retried, limits: typeof loadBackoff, action: () => unknown): void {
-    clearTimeout(this.#timers[what]);
-    if (!this.#isStopped) this.#timers[what] = setTimeout(action, backoffMs(this.#failures[what]++, limits));
+  #retry(what: Retried, action: () => unknown, ranMs = 0): void {
+    if (!this.#isStopped) this.#timers[what].schedule(guarded(this.#logger, action), ranMs);
   }
 
   async #hasChanged(): Promise<boolean> {
@@ -214,8 +216,7 @@ export class Plugin implements PluginHooks {
       onHookThrew: () => {
         if (this.#process !== started || isBeingReplaced) return;
         isBeingReplaced = true;
-        if (performance.now() - since > replaceBackoff.maxMs) this.#failures.replace = 0;
-        this.#retry('replace', replaceBackoff, () => this.#restart(1, started));
+        this.#retry('replace', () => this.#restart(1, started), performance.now() - since);
       },
       logger: this.#logger,
     });
@@ -225,9 +226,8 @@ export class Plugin implements PluginHooks {
       this.#processes.delete(started);
       if (this.#process !== started) return;
       this.#process = undefined;
-      if (performance.now() - since > stableMs) this.#failures.restart = 0;
       this.#record(fault, 'the plug-in has failed and will be restarted');
-      this.#retry('restart', restartBackoff, () => this.#restart(1));
+      this.#retry('restart', () => this.#restart(1), performance.now() - since);
     });
     return started;
   }
@@ -243,7 +243,7 @@ export class Plugin implements PluginHooks {
   }
 
   async #load(): Promise<void> {
-    clearTimeout(this.#timers.load);
+    this.#timers.load.cancel();
     this.#mustLoad = false;
     let candidate: PluginProcess | undefined;
     try {
@@ -263,7 +263,7 @@ export class Plugin implements PluginHooks {
         this.#logger.info({ digest: program.digest, hooks: Object.keys(manifest.hooks) }, 'the plug-in is loaded');
       }
       this.#loadFault = undefined;
-      this.#failures.load = 0;
+      this.#timers.load.reset();
     } catch (error) {
       await this.#loadFailed(faultOf(error, `${this.name}.ts`));
     } finally {
@@ -277,9 +277,9 @@ export class Plugin implements PluginHooks {
       fault,
       `the plug-in does not load${this.#version === undefined ? '' : '; its last good version stays'}`,
     );
-    if (fault.isPermanent !== true) this.#retry('load', loadBackoff, () => this.retryLoad());
+    if (fault.isPermanent !== true) this.#retry('load', () => this.retryLoad());
     // balsad has just started: the saved version has no process yet.
-    if (this.#process === undefined && this.#timers.restart === undefined) await this.#restart(0);
+    if (this.#process === undefined && this.#timers.restart.failures === 0) await this.#restart(0);
   }
 
   /** A version whose CRD or permissions the API refuses has not loaded. Other errors are left to `install`, which tries again. */
@@ -310,8 +310,8 @@ export class Plugin implements PluginHooks {
     } catch (error) {
       if (!isNeeded()) return;
       this.#record(faultOf(error, `${this.name}.ts`), 'the plug-in does not start again');
-      if (replaced === undefined) this.#retry('restart', restartBackoff, () => this.#restart(1));
-      else this.#retry('replace', replaceBackoff, () => this.#restart(1, replaced));
+      if (replaced === undefined) this.#retry('restart', () => this.#restart(1));
+      else this.#retry('replace', () => this.#restart(1, replaced));
     } finally {
       if (candidate !== this.#process) await candidate?.stop();
     }
@@ -320,10 +320,10 @@ export class Plugin implements PluginHooks {
   async #activate(started: PluginProcess, version: Version): Promise<void> {
     if (this.#isStopped) return;
     if (!this.#processes.has(started)) throw new PluginError(await started.ended);
-    clearTimeout(this.#timers.restart);
+    this.#timers.restart.cancel();
     if (version.program.digest !== this.#version?.program.digest) {
-      this.#failures.restart = 0;
-      this.#failures.replace = 0;
+      this.#timers.restart.reset();
+      this.#timers.replace.reset();
       this.#lastFault = undefined;
     }
     this.#process?.retire();
@@ -342,7 +342,7 @@ export class Plugin implements PluginHooks {
     if (admin !== undefined) {
       const granted = grantPermissions(admin, this.name, permissions);
       // A hook's requests wait for the first rights only: a later attempt may take long, as without a quorum.
-      if (this.#failures.install === 0) this.#granted = Promise.allSettled([granted]);
+      if (this.#timers.install.failures === 0) this.#granted = Promise.allSettled([granted]);
       steps.push(
         granted.then(async () => {
           if (term === undefined || hooks.reconcile === undefined) return;
@@ -356,10 +356,10 @@ export class Plugin implements PluginHooks {
     }
     const failed = (await Promise.allSettled(steps)).find((result) => result.status === 'rejected');
     this.#installFault = failed && faultOf(failed.reason, `${this.name}.ts`);
-    if (this.#installFault === undefined) this.#failures.install = 0;
+    if (this.#installFault === undefined) this.#timers.install.reset();
     else {
       this.#record(this.#installFault, 'cannot install the plug-in; will retry');
-      this.#retry('install', installBackoff, () => this.install());
+      this.#retry('install', () => this.install());
     }
   }
 }

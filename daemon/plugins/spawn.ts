@@ -1,25 +1,18 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { spawnTethered } from '../lib/supervisor/spawn-child.ts';
 import type { ProcessSettings } from './protocol.ts';
 
 /** Beside the bundle; for the sources, in the build. */
 const program = (): string =>
   fileURLToPath(new URL(`${import.meta.url.endsWith('.ts') ? '../../dist' : '.'}/plugin-process.js`, import.meta.url));
 
-/**
- * The subshell waits for the end of standard input and then kills the process group. So neither a plug-in in an endless loop nor
- * its children outlive a balsad that is killed. The data limit stops an allocation that is too fast for the polling of the memory.
- */
-const launcher = `ulimit -c 0; ulimit -d "$1" 2>/dev/null; shift
-exec 4<&0
-{ read -r line <&4; kill -KILL 0; } >/dev/null 2>&1 3>&- &
-exec "$@" </dev/null 4<&-`;
+/** The data limit stops an allocation that is too fast for the polling of the memory. */
+const withLimits = 'ulimit -c 0; ulimit -d "$1" 2>/dev/null; shift; exec "$@"';
 
 /** Node reserves this much for stacks and code without using it. */
 const reservedMiB = 1024;
-/** Options of Node and of balsad, and systemd's sockets, are not the plug-in's. */
-const withheldVariables = /^(BALSA_|NODE_OPTIONS$|NODE_V8_COVERAGE$|NOTIFY_SOCKET$|WATCHDOG_)/;
 
 /**
  * Starts the process of a plug-in, with the channel as descriptor 3. It is no worker thread, because a large allocation beyond a
@@ -40,11 +33,11 @@ export function spawnPluginProcess(settings: ProcessSettings, memoryLimitMiB: nu
     JSON.stringify(settings),
   ];
   const dataLimitKiB = (memoryLimitMiB + reservedMiB) * 1024;
-  return spawn('/bin/sh', ['-c', launcher, 'sh', String(dataLimitKiB), ...node], {
-    stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
-    detached: true,
-    cwd: '/',
-    env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !withheldVariables.test(name))),
+  // A plug-in may read any variable that its operator has set for it.
+  return spawnTethered({
+    program: '/bin/sh',
+    args: ['-c', withLimits, 'sh', String(dataLimitKiB), ...node],
+    variables: /./,
   });
 }
 

@@ -18,13 +18,19 @@ const testSource = /^test\/.*\.ts$|\/testing\/.*\.ts$|\.test\.ts$/;
 
 const mechanisms: readonly Mechanism[] = [
   // Processes and files
+  {
+    copy: /\bdetached: true/,
+    use: 'Supervisor or spawnTethered of daemon/lib/supervisor/',
+    // Outside the daemon, nothing stays to supervise.
+    allowed: ['daemon/lib/supervisor/spawn-child.ts', 'daemon/lib/run-program.ts', 'ctl/', 'sdk/'],
+  },
   // The network
   // Time and logs
   {
     copy: /\bsetInterval\b/,
     use: 'every of daemon/lib/periodic.ts',
     // runningTimeout counts the steps of one timeout.
-    allowed: ['daemon/lib/periodic.ts', 'daemon/lib/running-timeout.ts', 'daemon/kubelet/containerd.ts'],
+    allowed: ['daemon/lib/periodic.ts', 'daemon/lib/running-timeout.ts'],
   },
   {
     copy: /\bh: (3_?600|60 \*)|function parseDuration\b/,

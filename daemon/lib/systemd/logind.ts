@@ -1,10 +1,11 @@
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Mutex } from '../mutex.ts';
+import { spawnChild, spawnTethered } from '../supervisor/spawn-child.ts';
 
 export interface ShutdownWatch {
   /** How long a shutdown has to wait for `prepare`. */
@@ -26,6 +27,7 @@ const logind = ['org.freedesktop.login1', '/org/freedesktop/login1', 'org.freede
 const systemd = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
 /** Gone at the next boot, and later in the alphabet than the drop-in of unattended-upgrades, which sets the same key. */
 const dropIn = '/run/systemd/logind.conf.d/zz-balsad.conf';
+const variables = /^(DBUS|SYSTEMD)_/;
 const reload = { tries: 25, pauseMs: 200 };
 
 const busctl = async (...args: string[]): Promise<string> => (await run('busctl', args, { timeout: 30_000 })).stdout;
@@ -52,21 +54,23 @@ async function allowDelay(delayMs: number): Promise<void> {
 /** Takes an inhibitor lock, and returns what releases it. It ends with `cat`'s input, and so with this process. */
 async function inhibit(): Promise<() => void> {
   const flags = ['--what=shutdown', '--mode=delay', '--who=balsad', '--why=Pods need time to stop'];
-  const child = spawn('systemd-inhibit', [...flags, 'sh', '-c', 'echo; exec cat']);
+  const child = spawnChild(
+    { program: 'systemd-inhibit', args: [...flags, 'sh', '-c', 'echo; exec cat'], variables },
+    'pipe',
+  );
   let said = '';
-  child.stderr.on('data', (text: Buffer) => {
+  child.stderr!.on('data', (text: Buffer) => {
     said += text;
   });
   await new Promise((resolve, reject) => {
-    child.stdout.once('data', resolve);
+    child.stdout!.once('data', resolve);
     child.on('error', reject);
     child.on('close', () => reject(new Error(`systemd-inhibit: ${said.trim()}`)));
   });
-  return () => child.stdin.destroy();
+  return () => child.stdin!.destroy();
 }
 
-/** The shell ends busctl when its input ends, also after a crash of this process. Only busctl keeps the output open. */
-const monitorScript = 'busctl monitor --match="$0" 2>&1 & exec >&-; read -r _; kill $!';
+const monitorScript = 'exec busctl monitor --match="$0" 2>&1';
 const shutdownSignal = "type='signal',interface='org.freedesktop.login1.Manager',member='PrepareForShutdown'";
 
 async function watch({ delayMs, ready, prepare, signal }: ShutdownWatch): Promise<void> {
@@ -90,12 +94,12 @@ async function watch({ delayMs, ready, prepare, signal }: ShutdownWatch): Promis
     }
   }
 
-  const monitor = spawn('sh', ['-c', monitorScript, shutdownSignal], { stdio: ['pipe', 'pipe', 'ignore'] });
+  const monitor = spawnTethered({ program: 'sh', args: ['-c', monitorScript, shutdownSignal], variables });
   try {
     await new Promise<void>((resolve, reject) => {
       let isQueued = false;
       // busctl's first line says that it is listening.
-      monitor.stdout.on('data', () => {
+      monitor.stdout!.on('data', () => {
         if (isQueued) return;
         isQueued = true;
         const turn = (): Promise<void> => {
@@ -105,13 +109,13 @@ async function watch({ delayMs, ready, prepare, signal }: ShutdownWatch): Promis
         turns.run(turn).catch(reject);
       });
       monitor.on('error', reject);
-      once(monitor.stdout, 'end', { signal }).then(
+      once(monitor.stdout!, 'end', { signal }).then(
         () => reject(new Error('busctl monitor has lost the system bus')),
         (error: unknown) => (signal.aborted ? resolve() : reject(error)),
       );
     });
   } finally {
-    monitor.stdin.destroy();
+    monitor.stdin!.destroy();
     await turns.run(async () => {
       state = 'ended';
       release();

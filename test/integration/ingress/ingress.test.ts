@@ -249,6 +249,7 @@ await t.test('the pool is finite, and what is given back is given away', async (
 
 await t.test('a node that serves no Ingress any more ends the HAProxy of its last run', async (t) => {
   const pid = Number(haproxyPid());
+  t.match(readFileSync(`/proc/${pid}/status`, 'utf8'), /^CapEff:\s+0+$/m, 'it has no privileges');
   t.equal(await node.stop(), 0);
   t.ok(isRunning(pid));
   await node.start(90_000, ['--ingress-http-port=0', '--ingress-https-port=0']);
