@@ -81,7 +81,8 @@ function npmProblem(words: readonly string[]): string | undefined {
   const passed = plain.includes('--') ? plain.slice(plain.indexOf('--') + 1) : [];
   if (name === 'start') return problemWith(balsad, passed);
   // The other scripts parse their flags as they run, so all that can be checked is that their source names them.
-  const file = /\S+\.(ts|mjs)\b/.exec(script)?.[0];
+  // The script of npm test only loads the runner.
+  const file = /\S+\.(ts|mjs)\b/.exec(script)?.[0].replace('scripts/test.mjs', 'scripts/test/main.ts');
   if (file === undefined || name === 'bench') return undefined;
   const unknown = passed.flatMap((word) => /^--([\w-]+)/.exec(word)?.[1] ?? []).find((f) => !read(file).includes(f));
   return unknown === undefined ? undefined : `${file} has no flag --${unknown}`;
