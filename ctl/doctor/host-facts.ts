@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process';
 import {
   closeSync,
   existsSync,
@@ -13,12 +12,12 @@ import {
 import { createServer } from 'node:net';
 import { hostname, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
 import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { loadAddon } from '../../daemon/lib/native-addon.ts';
+import { runProgram } from '../../daemon/lib/run-program.ts';
 import { gatherNodeFacts, type NodeFacts } from './node-facts.ts';
 
 /** What a probe of the kernel came to: undefined when it worked, else what the kernel or the tool said. */
@@ -70,8 +69,6 @@ export interface DoctorTarget {
   readonly server: boolean;
 }
 
-const run = promisify(execFile);
-
 export const programNames = [
   'containerd',
   'containerd-shim-runc-v2',
@@ -103,7 +100,7 @@ const overlayProbe = (directory: string): readonly string[] => {
 
 async function problemOf(program: string, args: readonly string[]): Promise<ProbeResult> {
   try {
-    await run(program, args, { timeout: 10_000, encoding: 'utf8' });
+    await runProgram(program, args, { timeoutMs: 10_000 });
     return undefined;
   } catch (error) {
     const { stderr, message } = error as { stderr?: string; message: string };
@@ -182,7 +179,9 @@ const systemPath = [...(process.env['PATH'] ?? '').split(':'), '/usr/local/sbin'
 
 async function clockSynchronized(): Promise<boolean | undefined> {
   try {
-    const { stdout } = await run('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { timeout: 30_000 });
+    const { stdout } = await runProgram('timedatectl', ['show', '--property=NTPSynchronized', '--value'], {
+      timeoutMs: 30_000,
+    });
     return stdout.trim() === 'yes';
   } catch {
     return undefined; // No systemd: nobody to ask.

@@ -1,9 +1,8 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { promisify } from 'node:util';
 import { optionRows } from '../../daemon/config/options.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
-import { IptablesCommands, isMissingProgram } from '../../daemon/netlink/iptables/commands.ts';
+import { isMissingProgram, runProgram } from '../../daemon/lib/run-program.ts';
+import { IptablesCommands } from '../../daemon/netlink/iptables/commands.ts';
 import { hasJump, parseSavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { differingSysctls, forwardingSysctls } from '../../daemon/netlink/sysctls.ts';
@@ -101,7 +100,7 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
 /** Whether the chain exists and has rules. Without `nft`, only its table can be seen. */
 async function hasRules(family: 'ip' | 'ip6', table: string, chain: string): Promise<boolean> {
   if ((await loadNetlink().nftablesTable(family, table)) === null) return false;
-  return promisify(execFile)('nft', ['--json', 'list', 'chain', family, table, chain]).then(
+  return runProgram('nft', ['--json', 'list', 'chain', family, table, chain]).then(
     ({ stdout }) => stdout.includes('"rule"'),
     isMissingProgram,
   );

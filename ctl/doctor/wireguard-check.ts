@@ -1,7 +1,6 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { promisify } from 'node:util';
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import { runProgram } from '../../daemon/lib/run-program.ts';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { tunnels } from '../../daemon/netlink/tunnels.ts';
 import { guardTableName, hasGuardTable } from '../../daemon/network/wireguard/guard-table.ts';
@@ -17,7 +16,7 @@ export const encryptsHere = (dataDir: string): boolean => existsSync(keyFileOf(d
 async function missingSupport(): Promise<string[]> {
   const probe = ['--net', 'ip', 'link', 'add', 'doctor0', 'type', 'wireguard'];
   const problems = await Promise.all([
-    promisify(execFile)('unshare', probe, { timeout: 10_000 }).then(
+    runProgram('unshare', probe, { timeoutMs: 10_000 }).then(
       () => [],
       () => ['no WireGuard link can be made: run modprobe wireguard, or boot a kernel that has it'],
     ),

@@ -1,7 +1,6 @@
 import {
   accessSync,
   constants,
-  copyFileSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -9,12 +8,12 @@ import {
   readFileSync,
   readlinkSync,
   realpathSync,
-  renameSync,
   rmdirSync,
   rmSync,
   symlinkSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../daemon/lib/replace-file.ts';
 import { serviceOptionsFile } from './service-options.ts';
 
 /** Where `deploy/install.sh` unpacks archives, each as `release-<id>`, with the link `current` to the one in use. */
@@ -75,14 +74,12 @@ export function linkArchive(): void {
   const taken = [...links.map(({ path }) => path), ...(isOurUnit() ? [] : [unitFile])].find(entryAt);
   if (taken !== undefined) throw new Error(`${taken} is in the way, and not from an archive of Balsa: remove it first`);
 
-  copyFileSync(join(current, 'share/balsad.service'), `${unitFile}.new`);
-  renameSync(`${unitFile}.new`, unitFile);
+  replaceFile(unitFile, readFileSync(join(current, 'share/balsad.service')), 0o644);
   mkdirSync(directory, { recursive: true });
   for (const { name, path } of links) symlinkSync(archiveCommand(name), path);
   linkKubectl(directory);
   if (existsSync(serviceOptionsFile)) return;
-  mkdirSync('/etc/default', { recursive: true });
-  copyFileSync(join(current, 'share/default'), serviceOptionsFile);
+  replaceFile(serviceOptionsFile, readFileSync(join(current, 'share/default')), 0o644, { directoryMode: 0o755 });
 }
 
 function removeReleases(keep?: string): void {

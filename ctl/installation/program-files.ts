@@ -1,18 +1,16 @@
 import {
   chmodSync,
-  copyFileSync,
   existsSync,
   lstatSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
   realpathSync,
-  renameSync,
   rmSync,
   statSync,
   symlinkSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '../../daemon/lib/replace-file.ts';
 
 interface FileRow {
   /** In the source tree: a file, or a directory that stands for the files in it. */
@@ -45,10 +43,9 @@ export function placeFiles(tree: string, root: string): void {
   for (const { from, to, executable } of filesOf(tree)) {
     const target = join(root, to);
     if (to.startsWith('etc/') && existsSync(target)) continue;
-    mkdirSync(dirname(target), { recursive: true });
-    copyFileSync(join(tree, from), `${target}.new`);
-    chmodSync(`${target}.new`, executable === true ? 0o755 : 0o644);
-    renameSync(`${target}.new`, target);
+    const mode = executable === true ? 0o755 : 0o644;
+    // An unchanged file may have lost permissions.
+    if (!replaceFile(target, readFileSync(join(tree, from)), mode, { directoryMode: 0o755 })) chmodSync(target, mode);
   }
 }
 

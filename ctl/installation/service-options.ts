@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { readVariables, withVariables } from '../../daemon/config/environment-file.ts';
 import { environmentName, kebab, optionRows } from '../../daemon/config/options.ts';
+import { replaceFile } from '../../daemon/lib/replace-file.ts';
 import { proxyVariables } from '../../daemon/transport/http/proxy-environment.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
@@ -14,10 +15,8 @@ export const readOptions = (file: string): Record<string, string> => readVariabl
 /** Sets variables in `file`; undefined removes one. */
 export function writeOptions(file: string, variables: Readonly<Record<string, string | undefined>>): void {
   const text = withVariables(textOf(file), variables);
-  mkdirSync(dirname(file), { recursive: true });
   // A token may be in it.
-  writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
-  renameSync(`${file}.new`, file);
+  replaceFile(file, text, 0o600, { directoryMode: 0o755 });
 }
 
 /** balsad's flags as variables. Paths become absolute, as the service starts in another directory. */

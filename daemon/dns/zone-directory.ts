@@ -1,5 +1,6 @@
-import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '../lib/replace-file.ts';
 
 /** The files that the responder reads. They are in the run directory, so they are not synced to a disk. */
 export class ZoneDirectory {
@@ -36,10 +37,6 @@ export class ZoneDirectory {
       rmSync(path, { force: true });
       return;
     }
-    if (this.read(name)?.equals(content) === true) return;
-    const draft = `${this.#path}.new`;
-    writeFileSync(draft, content);
-    chmodSync(draft, 0o644);
-    renameSync(draft, path);
+    replaceFile(path, content, 0o644, { sync: 'none', draft: `${this.#path}.new` });
   }
 }

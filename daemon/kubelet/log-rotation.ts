@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { LogLimits } from '../config/kubelet-settings.ts';
+import { syncDirectoryAsync } from '../lib/replace-file.ts';
 import { ifMissing } from './files.ts';
 import { isRunning } from './pods/pod-runtime.ts';
 import type { ContainerRuntime } from './runtime.ts';
@@ -11,8 +12,9 @@ import { isRuntimeError } from './runtime.ts';
 
 async function compress(path: string): Promise<void> {
   const part = `${path}.tmp`;
-  await pipeline(createReadStream(path), createGzip(), createWriteStream(part));
+  await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { flush: true }));
   await rename(part, `${path}.gz`);
+  await syncDirectoryAsync(dirname(path));
   await rm(path);
 }
 

@@ -1,9 +1,6 @@
-import { execFile } from 'node:child_process';
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-
-const run = promisify(execFile);
+import { runProgram } from '../lib/run-program.ts';
 
 interface MountPoint {
   readonly path: string;
@@ -94,8 +91,8 @@ export async function unmountBelow(directory: string, stays: (point: string) => 
     if (point === undefined) return;
     // The mounts inside a bind mount are peers of those in its source, which would be unmounted with them.
     if (others.some((other) => other !== point && isBelow(other, point)))
-      await run('mount', ['--no-canonicalize', '--make-rprivate', point]);
-    await run('umount', ['--no-canonicalize', '--lazy', point]);
+      await runProgram('mount', ['--no-canonicalize', '--make-rprivate', point]);
+    await runProgram('umount', ['--no-canonicalize', '--lazy', point]);
   }
 }
 
@@ -111,6 +108,6 @@ export async function shareMounts(directory: string): Promise<void> {
   if (around.findLast((mount) => mount.path.length === depth)?.shared === true) return;
   // It would hide the volumes of pods that an earlier kubelet left running: the first start after a reboot will do.
   if (all.some((mount) => isBelow(mount.path, `${path}/pods`))) return;
-  await run('mount', ['--bind', path, path]);
-  await run('mount', ['--make-shared', path]);
+  await runProgram('mount', ['--bind', path, path]);
+  await runProgram('mount', ['--make-shared', path]);
 }

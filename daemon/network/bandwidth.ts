@@ -1,5 +1,4 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { runProgram } from '../lib/run-program.ts';
 import { isNetlinkError, loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { runCniPlugin } from './cni-plugin.ts';
 import { readPodAttachments } from './pod-attachments.ts';
@@ -38,8 +37,8 @@ export async function limitPodBandwidth(
   const [veth, shaper] = ['veth', 'ifb'].map((wanted) => links.find(({ kind }) => kind === wanted));
   if (veth === undefined || shaper === undefined) return;
   // The name tells `removeUnusedShapers` whose it is. Kernels before 6.2 rename only a link that is down.
-  await promisify(execFile)('ip', ['link', 'set', 'dev', shaper.name, 'down']);
-  await promisify(execFile)('ip', ['link', 'set', 'dev', shaper.name, 'name', `${shaperPrefix}${veth.index}`, 'up']);
+  await runProgram('ip', ['link', 'set', 'dev', shaper.name, 'down']);
+  await runProgram('ip', ['link', 'set', 'dev', shaper.name, 'name', `${shaperPrefix}${veth.index}`, 'up']);
 }
 
 /** Deletes the `ifb` links of pods that are gone. Returns whether others are left. */

@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
 import path from 'node:path';
-import { promisify } from 'node:util';
+import { type ProgramError, runProgram } from '../lib/run-program.ts';
 import { cniVersion, networkName } from './cni-config.ts';
 import type { PodAttachment } from './pod-attachments.ts';
 
@@ -11,8 +10,9 @@ export async function runCniPlugin(
   plugin: { readonly type: string; readonly runtimeConfig: object },
   { containerId, ifName, result }: PodAttachment,
 ): Promise<string> {
-  const running = promisify(execFile)(path.join(cniBinDir, plugin.type), {
-    timeout: 30_000,
+  const running = runProgram(path.join(cniBinDir, plugin.type), [], {
+    timeoutMs: 30_000,
+    input: JSON.stringify({ cniVersion, name: networkName, ...plugin, prevResult: result }),
     env: {
       ...process.env,
       CNI_COMMAND: command,
@@ -22,12 +22,9 @@ export async function runCniPlugin(
       CNI_PATH: cniBinDir,
     },
   });
-  const input = { cniVersion, name: networkName, ...plugin, prevResult: result };
-  // The plugin may end before it has read everything: its output says why.
-  running.child.stdin?.on('error', () => {}).end(JSON.stringify(input));
-  const { stdout } = await running.catch((error: NodeJS.ErrnoException & { stdout?: string }) => {
+  const { stdout } = await running.catch((error: ProgramError) => {
     if (error.code === 'ENOENT') throw new Error(`the CNI plugin ${plugin.type} is not installed in ${cniBinDir}`);
-    throw new Error(`${plugin.type} ${command}: ${error.stdout?.trim() || error.message}`);
+    throw new Error(`${plugin.type} ${command}: ${error.stdout.trim() || error.message}`);
   });
   return stdout;
 }

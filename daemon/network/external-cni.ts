@@ -1,5 +1,6 @@
-import { copyFile, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { link, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFileAsync } from '../lib/replace-file.ts';
 
 const hasCode = (error: unknown, code: string): boolean => (error as NodeJS.ErrnoException).code === code;
 
@@ -12,10 +13,13 @@ export async function provideCniPlugins(from: string, to: string): Promise<strin
   const present = new Set(await readdir(to));
   const added: string[] = [];
   for (const name of await readdir(from)) {
-    if (present.has(name) || !(await stat(join(from, name))).isFile()) continue;
+    if (present.has(name)) continue;
+    const source = await stat(join(from, name));
+    if (!source.isFile()) continue;
     const draft = join(to, `.${name}.balsa`);
     try {
-      await copyFile(join(from, name), draft);
+      // A plugin that a power cut has left empty would never be copied again.
+      await replaceFileAsync(draft, await readFile(join(from, name)), source.mode & 0o777, { sync: 'content' });
       // Unlike a rename, this does not replace what an installer has put there meanwhile.
       await link(draft, join(to, name));
       added.push(name);

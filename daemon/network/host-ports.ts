@@ -1,7 +1,8 @@
 import type { Logger } from '../lib/logger.ts';
+import { isMissingProgram } from '../lib/run-program.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
-import { IptablesCommands, isMissingProgram } from '../netlink/iptables/commands.ts';
+import { IptablesCommands } from '../netlink/iptables/commands.ts';
 import { pollLegacyTables } from '../netlink/iptables/legacy-tables.ts';
 import { hasJump, parseRule, parseSavedTable, type SavedTable } from '../netlink/iptables/saved-table.ts';
 import { touchesTable, watchKernel } from '../netlink/kernel-watch.ts';

@@ -1,5 +1,6 @@
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { replaceFileAsync } from '../lib/replace-file.ts';
 import type { ClusterRanges } from './overlap.ts';
 
 /** The network settings of a running node, which tell `balsactl doctor` what to look for in the kernel. */
@@ -15,9 +16,7 @@ export interface NetworkRecord extends ClusterRanges {
 const fileIn = (runDir: string): string => path.join(runDir, 'network.json');
 
 export async function writeNetworkRecord(runDir: string, record: NetworkRecord): Promise<void> {
-  await mkdir(runDir, { recursive: true });
-  await writeFile(`${fileIn(runDir)}.new`, `${JSON.stringify(record)}\n`);
-  await rename(`${fileIn(runDir)}.new`, fileIn(runDir));
+  await replaceFileAsync(fileIn(runDir), `${JSON.stringify(record)}\n`, 0o644, { directoryMode: 0o755, sync: 'none' });
 }
 
 /** Undefined: no node has run since the boot, or the file is not this user's to read. */

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
 import { claimDataFormat } from '../cluster/data-format.ts';
 import { etcdClientOptions } from '../cluster/external-etcd/client-options.ts';
 import { requireSameStore } from '../cluster/external-etcd/store-choice.ts';
@@ -16,6 +15,7 @@ import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
+import { makeDurableDirectory } from '../lib/replace-file.ts';
 import { version } from '../lib/version.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { OfflineMode } from './offline.ts';
@@ -58,7 +58,7 @@ export async function startNode(
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   collectProcessMetrics(metrics);
-  mkdirSync(configured.dataDir, { recursive: true, mode: 0o700 });
+  makeDurableDirectory(configured.dataDir, 0o700);
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);

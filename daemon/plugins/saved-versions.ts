@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { replaceFile } from '../lib/replace-file.ts';
 import type { Manifest, Program } from './protocol.ts';
@@ -36,8 +36,7 @@ export class SavedVersions {
   }
 
   write(name: string, { program, manifest }: Version): void {
-    mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-    replaceFile(this.#pathOf(name), JSON.stringify({ format, program, manifest }), 0o600);
+    replaceFile(this.#pathOf(name), JSON.stringify({ format, program, manifest }), 0o600, { directoryMode: 0o700 });
   }
 
   remove(name: string): void {

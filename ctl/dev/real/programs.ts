@@ -1,5 +1,6 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
+import { runProgramSync } from '../../../daemon/lib/run-program.ts';
 
 /** Without `BALSA_*`, which is meant for an installation on this host. */
 export function environment(): NodeJS.ProcessEnv {
@@ -11,18 +12,7 @@ export function environment(): NodeJS.ProcessEnv {
 
 /** Returns a program's output. Throws an Error with what it has complained of. */
 export function run(program: string, ...args: readonly string[]): string {
-  try {
-    return execFileSync(program, args, {
-      encoding: 'utf8',
-      env: environment(),
-      stdio: ['ignore', 'pipe', 'pipe'],
-      maxBuffer: 1 << 28,
-    });
-  } catch (cause) {
-    const { code, stderr } = cause as { code?: string; stderr?: string };
-    const why = code === 'ENOENT' ? 'the program is not installed' : stderr?.trim();
-    throw new Error(`${program} ${args.join(' ')}: ${why}`, { cause });
-  }
+  return runProgramSync(program, args, { env: environment(), maxOutputBytes: 1 << 28 }).stdout;
 }
 
 /** A command line that runs `command` in these cgroups. */

@@ -1,6 +1,7 @@
-import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncDirectory, writeStateFile } from '../state-file.ts';
+import { makeDurableDirectory, renameDurably, syncDirectory } from '../../lib/replace-file.ts';
+import { writeStateFile } from '../state-file.ts';
 import { timeInName } from './snapshot-directory.ts';
 
 /** Written when the draft is complete. From then on the replacement is finished, by whoever finds it. */
@@ -25,14 +26,13 @@ export function finishReplacement(dataDir: string): boolean {
   if (format !== 1) throw new Error(`${planOf(dataDir)} is of a restore by a newer version: finish it with that one`);
   const keep = (name: string): void => {
     if (!isThere(join(dataDir, name))) return;
-    mkdirSync(join(dataDir, keptIn), { recursive: true, mode: 0o700 });
-    renameSync(join(dataDir, name), join(dataDir, keptIn, name));
-    syncDirectory(join(dataDir, keptIn));
+    makeDurableDirectory(join(dataDir, keptIn), 0o700);
+    renameDurably(join(dataDir, name), join(dataDir, keptIn, name));
   };
   for (const name of retire) keep(name);
   for (const name of replace.filter((name) => isThere(join(draftOf(dataDir), name)))) {
     keep(name);
-    renameSync(join(draftOf(dataDir), name), join(dataDir, name));
+    renameDurably(join(draftOf(dataDir), name), join(dataDir, name));
   }
   syncDirectory(dataDir);
   rmSync(draftOf(dataDir), { recursive: true });
@@ -56,7 +56,7 @@ export async function replaceState<T>(
   const draft = draftOf(dataDir);
   // Without a plan, a draft holds nothing but copies.
   rmSync(draft, { recursive: true, force: true });
-  mkdirSync(draft, { recursive: true, mode: 0o700 });
+  makeDurableDirectory(draft, 0o700);
   let result: T;
   try {
     result = await prepare(draft);

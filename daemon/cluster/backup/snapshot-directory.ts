@@ -1,9 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { makeDurableDirectory, renameDurably } from '../../lib/replace-file.ts';
 import { SnapshotFileError, snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
-import { syncDirectory } from '../state-file.ts';
 import { type ClusterLabel, parseLabel } from './label.ts';
 
 export interface SnapshotFile {
@@ -60,12 +60,11 @@ export async function writeSnapshot(
     await pipeline(content, file.createWriteStream({ flush: true }), signal === undefined ? {} : { signal });
     await snapshotLabel(draft);
     if (existsSync(path)) throw new Error(`${path} is there already: choose another name`);
-    renameSync(draft, path);
+    renameDurably(draft, path);
   } catch (error) {
     rmSync(draft, { force: true });
     throw error;
   }
-  syncDirectory(dirname(path));
 }
 
 /** What a snapshot leaves free on its disk, so that it is not what fills it. */
@@ -84,7 +83,7 @@ export function requireRoom(directory: string, storeBytes: number): void {
 
 /** Makes the directory, and returns the draft of a server in it: always the same, so that crashes leave one at most. */
 export function draftIn(directory: string, server: string): string {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  makeDurableDirectory(directory, 0o700);
   return join(directory, `.${server.slice(0, 200)}.part`);
 }
 

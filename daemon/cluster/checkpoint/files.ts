@@ -1,11 +1,12 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { replaceFileAsync, syncDirectoryAsync } from '../../lib/replace-file.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 
 /** An object that pods refer to. Without `file`, the API said that it does not exist. */
@@ -109,9 +110,9 @@ export class CheckpointFiles {
 
   /** Makes `contents` the checkpoint, and removes all other files. */
   async commit(contents: CheckpointContents, now: Date): Promise<void> {
-    await this.#syncDirectory();
+    await syncDirectoryAsync(this.#directory);
     await this.#write(indexFile, JSON.stringify({ format, writtenAt: now.toISOString(), ...contents }));
-    await this.#syncDirectory();
+    await syncDirectoryAsync(this.#directory);
     this.#present = new Set(filesOf(contents));
     for (const name of await readdir(this.#directory))
       if (name !== indexFile && !this.#present.has(name)) await rm(join(this.#directory, name), { recursive: true });
@@ -136,15 +137,8 @@ export class CheckpointFiles {
     const compressed = await promisify(gzip)(text, { level: 1 });
     const bytes = Buffer.concat([iv, cipher.update(compressed), cipher.final(), cipher.getAuthTag()]);
     const path = join(this.#directory, name);
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-    await writeFile(`${path}.new`, bytes, { mode: 0o600, flush: true });
-    await rename(`${path}.new`, path);
+    await replaceFileAsync(path, bytes, 0o600, { directoryMode: 0o700, sync: 'content' });
     this.bytesWritten += Math.ceil(bytes.length / blockBytes) * blockBytes;
-  }
-
-  async #syncDirectory(): Promise<void> {
-    const directory = await open(this.#directory);
-    await directory.sync().finally(() => directory.close());
   }
 }
 

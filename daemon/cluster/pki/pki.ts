@@ -1,11 +1,11 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { requirePlausibleTime } from '../../lib/plausible-clock.ts';
-import { isDiskFull, replaceFile, writeNewFile } from '../../lib/replace-file.ts';
+import { isDiskFull, renameDurably, replaceFile } from '../../lib/replace-file.ts';
 import { isValidAt } from '../../transport/tls/bundle.ts';
 import { backdateMs, createCa, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
@@ -34,15 +34,9 @@ export interface Pki {
 
 const draftOf = (path: string): string => `${path}.new`;
 
-function writeDraft(path: string, text: string): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeNewFile(draftOf(path), text, 0o600);
-}
-
-/** Replaces a file that only its owner may read, atomically. Writes nothing when the content is unchanged. */
+/** Replaces a file that only its owner may read, atomically and durably. Writes nothing when the content is unchanged. */
 export function writeSecretFile(path: string, text: string): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  replaceFile(path, text, 0o600);
+  replaceFile(path, text, 0o600, { directoryMode: 0o700 });
 }
 
 const filesOf = (directory: string, name: string): { readonly cert: string; readonly key: string } => ({
@@ -53,10 +47,10 @@ const filesOf = (directory: string, name: string): { readonly cert: string; read
 /** Keeps a certificate and its key as `<directory>/<name>.crt` and `.key`, both or neither. */
 export function writePair(directory: string, name: string, pair: KeyPair): void {
   const { cert, key } = filesOf(directory, name);
-  writeDraft(cert, pair.cert);
+  writeSecretFile(draftOf(cert), pair.cert);
   writeSecretFile(key, pair.key);
   // A crash before this leaves the new key with the old certificate, and the draft of the new one: see `readPair`.
-  renameSync(draftOf(cert), cert);
+  renameDurably(draftOf(cert), cert);
 }
 
 function belong(cert: string, key: string): boolean {
@@ -74,7 +68,7 @@ export function readPair(directory: string, name: string): KeyPair | undefined {
   if (!existsSync(files.key)) return undefined;
   const key = readFileSync(files.key, 'utf8');
   const draft = draftOf(files.cert);
-  if (existsSync(draft) && belong(readFileSync(draft, 'utf8'), key)) renameSync(draft, files.cert);
+  if (existsSync(draft) && belong(readFileSync(draft, 'utf8'), key)) renameDurably(draft, files.cert);
   return existsSync(files.cert) ? { cert: readFileSync(files.cert, 'utf8'), key } : undefined;
 }
 

@@ -1,12 +1,9 @@
-import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readlink, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/run-program.ts';
 import { ifMissing } from '../files.ts';
 import { isBelow, unmountBelow } from '../mount-table.ts';
-
-const run = promisify(execFile);
 
 /** Opens a file as a location only, so a device or a FIFO notices nothing. Node has no constant for it. */
 const O_PATH = 0o10000000;
@@ -80,7 +77,7 @@ export async function pinSubPath(volume: string, subPath: string, target: string
     await mkdir(dirname(target), { recursive: true, mode: 0o750 });
     if ((await source.stat()).isDirectory()) await mkdir(target);
     else await writeFile(target, '');
-    await run('mount', ['--no-canonicalize', '--bind', pathOf(source), target]);
+    await runProgram('mount', ['--no-canonicalize', '--bind', pathOf(source), target]);
   } finally {
     await source.close();
   }

@@ -1,9 +1,9 @@
-import { mkdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { NamespaceMode, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { replaceFile } from '../../lib/replace-file.ts';
+import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing, namesIn } from '../files.ts';
 import { type KubeletPaths, podDirectory, podsDirectory } from '../paths.ts';
 import { uidOf } from './labels.ts';
@@ -51,8 +51,8 @@ async function allocate(paths: KubeletPaths, uid: string): Promise<number> {
   const files = ['/etc/subuid', '/etc/subgid'].map((file) => readFile(file, 'utf8').catch(ifMissing('')));
   const hostId = freeIdBlock(taken, (await Promise.all(files)).join('\n'));
   const mappings = [{ hostId, containerId: 0, length: idsPerPod }];
-  await mkdir(podDirectory(paths, uid), { recursive: true, mode: 0o750 });
-  replaceFile(mappingFile(paths, uid), JSON.stringify({ uidMappings: mappings, gidMappings: mappings }));
+  const text = JSON.stringify({ uidMappings: mappings, gidMappings: mappings });
+  await replaceFileAsync(mappingFile(paths, uid), text, 0o644, { directoryMode: 0o750 });
   return hostId;
 }
 

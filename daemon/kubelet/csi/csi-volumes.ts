@@ -35,10 +35,10 @@ import {
   pluginName,
   podVolumes,
   readVolumeData,
+  removeVolumeData,
   stagedVolumes,
   stagingPath,
   type VolumeData,
-  volumeDataFile,
   writeVolumeData,
 } from './volume-data.ts';
 
@@ -287,7 +287,7 @@ export class CsiVolumes implements VolumePlugin {
         );
       await refuseMountsBelow(directory);
       await rm(path, { force: true, recursive: false }).catch(() => rmdir(path));
-      await rm(volumeDataFile(directory), { force: true });
+      await removeVolumeData(directory);
       await rmdir(directory);
       this.#published.delete(directory);
       this.#begun.delete(directory);

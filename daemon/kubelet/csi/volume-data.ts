@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { type KubeletPaths, podsDirectory, volumesDirectory } from '../paths.ts';
 
 /** What is written beside each mount of a driver's volume, so that whoever comes later can undo it. The names are the original's. */
@@ -53,11 +54,13 @@ export async function readVolumeData(directory: string): Promise<VolumeData | un
   }
 }
 
-export const volumeDataFile = (directory: string): string => join(directory, fileName);
+/** Also removes the draft that a crash may have left, which would keep the directory from being removed. */
+export async function removeVolumeData(directory: string): Promise<void> {
+  for (const name of [`${fileName}.new`, fileName]) await rm(join(directory, name), { force: true });
+}
 
 export async function writeVolumeData(directory: string, data: VolumeData): Promise<void> {
-  await mkdir(directory, { recursive: true, mode: 0o750 });
-  await writeFile(volumeDataFile(directory), JSON.stringify(data));
+  await replaceFileAsync(join(directory, fileName), JSON.stringify(data), 0o644, { directoryMode: 0o750 });
 }
 
 async function keptIn(directories: readonly string[]): Promise<KeptVolume[]> {

@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import { own } from '../../lib/own-keys.ts';
+import { ProgramError, runProgram } from '../../lib/run-program.ts';
 import { KeyedSemaphore } from '../../lib/semaphore.ts';
 import type { ProviderConfig } from './credential-provider-config.ts';
 import { type Entries, matchRank } from './pull-secrets.ts';
@@ -57,21 +57,17 @@ export class CredentialProvider {
     });
   }
 
-  #run(image: string, signal: AbortSignal | undefined): Promise<string> {
+  async #run(image: string, signal: AbortSignal | undefined): Promise<string> {
     const { program, args, env, apiVersion } = this.#config;
-    const options = { env: { ...process.env, ...env }, timeout: timeoutMs, killSignal: 'SIGKILL', signal } as const;
-    return new Promise((resolve, reject) => {
-      const child = execFile(program, args, options, (error, stdout, stderr) => {
-        if (error === null) return resolve(stdout);
-        const how = error.killed
-          ? `did not answer within ${timeoutMs / 1000} s`
-          : `failed with ${error.code ?? error.signal}`;
-        reject(new ProviderError(how, stderr));
-      });
-      // EPIPE: a provider need not read the request, and its exit status tells whether it failed.
-      child.stdin?.on('error', () => {});
-      child.stdin?.end(`${JSON.stringify({ kind: 'CredentialProviderRequest', apiVersion, image })}\n`);
-    });
+    const input = `${JSON.stringify({ kind: 'CredentialProviderRequest', apiVersion, image })}\n`;
+    try {
+      return (await runProgram(program, args, { env: { ...process.env, ...env }, input, timeoutMs, signal })).stdout;
+    } catch (error) {
+      if (!(error instanceof ProgramError)) throw error;
+      const status = error.exitCode ?? error.code;
+      if (status === 'ETIMEDOUT') throw new ProviderError(`did not answer within ${timeoutMs / 1000} s`, error.stderr);
+      throw new ProviderError(status === undefined ? `was ${error.reason}` : `failed with ${status}`, error.stderr);
+    }
   }
 
   /** No error quotes the response, which holds passwords. */

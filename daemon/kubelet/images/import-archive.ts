@@ -86,6 +86,9 @@ export async function copyArchive(
   }
 }
 
+/** How long the ctr of a failed or cancelled import may take to end. */
+const ctrStopTimeoutMs = 10_000;
+
 /** Streams an archive into containerd, and resolves when its images are unpacked. */
 export async function importArchive(
   input: AsyncIterable<Buffer>,
@@ -95,15 +98,18 @@ export async function importArchive(
   await once(ctr, 'spawn');
   const [complaint, closed] = [text(ctr.stderr), once(ctr, 'close')];
   // At the end of its input ctr releases what it has stored so far.
-  const stop = (): void => void ctr.stdin.destroy();
+  const stop = (): void => {
+    ctr.stdin.destroy();
+    setTimeout(() => ctr.kill('SIGKILL'), ctrStopTimeoutMs).unref();
+  };
   options.signal.addEventListener('abort', stop);
   const failure = await copyArchive(input, ctr.stdin, options).then(
     () => undefined,
     (error: unknown) => error,
   );
-  options.signal.removeEventListener('abort', stop);
   if (failure !== undefined) stop();
   const [code] = await closed;
+  options.signal.removeEventListener('abort', stop);
   const said = (await complaint).trim().replace(/^ctr: /, '');
   if (failure instanceof ImageRequestError) throw failure;
   if (code !== 0 || failure !== undefined)

@@ -1,10 +1,9 @@
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
+import { runProgram } from '../../lib/run-program.ts';
 import { labels } from '../container/labels.ts';
 import type { ContainerRuntime, Image } from '../runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
@@ -140,7 +139,7 @@ export class ImportedImages {
         ({ state, imageRef }) => state === RUNNING && refs.includes(imageRef),
       );
       if (image.repoTags.some((tag) => tag !== name))
-        await promisify(execFile)('ctr', [...ctrImages(this.#socket()), 'remove', name]);
+        await runProgram('ctr', [...ctrImages(this.#socket()), 'remove', name]);
       else if (user === undefined) await runtime.removeImage(image.id);
       else
         throw new ImageRequestError(

@@ -1,11 +1,11 @@
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import type { Logger } from '../../lib/logger.ts';
+import { runProgram } from '../../lib/run-program.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 
-const run = promisify(execFile);
+/** A node does not start without these images, however slow its disk is. */
+const importTimeoutMs = 600_000;
 const copyTimeoutMs = 60_000;
 
 /** Name of the image that holds a pod's namespaces open; `scripts/build-images.mjs` builds it. */
@@ -50,8 +50,8 @@ export async function importLocalImages({ runtime, socket, images, logger, ctr =
     const names = Object.keys(ids);
     const present = await Promise.all(names.map((name) => runtime.imageStatus(name)));
     if (present.every((image, index) => image !== undefined && image.id === ids[names[index] ?? ''])) continue;
-    await run(ctr, [...prefix, 'import', archive]);
-    for (const name of names) await run(ctr, [...prefix, 'label', name, 'io.cri-containerd.pinned=pinned']);
+    await runProgram(ctr, [...prefix, 'import', archive], { timeoutMs: importTimeoutMs });
+    for (const name of names) await runProgram(ctr, [...prefix, 'label', name, 'io.cri-containerd.pinned=pinned']);
     await untilListed(runtime, ids);
     logger.info({ images: names }, 'imported images');
   }
@@ -73,7 +73,7 @@ export async function copyLocalImages({ runtime, images, logger }: ImportOptions
         `${transport}:${name}`,
       ];
       try {
-        await run('skopeo', args, { timeout: copyTimeoutMs });
+        await runProgram('skopeo', args, { timeoutMs: copyTimeoutMs });
       } catch (err) {
         logger.warn(
           { err, image: name },

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Mutex } from '../../lib/mutex.ts';
+import { makeDurableDirectory, replaceFileAsync } from '../../lib/replace-file.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 
 /** The grant of an image that was pulled without credentials, or with the node's. */
@@ -72,7 +73,7 @@ export class PullRecords {
 
   /** Settles the pulls of an earlier process, and removes the records of images that are gone. */
   async #recover(): Promise<void> {
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    makeDurableDirectory(this.#directory, 0o700);
     for (const name of await this.#files('.intent')) await this.#settle(name);
     for (const name of await this.#files('.json')) {
       const id = (await this.#readFile<PullRecord>(name))?.id;
@@ -119,7 +120,6 @@ export class PullRecords {
 
   async #writeFile(name: string, fields: object): Promise<void> {
     const file = join(this.#directory, name);
-    await writeFile(`${file}.new`, JSON.stringify({ format: 1, ...fields }), { mode: 0o600, flush: true });
-    await rename(`${file}.new`, file);
+    await replaceFileAsync(file, JSON.stringify({ format: 1, ...fields }), 0o600);
   }
 }

@@ -1,26 +1,39 @@
-import { execFile } from 'node:child_process';
+import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 
 export type DiskUnit = 'bytes' | 'inodes';
 
-/** Room for du's complaints about files that go while it reads. */
-const maxOutputBytes = 16 << 20;
 /** A mount of a server that is down, in an emptyDir, would hold up eviction for good. */
 const timeoutMs = 60_000;
+
+interface DiskUsage {
+  /** Of each path that exists. */
+  readonly sizes: ReadonlyMap<string, number>;
+  /** The first thing that could not be read. The sizes are then too small. */
+  readonly problem: string | undefined;
+}
+
+/** Runs `du`. What is mounted below a path is not counted, and a file with several links is counted once. */
+export async function measureDirectories(paths: readonly string[], unit: DiskUnit): Promise<DiskUsage> {
+  if (paths.length === 0) return { sizes: new Map(), problem: undefined };
+  const args = ['-sx0', unit === 'bytes' ? '--block-size=1' : '--inodes', '--', ...paths];
+  const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs };
+  const { stdout, stderr } = await runProgram('du', args, options).catch((error: ProgramError) => {
+    // du also fails for files that vanish while it reads.
+    if (error.exitCode !== undefined && error.stderr !== '') return error;
+    throw new Error(`cannot measure disk usage: du: ${error.reason}`);
+  });
+  return {
+    sizes: new Map([...stdout.matchAll(/(\d+)\t([^\0]*)\0/g)].map(([, size, path = '']) => [path, Number(size)])),
+    problem: stderr.split('\n').find((line) => line !== '' && !line.endsWith('No such file or directory')),
+  };
+}
 
 /**
  * What directories hold together, without what is mounted in them. What does not exist, or goes meanwhile, counts as nothing; what
  * cannot be read rejects.
  */
-export function usageOf(paths: readonly string[], unit: DiskUnit = 'bytes'): Promise<number> {
-  if (paths.length === 0) return Promise.resolve(0);
-  const args = ['-sxc', unit === 'bytes' ? '--block-size=1' : '--inodes', '--', ...paths];
-  const options = { env: { ...process.env, LC_ALL: 'C' }, maxBuffer: maxOutputBytes, timeout: timeoutMs };
-  return new Promise((resolve, reject) => {
-    execFile('du', args, options, (error, stdout, stderr) => {
-      const total = /(\d+)\ttotal\n$/.exec(stdout)?.[1];
-      const problem = stderr.split('\n').find((line) => line !== '' && !line.endsWith('No such file or directory'));
-      if (total !== undefined && problem === undefined) resolve(Number(total));
-      else reject(new Error(`cannot measure disk usage: ${problem ?? error?.message}`));
-    });
-  });
+export async function usageOf(paths: readonly string[], unit: DiskUnit = 'bytes'): Promise<number> {
+  const { sizes, problem } = await measureDirectories(paths, unit);
+  if (problem !== undefined) throw new Error(`cannot measure disk usage: ${problem}`);
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }

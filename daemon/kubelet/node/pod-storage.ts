@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
 import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { ifMissing, namesIn, removeTree } from '../files.ts';
@@ -12,7 +11,6 @@ import type { PodState } from '../pods/pod-state.ts';
 import { emptyDir } from '../volumes/empty-dir.ts';
 import { type DiskUnit, usageOf } from './disk-usage.ts';
 
-const run = promisify(execFile);
 const ctrTimeoutMs = 10_000;
 
 /** A pod's `emptyDir` volumes that are on disk. */
@@ -81,7 +79,7 @@ export class PodStorage {
     // A container that has ended is not mounted.
     const args = ['--namespace', 'k8s.io', '--address', this.#socket, 'snapshots', 'mounts', '/', containerId];
     try {
-      return /[ ,]upperdir=([^,\n]+)/.exec((await run('ctr', args, { timeout: ctrTimeoutMs })).stdout)?.[1];
+      return /[ ,]upperdir=([^,\n]+)/.exec((await runProgram('ctr', args, { timeoutMs: ctrTimeoutMs })).stdout)?.[1];
     } catch (err) {
       this.#context.logger.debug(
         { err, containerId },

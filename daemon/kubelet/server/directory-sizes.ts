@@ -1,26 +1,14 @@
-import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../lib/logger.ts';
+import { measureDirectories } from '../node/disk-usage.ts';
 
 const maxAgeMs = 60_000;
-const timeoutMs = 60_000;
 /** A request waits this long for a measurement, and then gets the previous one. */
 const waitMs = 5000;
 
 export interface DirectorySize {
   readonly usedBytes: number;
   readonly inodesUsed: number;
-}
-
-/** One figure for each path that could be read. Files vanish while `du` reads, so its exit code says nothing. */
-function du(unit: string, paths: readonly string[]): Promise<Map<string, number>> {
-  return new Promise((resolve, reject) => {
-    const options = { timeout: timeoutMs, maxBuffer: 16 << 20 };
-    execFile('du', ['-sx0', unit, '--', ...paths], options, (error, stdout) => {
-      if (error !== null && typeof error.code !== 'number') return reject(error);
-      resolve(new Map([...stdout.matchAll(/(\d+)\t([^\0]*)\0/g)].map(([, size, path = '']) => [path, Number(size)])));
-    });
-  });
 }
 
 /** Measures directories when somebody asks: at most once a minute, unless there are new ones. */
@@ -49,8 +37,8 @@ export class DirectorySizes {
   }
 
   async #measure(paths: readonly string[], areAll: boolean): Promise<void> {
-    const bytes = await du('--block-size=1', paths);
-    const inodes = await du('--inodes', paths);
+    const { sizes: bytes } = await measureDirectories(paths, 'bytes');
+    const { sizes: inodes } = await measureDirectories(paths, 'inodes');
     if (areAll) [this.#sizes, this.#measuredAt] = [new Map(), performance.now()];
     for (const path of paths) {
       const usedBytes = bytes.get(path);

@@ -1,13 +1,10 @@
-import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/run-program.ts';
 import { removeTree } from '../files.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import type { VolumePlugin } from './plugin.ts';
-
-const run = promisify(execFile);
 
 export interface ImageVolumeOptions {
   readonly images: ImageManager;
@@ -22,7 +19,7 @@ export interface ImageVolumeOptions {
  */
 export function createImageVolumes({ images, runtime, socket }: ImageVolumeOptions): VolumePlugin {
   const snapshots = async (...args: string[]): Promise<string> =>
-    (await run('ctr', ['--namespace', 'k8s.io', '--address', socket, 'snapshots', ...args])).stdout;
+    (await runProgram('ctr', ['--namespace', 'k8s.io', '--address', socket, 'snapshots', ...args])).stdout;
   const removeSnapshot = (directory: string) =>
     snapshots('rm', directory).catch((error: Error) => {
       if (!error.message.includes('does not exist')) throw error;
@@ -51,11 +48,11 @@ export function createImageVolumes({ images, runtime, socket }: ImageVolumeOptio
       // Without it containerd takes the snapshot for garbage; with it the layers outlive the image.
       await snapshots('label', directory, `containerd.io/gc.root=${new Date().toISOString()}`);
       const [, ...args] = (await snapshots('mounts', directory, directory)).trim().split(' ');
-      await run('mount', args);
+      await runProgram('mount', args);
       return mounted;
     },
     async tearDown(directory) {
-      if (await isMountPoint(directory)) await run('umount', [directory]);
+      if (await isMountPoint(directory)) await runProgram('umount', [directory]);
       await removeSnapshot(directory);
       await removeTree(directory);
     },

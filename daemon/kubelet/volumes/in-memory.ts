@@ -1,14 +1,11 @@
-import { execFile } from 'node:child_process';
 import { lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
 import { removeTree } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import type { VolumeRequest } from './plugin.ts';
-
-const run = promisify(execFile);
 
 /** Beside the kubelet's directory: what storage drivers have done to that one must not hide it. */
 const memoryDirectory = ({ root }: KubeletPaths): string => `${root}-memory`;
@@ -18,7 +15,7 @@ export async function mountMemory(paths: KubeletPaths): Promise<void> {
   const directory = memoryDirectory(paths);
   if (await isMountPoint(directory)) return;
   await mkdir(directory, { recursive: true });
-  const mount = (options: string) => run('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', directory]);
+  const mount = (options: string) => runProgram('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', directory]);
   // Kernels before 6.4 do not know how to keep it out of swap.
   await mount('mode=0755,noswap').catch(() => mount('mode=0755'));
 }

@@ -1,6 +1,7 @@
-import { chmod, lstat, mkdir, opendir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, opendir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
+import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing, namesIn } from '../files.ts';
 
 /** Where volumes are made unless their StorageClass names a `path`. */
@@ -22,10 +23,9 @@ export async function migrateRecords(dataDir: string): Promise<void> {
 }
 
 export async function recordDirectory(dataDir: string, { volume, path }: LocalPath): Promise<void> {
-  const file = join(recordsDirectory(dataDir), volume);
-  if ((await readFile(file, 'utf8').catch(ifMissing(''))) === path) return;
-  await mkdir(recordsDirectory(dataDir), { recursive: true });
-  await writeFile(file, path);
+  const records = recordsDirectory(dataDir);
+  // A draft among the records would pass for a volume's.
+  await replaceFileAsync(join(records, volume), path, 0o644, { directoryMode: 0o755, draft: `${records}.new` });
 }
 
 /**

@@ -1,9 +1,17 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { ProgramError, runProgram } from '../../lib/run-program.ts';
+
+/** Longer than mount.nfs tries by default, so that its own reason reaches the user. */
+const timeoutMs = 300_000;
 
 /** Runs `mount`; a failure says all that upstream's does, because users search for those words. */
-export async function mount(type: string, options: readonly string[], source: string, target: string): Promise<void> {
+export async function mount(
+  type: string,
+  options: readonly string[],
+  source: string,
+  target: string,
+  signal?: AbortSignal,
+): Promise<void> {
   const args = [
     ...(type ? ['-t', type] : []),
     ...(options.length > 0 ? ['-o', options.join(',')] : []),
@@ -11,11 +19,12 @@ export async function mount(type: string, options: readonly string[], source: st
     target,
   ];
   try {
-    await promisify(execFile)('mount', args);
+    await runProgram('mount', args, { timeoutMs, signal });
   } catch (error) {
-    const { code, stdout = '', stderr = '' } = error as { code?: number | string; stdout?: string; stderr?: string };
+    if (!(error instanceof ProgramError)) throw error;
+    const { reason, stdout, stderr } = error;
     const command = `Mounting command: mount\nMounting arguments: ${args.join(' ')}`;
-    throw new Error(`mount failed: exit status ${code}\n${command}\nOutput: ${stdout}${stderr}`, { cause: error });
+    throw new Error(`mount failed: ${reason}\n${command}\nOutput: ${stdout}${stderr}`, { cause: error });
   }
 }
 

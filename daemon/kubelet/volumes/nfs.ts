@@ -1,17 +1,14 @@
-import { execFile } from 'node:child_process';
 import { mkdir, rmdir } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/run-program.ts';
 import { isMountPoint } from '../mount-table.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import type { VolumePlugin } from './plugin.ts';
-
-const run = promisify(execFile);
 
 /** A directory of an NFS server, for all pods that name it. The node needs the client (Debian: `nfs-common`). */
 export const nfs: VolumePlugin = {
   name: 'kubernetes.io/nfs',
   handles: (volume, persistent) => volume.nfs !== undefined || persistent?.spec?.nfs !== undefined,
-  async setUp({ volume, persistent, directory }) {
+  async setUp({ volume, persistent, directory, signal }) {
     const { server = '', path = '', readOnly = false } = persistent?.spec.nfs ?? volume.nfs ?? {};
     const isReadOnly = readOnly || volume.persistentVolumeClaim?.readOnly === true;
     if (!(await isMountPoint(directory))) {
@@ -21,12 +18,13 @@ export const nfs: VolumePlugin = {
         [...(isReadOnly ? ['ro'] : []), ...mountOptionsOf(persistent)],
         `${server}:${path}`,
         directory,
+        signal,
       );
     }
     return { path: directory, readOnly: isReadOnly, measure: 'network' };
   },
   async tearDown(directory) {
-    if (await isMountPoint(directory)) await run('umount', [directory]);
+    if (await isMountPoint(directory)) await runProgram('umount', [directory]);
     await rmdir(directory);
   },
 };

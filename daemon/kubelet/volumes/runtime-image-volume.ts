@@ -1,5 +1,6 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing, removeTree } from '../files.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import type { ContainerRuntime } from '../runtime.ts';
@@ -27,8 +28,7 @@ export function createRuntimeImageVolumes({ images, runtime, runtimeName }: Runt
         const { reference = '', pullPolicy } = volume.image ?? {};
         const wanted = { name: '', image: reference, ...(pullPolicy && { imagePullPolicy: pullPolicy }) };
         image = (await images.ensure(pod, wanted, { signal })).ref;
-        await mkdir(directory, { recursive: true, mode: 0o750 });
-        await writeFile(file, image);
+        await replaceFileAsync(file, image, 0o644, { directoryMode: 0o750 });
       }
       return { path: directory, readOnly: true, image };
     },

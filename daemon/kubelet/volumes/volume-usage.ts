@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
 import { statfs } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/run-program.ts';
 import type { MountedVolume, VolumeUsage } from './plugin.ts';
 
 const networkTimeoutMs = 5000;
@@ -25,7 +24,7 @@ export async function fileSystemUsage(path: string): Promise<FileSystemUsage> {
 /** Asks through a process that can be killed: a server that is down would block one of Node's four I/O threads for good. */
 async function networkUsage(path: string): Promise<FileSystemUsage> {
   const args = ['--file-system', '--format=%S %b %f %a %c %d', '--', path];
-  const { stdout } = await promisify(execFile)('stat', args, { timeout: networkTimeoutMs, killSignal: 'SIGKILL' });
+  const { stdout } = await runProgram('stat', args, { timeoutMs: networkTimeoutMs });
   return usageOf(stdout.split(' ').map(Number));
 }
 

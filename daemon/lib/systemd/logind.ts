@@ -1,10 +1,8 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { Mutex } from '../mutex.ts';
+import { replaceFile } from '../replace-file.ts';
+import { runProgram } from '../run-program.ts';
 import { spawnChild, spawnTethered } from '../supervisor/spawn-child.ts';
 
 export interface ShutdownWatch {
@@ -22,7 +20,6 @@ export interface Logind {
   watch(watch: ShutdownWatch): Promise<void>;
 }
 
-const run = promisify(execFile);
 const logind = ['org.freedesktop.login1', '/org/freedesktop/login1', 'org.freedesktop.login1.Manager'];
 const systemd = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
 /** Gone at the next boot, and later in the alphabet than the drop-in of unattended-upgrades, which sets the same key. */
@@ -30,7 +27,8 @@ const dropIn = '/run/systemd/logind.conf.d/zz-balsad.conf';
 const variables = /^(DBUS|SYSTEMD)_/;
 const reload = { tries: 25, pauseMs: 200 };
 
-const busctl = async (...args: string[]): Promise<string> => (await run('busctl', args, { timeout: 30_000 })).stdout;
+const busctl = async (...args: string[]): Promise<string> =>
+  (await runProgram('busctl', args, { timeoutMs: 30_000 })).stdout;
 
 /** busctl prints the type, then the value. */
 const property = async (name: string): Promise<string> =>
@@ -41,8 +39,8 @@ async function allowDelay(delayMs: number): Promise<void> {
   const isAllowed = async (): Promise<boolean> => Number(await property('InhibitDelayMaxUSec')) >= delayMs * 1000;
   if (await isAllowed()) return;
   const setting = `InhibitDelayMaxSec=${Math.ceil(delayMs / 1000)}`;
-  await mkdir(dirname(dropIn), { recursive: true });
-  await writeFile(dropIn, `# Written by balsad for --shutdown-grace-period.\n[Login]\n${setting}\n`);
+  const text = `# Written by balsad for --shutdown-grace-period.\n[Login]\n${setting}\n`;
+  replaceFile(dropIn, text, 0o644, { directoryMode: 0o755, sync: 'none' });
   await busctl('call', ...systemd, 'KillUnit', 'ssi', 'systemd-logind.service', 'main', '1');
   for (let tries = 0; tries < reload.tries; tries++) {
     if (await isAllowed()) return;

@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import type { Logger } from '../logger.ts';
 import { Mutex } from '../mutex.ts';
 import { every } from '../periodic.ts';
+import { runProgram } from '../run-program.ts';
 
 /** What systemd is told of this process, in the protocol of sd_notify(3). Without systemd every call does nothing. */
 export interface ServiceManager {
@@ -16,8 +15,6 @@ export interface ServiceManager {
 /** Hands one message (lines of `NAME=value`) to the socket. */
 export type Send = (socket: string, lines: readonly string[]) => Promise<void>;
 
-const run = promisify(execFile);
-
 /** On a host that is short of everything even this takes its time, and is needed most. */
 const sendTimeoutMs = 30_000;
 /** A ping that comes late, or not at all, must not end a daemon that works. */
@@ -25,7 +22,10 @@ const pingsPerPeriod = 4;
 
 /** By systemd-notify(1): Node cannot open Unix datagram sockets. The unit says `NotifyAccess=all` for this. */
 const sendBySystemdNotify: Send = async (socket, lines) => {
-  await run('systemd-notify', [...lines], { env: { ...process.env, NOTIFY_SOCKET: socket }, timeout: sendTimeoutMs });
+  await runProgram('systemd-notify', [...lines], {
+    env: { ...process.env, NOTIFY_SOCKET: socket },
+    timeoutMs: sendTimeoutMs,
+  });
 };
 
 /**

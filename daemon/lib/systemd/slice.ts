@@ -1,12 +1,9 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
-
-const run = promisify(execFile);
+import { type ProgramError, runProgram } from '../run-program.ts';
 
 const manager = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
 
 const call = (method: string, signature: string, ...values: string[]): Promise<unknown> =>
-  run('busctl', ['call', ...manager, method, signature, ...values], { timeout: 60_000 });
+  runProgram('busctl', ['call', ...manager, method, signature, ...values], { timeoutMs: 60_000 });
 
 /**
  * Makes a slice for as long as this system runs, or changes the one that is there; systemd makes its cgroup and those above it.
@@ -20,12 +17,12 @@ export async function setSlice(name: string, properties: Readonly<Record<string,
   try {
     await call('StartTransientUnit', 'ssa(sv)a(sa(sv))', name, 'replace', ...all, '0');
   } catch (error) {
-    if (!/already (loaded|exists)/.test((error as { stderr?: string }).stderr ?? '')) throw error;
+    if (!/already (loaded|exists)/.test((error as ProgramError).stderr)) throw error;
     await call('SetUnitProperties', 'sba(sv)', name, 'true', String(rows.length), ...values);
   }
 }
 
 /** Ends what runs in these slices and takes them away. They may be gone already, or there may be no systemd. */
 export async function removeSlices(names: readonly string[]): Promise<void> {
-  await run('systemctl', ['stop', ...names]).catch(() => undefined);
+  await runProgram('systemctl', ['stop', ...names]).catch(() => undefined);
 }

@@ -1,12 +1,11 @@
-import { spawn } from 'node:child_process';
+import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import type { IpFamily } from '../ip-families.ts';
 
 /** Which implementation: the host's default, or one by name. */
 export type IptablesVariant = '' | 'nft' | 'legacy';
 
-export function isMissingProgram(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
-}
+/** Tens of thousands of Services take minutes to restore, and hundreds of megabytes to list. */
+const limits = { timeoutMs: 900_000, maxOutputBytes: 500 << 20 };
 
 /** The `iptables` programs of one family. Each call waits for the lock that legacy iptables needs. */
 export class IptablesCommands {
@@ -54,25 +53,7 @@ export class IptablesCommands {
     await this.#run(this.#prefix, ['--wait', '5', ...args]);
   }
 
-  #run(program: string, args: readonly string[], input = ''): Promise<string> {
-    return new Promise((resolve, reject) => {
-      const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'] });
-      let output = '';
-      let errors = '';
-      child.stdout.setEncoding('utf8').on('data', (text: string) => {
-        output += text;
-      });
-      child.stderr.setEncoding('utf8').on('data', (text: string) => {
-        errors += text;
-      });
-      // The program may end before it has read everything: its exit code says why.
-      child.stdin.on('error', () => {});
-      child.on('error', reject);
-      child.on('close', (code) => {
-        if (code === 0) resolve(output);
-        else reject(new Error(`${program} ${args.join(' ')}: exit code ${code}: ${errors.trim()}`));
-      });
-      child.stdin.end(input);
-    });
+  async #run(program: string, args: readonly string[], input = ''): Promise<string> {
+    return (await runProgram(program, args, { ...limits, input })).stdout;
   }
 }

@@ -1,7 +1,5 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { parsePrefix, prefixContains } from '../../lib/ip.ts';
-import { isMissingProgram } from '../../netlink/iptables/commands.ts';
+import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
 
 /** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */
@@ -119,8 +117,8 @@ const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'
 /** Empty on a host without `nft`, and for a table that does not exist. */
 async function list(...what: string[]): Promise<Entry[]> {
   try {
-    const options = { timeout: 30_000, maxBuffer: 256 << 20 };
-    const { stdout } = await promisify(execFile)('nft', ['--json', '--terse', 'list', ...what], options);
+    const options = { timeoutMs: 30_000, maxOutputBytes: 256 << 20 };
+    const { stdout } = await runProgram('nft', ['--json', '--terse', 'list', ...what], options);
     return (JSON.parse(stdout) as { nftables: Entry[] }).nftables;
   } catch (error) {
     if (isMissingProgram(error) || String(error).includes('No such file or directory')) return [];

@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFile } from '../../lib/replace-file.ts';
 
@@ -28,7 +28,6 @@ export function ensureKeyPair(dataDir: string): KeyPair {
   const file = keyFileOf(dataDir);
   const stored = existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
   const privateKey = isKey(stored) ? stored : randomBytes(32).toString('base64');
-  mkdirSync(path.dirname(file), { recursive: true });
-  replaceFile(file, `${privateKey}\n`, 0o600);
+  replaceFile(file, `${privateKey}\n`, 0o600, { directoryMode: 0o755 });
   return { privateKey, publicKey: publicKeyOf(privateKey) };
 }

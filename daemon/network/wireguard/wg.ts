@@ -1,7 +1,5 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { errorMessage } from '../../lib/errors.ts';
-import { isMissingProgram } from '../../netlink/iptables/commands.ts';
+import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { isNetlinkError, type Link, type Netlink } from '../../netlink/netlink.ts';
 
 export const linkName = 'balsa-wg';
@@ -24,7 +22,7 @@ export interface Device {
 /** Runs `wg`. Its errors carry none of its output, which may hold the private key. */
 export async function wg(...args: string[]): Promise<string> {
   try {
-    return (await promisify(execFile)('wg', args, { timeout: 30_000, maxBuffer: 64 << 20 })).stdout;
+    return (await runProgram('wg', args, { timeoutMs: 30_000, maxOutputBytes: 64 << 20 })).stdout;
   } catch (error) {
     if (isMissingProgram(error)) throw new Error('the program wg is missing: install wireguard-tools');
     throw new Error(errorMessage(error).trim().replaceAll('\n', ': '));

@@ -1,7 +1,7 @@
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../lib/logger.ts';
+import { makeDurableDirectory } from '../../lib/replace-file.ts';
 import type { PeerOptions } from '../../raft/peer-transport.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
@@ -113,7 +113,7 @@ const electionGraceMs = 3000;
  */
 export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise<RunningStore> {
   const { logger, nodeName, dataDir } = options;
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+  makeDurableDirectory(dataDir, 0o700);
   const identity = establish(options);
   const directory = join(dataDir, 'db');
   const native = openOrAdvise(directory, options);

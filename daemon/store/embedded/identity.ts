@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { replaceFile } from '../../lib/replace-file.ts';
 import type { MemberRecord } from './raft-thread-protocol.ts';
 
 /** Who this member is: chosen once, kept beside the data, never part of what is replicated. */
@@ -51,13 +51,5 @@ export function loadIdentity(file: string): Identity | undefined {
 /** On disk, whole or not at all, when this returns. */
 export function saveIdentity(file: string, identity: Identity): void {
   const text = `${JSON.stringify({ ...identity, clusterId: String(identity.clusterId) }, undefined, 2)}\n`;
-  const draft = `${file}.new`;
-  const descriptor = openSync(draft, 'w', 0o600);
-  writeFileSync(descriptor, text);
-  fsyncSync(descriptor);
-  closeSync(descriptor);
-  renameSync(draft, file);
-  const directory = openSync(dirname(file), 'r');
-  fsyncSync(directory);
-  closeSync(directory);
+  replaceFile(file, text, 0o600);
 }

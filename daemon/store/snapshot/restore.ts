@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDurableDirectory } from '../../lib/replace-file.ts';
 import type { ConfigState } from '../../raft/message.ts';
 import { configKey } from '../../raft/replica-disk.ts';
 import { deriveClusterId, deriveMemberId, randomToken, saveIdentity } from '../embedded/identity.ts';
@@ -68,7 +69,7 @@ export async function restoreStore(options: RestoreOptions): Promise<{ readonly 
   const self = members.find((member) => member.name === nodeName);
   if (self === undefined) throw new Error(`the members do not name this node, ${nodeName}`);
 
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+  makeDurableDirectory(dataDir, 0o700);
   const store = openStore(join(dataDir, 'db'));
   let unusable = false;
   try {

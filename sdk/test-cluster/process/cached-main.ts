@@ -1,7 +1,9 @@
 // Runs the bundle of main.ts from V8's code cache, which halves a cluster's start. Node 20 has no compile cache of its own.
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
 import { Script } from 'node:vm';
+import { replaceFile } from '../../../daemon/lib/replace-file.ts';
 
 const bundle = new URL('./test-cluster-main.js', import.meta.url);
 const cacheFile = new URL(`./test-cluster-${process.versions.v8}-${process.arch}.cache`, import.meta.url);
@@ -20,17 +22,13 @@ function readCache(): Buffer | undefined {
 
 /** At the end, so that it has the functions that a cluster uses. */
 function writeCache(): void {
-  const draft = new URL(`${cacheFile}.${process.pid}`);
+  const path = fileURLToPath(cacheFile);
   try {
-    writeFileSync(draft, '');
+    accessSync(new URL('.', cacheFile), constants.W_OK);
+    const cache = Buffer.concat([script.createCachedData(), hash]);
+    replaceFile(path, cache, 0o644, { sync: 'content', draft: `${path}.${process.pid}` });
   } catch {
-    return; // The package is another user's: each start compiles it.
-  }
-  try {
-    writeFileSync(draft, Buffer.concat([script.createCachedData(), hash]), { flush: true });
-    renameSync(draft, cacheFile);
-  } catch {
-    rmSync(draft, { force: true }); // A full disk is no reason to fail a test.
+    // The package is another user's, or the disk is full: each start compiles the bundle.
   }
 }
 
