@@ -7,7 +7,7 @@ import { equalJson } from '../../apimachinery/json-value.ts';
 import { decodeProtobuf } from './decode.ts';
 import { encodeMessage, fillMessage } from './encode.ts';
 import { decodeObject, encodeObject, encodeWatchFrame, listHead, payload, sealEnvelope } from './envelope.ts';
-import { isRawJson } from './layout.ts';
+import { isRawJson, type WireField, wireLayout } from './layout.ts';
 
 /** A value of a type with no zero values in it: those that readers cannot tell from absent ones. */
 function typeValue(type: FieldType, depth: number): fc.Arbitrary<unknown> {
@@ -62,6 +62,18 @@ function definitionValue(name: string, depth: number): fc.Arbitrary<unknown> {
   const values = fields.map(([field, { t: type }]) => [field, fieldValue(name, field, type, depth + 1)]);
   return fc.record(Object.fromEntries(values), { requiredKeys: [] });
 }
+
+t.test('every field has a number: from kubernetes-api.json, or else from layout.ts', async (t) => {
+  const namesIn = (layout: ReadonlyMap<number, WireField>): string[] =>
+    [...layout.values()].flatMap(({ name, inline }) => (inline === undefined ? name : namesIn(inline)));
+  const missing = Object.entries(apiFacts.definitions).flatMap(([name, { proto, fields }]) => {
+    if (proto === undefined || fields === undefined) return [];
+    // The envelope has the kind and the version.
+    const numbered = ['apiVersion', 'kind', ...namesIn(wireLayout(name))];
+    return Object.keys(fields).flatMap((field) => (numbered.includes(field) ? [] : `${name}.${field}`));
+  });
+  t.strictSame(missing, []);
+});
 
 t.test('every kind survives the wire', (t) => {
   const kinds = Object.entries(apiFacts.definitions).filter(
