@@ -19,6 +19,41 @@ const testSource = /^test\/.*\.ts$|\/testing\/.*\.ts$|\.test\.ts$/;
 const mechanisms: readonly Mechanism[] = [
   // Processes and files
   {
+    copy: /^(?!import type ).*'(node:)?child_process'/,
+    use: 'runProgram of daemon/lib/run-program.ts, or daemon/lib/supervisor/ for a process that stays',
+    allowed: [
+      'daemon/lib/run-program.ts',
+      'daemon/lib/supervisor/',
+      // These stream archives of any size.
+      'daemon/kubelet/images/decompress.ts',
+      'daemon/kubelet/images/import-archive.ts',
+      // These hand the terminal to the program.
+      'ctl/commands/edit.ts',
+      'ctl/commands/install.ts',
+      // These start what may outlive the caller.
+      'ctl/console/browser.ts',
+      'ctl/dev/real/programs.ts',
+      'sdk/test-cluster/launch.ts',
+    ],
+  },
+  {
+    copy: /\b(fsync|fdatasync)(Sync)?\(|\bflush: true|\brenameSync\(|\bawait ([\w.]+\.)?rename\(/,
+    use: 'replaceFile or renameDurably of daemon/lib/replace-file.ts',
+    allowed: [
+      'daemon/lib/replace-file.ts',
+      // A snapshot is streamed, and verified before it gets its name.
+      'daemon/cluster/backup/snapshot-directory.ts',
+      // These rotate logs.
+      'daemon/api/audit/audit-file.ts',
+      'daemon/haproxy/haproxy.ts',
+      'daemon/kubelet/log-rotation.ts',
+      // These renames are repeated at the next start if a power cut undoes them.
+      'daemon/kubelet/volumes/atomic-writer.ts',
+      'daemon/kubelet/volumes/local-path-directories.ts',
+    ],
+  },
+  { copy: /'du'/, use: 'daemon/kubelet/node/disk-usage.ts', allowed: ['daemon/kubelet/node/disk-usage.ts'] },
+  {
     copy: /\bdetached: true/,
     use: 'Supervisor or spawnTethered of daemon/lib/supervisor/',
     // Outside the daemon, nothing stays to supervise.
