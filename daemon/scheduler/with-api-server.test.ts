@@ -63,7 +63,7 @@ t.test('schedules through the API with the rights of the scheduler alone', async
   await admin.delete(pods, { namespace, name: 'first' }, { gracePeriodSeconds: 0 });
   const bound = await podWhen('second', (object) => Boolean(object.spec.nodeName));
   t.match(scheduledCondition(bound), { status: 'True' });
-  await scheduler.stop();
+  await server.stopComponents();
   const list = await admin.list(events, { namespace });
   const told = list.items.map(
     ({ type, reason, message, involvedObject }) => `${type} ${reason} ${involvedObject.name}: ${message}`,

@@ -90,7 +90,7 @@ const mechanisms: readonly Mechanism[] = [
     files: testSource,
   },
   {
-    copy: /\bstartApiServer\(|\bhost: hollowHost\(/,
+    copy: /\bstartApiServer\(|^ *host: hollowHost\(/,
     use: 'startInProcessCluster, startTestingServer or startHollowKubelet: see docs/internals/testing.md',
     allowed: ['daemon/api/testing/server.ts', 'daemon/kubelet/testing/hollow-node.ts'],
     files: testSource,

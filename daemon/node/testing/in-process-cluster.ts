@@ -27,6 +27,8 @@ export interface InProcessCluster extends TestingServer {
   readonly directory: string;
   /** What the controllers see. */
   readonly informers: SharedInformers;
+  /** Stops all but the API server, which then has their last events. */
+  stopComponents(): Promise<void>;
 }
 
 interface Stoppable {
@@ -42,7 +44,7 @@ export async function startInProcessCluster(options: InProcessOptions): Promise<
   const server = await startTestingServer();
   const { api } = server;
   const informers = createSharedInformers(api.clientFor(systemUser('kube-controller-manager')), logger);
-  const parts: Stoppable[] = [server, informers];
+  const parts: Stoppable[] = [informers];
   if (options.controllers) {
     const controllers = await startControllers({
       clientFor: (name) => api.clientFor(serviceAccount(name)),
@@ -62,12 +64,17 @@ export async function startInProcessCluster(options: InProcessOptions): Promise<
     parts.push(own, await startScheduler({ client, informers: own, logger }));
   }
   if (options.nodes) parts.push(...(await startHollowKubelets(api, directory, options.nodes.images)));
+  const stopComponents = async (): Promise<void> => {
+    for (const part of parts.splice(0).reverse()) await part.stop();
+  };
   return {
     ...server,
     directory,
     informers,
+    stopComponents,
     async stop() {
-      for (const part of parts.toReversed()) await part.stop();
+      await stopComponents();
+      await server.stop();
       rmSync(directory, { recursive: true });
     },
   };
