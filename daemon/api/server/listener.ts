@@ -52,7 +52,7 @@ export type Listener = Awaited<ReturnType<typeof listen>>;
 /** Opens the port, and hands each request to the handler chain. */
 export async function startListener(
   needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness' | 'history'>,
-  { options, phase, onStop }: ApiContext,
+  { options, logger, phase, onStop }: ApiContext,
 ): Promise<Listener> {
   const {
     registry,
@@ -62,7 +62,6 @@ export async function startListener(
     audit,
     fairness,
   } = needs;
-  const { logger } = options;
   let chain: HandlerChain | undefined;
   const listener = await listen({
     ...options.listen,

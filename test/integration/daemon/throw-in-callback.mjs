@@ -2,9 +2,10 @@
 
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
+import tls from 'node:tls';
 import { isMainThread } from 'node:worker_threads';
 
-/** If this file names a row, such as `api/listener`, an error is reported with that row's logger instead. */
+/** If this file names a row, such as `api/listener`, the error arises in that row instead. */
 const sourceFile = new URL(import.meta.url).searchParams.get('source');
 
 /** By row: the handler that the manager has put on its logger. */
@@ -18,6 +19,13 @@ function set(handle) {
 }
 Object.defineProperty(Object.prototype, owner, { set });
 
+let apiServer;
+const { listen } = tls.Server.prototype;
+tls.Server.prototype.listen = function (...args) {
+  if (args[0]?.port === 6443) apiServer = this;
+  return listen.apply(this, args);
+};
+
 let armed = false;
 if (isMainThread)
   process.on('SIGUSR2', () => {
@@ -25,7 +33,12 @@ if (isMainThread)
     armed = source === '';
     setTimeout(() => {
       if (source === '') throw new Error('nobody owns this timer');
-      owners.get(source)({ err: new Error(`thrown in ${source}`), origin: 'uncaught exception' });
+      const err = new Error(`thrown in ${source}`);
+      const fail = () => {
+        throw err;
+      };
+      if (source === 'api/listener') apiServer.once('fault', fail).emit('fault');
+      else owners.get(source)({ err, origin: 'uncaught exception' });
     });
   });
 
