@@ -51,7 +51,9 @@ const rows: Partial<Record<status, { exit: number; hint?: string }>> = {
 export const plainly = (details: string): string =>
   details.replace(
     /^No connection established\. Last error: (?:Error: )?(.*?)\.? *(?:Resolution note:.*)?$/s,
-    'no server answers: $1',
+    // grpc-js has no error for a tunnel that failed.
+    (_, cause) =>
+      `no server answers: ${cause === 'undefined' ? 'the proxy made no connection: check HTTPS_PROXY and NO_PROXY' : cause}`,
   );
 
 export const exitCodeOf = (error: unknown): number => rows[(error as GrpcFailure).code]?.exit ?? exitCodes.refused;

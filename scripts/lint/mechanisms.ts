@@ -60,6 +60,28 @@ const mechanisms: readonly Mechanism[] = [
     allowed: ['daemon/lib/supervisor/spawn-child.ts', 'daemon/lib/run-program.ts', 'ctl/', 'sdk/'],
   },
   // The network
+  {
+    copy: /\b(request|get)\b.* from 'node:https?'|^ +request as \w+,$|\bhttps?\.(request|get)\(|from 'undici'|(?<![\w.#])fetch\((['`]|url|new URL)/,
+    use: 'daemon/transport/http/client.ts',
+    allowed: ['daemon/transport/http/'],
+  },
+  {
+    copy: /from 'node:http2'|'application\/grpc'/,
+    use: 'GrpcSession of daemon/transport/grpc/client.ts, or an ApiClient',
+    // The pool multiplexes an ApiClient's watches.
+    allowed: ['daemon/transport/', 'daemon/client/http2-pool.ts'],
+  },
+  {
+    copy: /grpc\.enable_http_proxy|name_override': 'balsa-control'/,
+    use: 'daemon/transport/grpc/channel-options.ts',
+    allowed: ['daemon/transport/grpc/channel-options.ts'],
+  },
+  {
+    copy: /[=!]== 'BOOKMARK'/,
+    use: 'an informer, or daemon/client/list-and-watch.ts',
+    // The API is the other end of a watch.
+    allowed: ['daemon/client/list-and-watch.ts', 'daemon/api/'],
+  },
   // Time and logs
   {
     copy: /\bsetInterval\b/,
