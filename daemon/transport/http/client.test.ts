@@ -14,6 +14,7 @@ const ca = issuer.cert;
 const used = new WeakSet();
 const handle: RequestListener = ({ url, headers, socket }, response) => {
   if (url === '/stall') response.write('a');
+  else if (url?.startsWith('/large')) response.end(Buffer.alloc(9 << 20));
   else if (url === '/cut') response.write('a', () => socket.destroy());
   else if (url === '/stale' && used.has(socket)) socket.destroy();
   else response.end(JSON.stringify([url, headers.host, headers['proxy-authorization']]));
@@ -105,4 +106,10 @@ t.test('a connection that is never made leaves no socket at the proxy', async (t
   const [, socket] = await once(proxy, 'connect');
   cancelled.abort();
   await Promise.all([request, new Promise((resolve) => socket.on('close', resolve))]);
+});
+
+t.test('an S3 list has a size limit, and a download has none', async (t) => {
+  const fetch = httpFetch({ ca, idleTimeoutMs: 60_000, signal: undefined });
+  await t.rejects((await fetch('https://far.test/large?list-type=2')).text(), /too large/);
+  t.equal((await (await fetch('https://far.test/large')).arrayBuffer()).byteLength, 9 << 20);
 });

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
-import { sendRequest, targetOf } from '../../../transport/http/client.ts';
+import { sendRequest, targetOf, textChunks } from '../../../transport/http/client.ts';
 import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
 
 export interface HttpFetchOptions {
@@ -12,21 +12,28 @@ export interface HttpFetchOptions {
 }
 
 const statusesWithoutBody = [204, 205, 304];
+/** Lists and errors are read into memory. A page of a list has at most 1,000 keys of 1 KiB. */
+const maxDocumentBytes = 8 * 2 ** 20;
 
-function toResponse(message: IncomingMessage): Response {
+async function* documentOf(message: IncomingMessage): AsyncGenerator<Uint8Array> {
+  for await (const chunk of textChunks(message, maxDocumentBytes)) yield Buffer.from(chunk);
+}
+
+function toResponse(message: IncomingMessage, isDownload: boolean): Response {
   const status = message.statusCode ?? 500;
   const hasBody = !statusesWithoutBody.includes(status);
   if (!hasBody) message.resume();
   const headers = new Headers(Object.entries(message.headers).map(([name, value]) => [name, String(value)]));
   // The client reads an error's code only from exactly this type, and servers also say text/xml or add a charset.
   if (headers.get('content-type')?.includes('xml')) headers.set('content-type', 'application/xml');
-  return new Response(hasBody ? message : null, { status, headers });
+  const body = isDownload && status < 300 ? message : documentOf(message);
+  return new Response(hasBody ? body : null, { status, headers });
 }
 
 /** A `fetch` for the S3 client. Unlike Node's, it takes a CA, times out only without progress, and follows no redirect. */
 export const httpFetch =
   ({ ca, idleTimeoutMs, signal }: HttpFetchOptions): typeof fetch =>
-  (url, { method, headers, body } = {}) =>
+  (url, { method = 'GET', headers, body } = {}) =>
     sendRequest({
       ...targetOf(new URL(String(url))),
       agent: new ProxyAgent({ ca }),
@@ -38,4 +45,4 @@ export const httpFetch =
       timeoutMs: 'none',
       idleTimeoutMs,
       timeoutMessage: `no progress for ${idleTimeoutMs / 1000} s (--etcd-s3-timeout)`,
-    }).then(toResponse);
+    }).then((message) => toResponse(message, method === 'GET' && !/[?&]list-type=/.test(String(url))));
