@@ -43,6 +43,8 @@ const mechanisms: readonly Mechanism[] = [
       'daemon/lib/replace-file.ts',
       // A snapshot is streamed, and verified before it gets its name.
       'daemon/cluster/backup/snapshot-directory.ts',
+      // This measures how long a sync takes.
+      'ctl/doctor/host-facts.ts',
       // These rotate logs.
       'daemon/api/audit/audit-file.ts',
       'daemon/haproxy/haproxy.ts',
