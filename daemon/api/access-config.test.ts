@@ -106,7 +106,7 @@ const server = await startTestingServer({
     },
   },
 });
-const polls = intervals().filter(({ args }) => args[1] === 60_000 && /reload/.test(args[0]));
+const polls = intervals().filter(({ args }) => args[1] === 60_000);
 const admin = new TestingHttp(server);
 const nobody = new TestingHttp(server, null);
 const jane = new TestingHttp(server, server.clientCertificate('jane', ['dev']));
