@@ -9,13 +9,14 @@ oldest_kernel=4.18
 
 usage() {
     cat <<'END'
-Usage: install.sh <archive: file or URL> [--sha256 <sum>] [--no-start] [options of balsad]
+Usage: install.sh <archive: file or URL> [--public-key <file>] [--sha256 <sum>] [--no-start] [options of balsad]
 
 Installs Balsa below /opt/balsa, starts it and ends when the node is Ready.
 Run it again to upgrade: pods go on running and the options are kept.
 
-  --sha256 <sum>   the archive's SHA-256 (default: read from <archive>.sha256)
-  --no-start       install, but do not enable, start or restart the service
+  --public-key <file>  install only if <archive>.sig is a signature by this key (PEM)
+  --sha256 <sum>       the archive's SHA-256 (default: read from <archive>.sha256, unless a key is given)
+  --no-start           install, but do not enable, start or restart the service
 
 To join a cluster:  install.sh <archive> --join <server> --token <token>
 END
@@ -80,25 +81,52 @@ download() {
     fi
 }
 
-# Leaves the archive in $archive once it has the expected sum.
+# Leaves the archive in $archive.
 fetch() {
-    no_sum='put it beside the archive, or give the sum with --sha256'
+    archive=$work/archive
     case $source in
     http://* | https://*)
-        archive=$work/archive
-        sum_file=$work/sum
         say "downloading $source"
         download "$source" "$archive" || fail "cannot download $source"
-        [ -n "$sum" ] || download "$source.sha256" "$sum_file" || fail "cannot download $source.sha256: $no_sum"
         ;;
     *)
-        archive=$source
-        sum_file=$source.sha256
-        [ -f "$archive" ] || fail "$source is neither a file nor an HTTP(S) URL"
-        [ -n "$sum" ] || [ -f "$sum_file" ] || fail "$sum_file is missing: $no_sum"
+        [ -f "$source" ] || fail "$source is neither a file nor an HTTP(S) URL"
+        # A copy, so that what is unpacked is what was verified.
+        cp "$source" "$archive" || fail "cannot copy $source into $home: see above, and make room if the disk is full"
         ;;
     esac
-    [ -n "$sum" ] || sum=$(head -n 1 "$sum_file" | cut -d ' ' -f 1)
+}
+
+# fetch_beside <suffix> <advice if it is missing>: leaves that file in $archive.<suffix>.
+fetch_beside() {
+    case $source in
+    http://* | https://*) download "$source.$1" "$archive.$1" || fail "cannot download $source.$1: $2" ;;
+    *)
+        [ -f "$source.$1" ] || fail "$source.$1 is missing: $2"
+        cp "$source.$1" "$archive.$1"
+        ;;
+    esac
+}
+
+# Reads $key once, as it may be a pipe.
+read_key() {
+    has openssl || fail "--public-key needs openssl: install it with this host's package manager"
+    cat "$key" >"$work/key" || fail "--public-key: cannot read the file $key"
+    grep -q 'BEGIN PUBLIC KEY' "$work/key" || fail "--public-key: $key is not a public key in PEM (BEGIN PUBLIC KEY)"
+}
+
+verify_signature() {
+    fetch_beside sig '--public-key needs the signature beside the archive'
+    openssl dgst -sha256 -verify "$work/key" -signature "$archive.sig" "$archive" >/dev/null 2>&1 ||
+        fail "$source is not signed by $key: it is damaged or altered, or the key is another. Nothing was installed"
+    say "$source is signed by $key"
+}
+
+verify_sum() {
+    if [ -z "$sum" ]; then
+        fetch_beside sha256 'put it beside the archive, or give the sum with --sha256'
+        sum=$(head -n 1 "$archive.sha256" | cut -d ' ' -f 1)
+    fi
     sum=$(printf %s "$sum" | tr A-F a-f)
     printf %s "$sum" | grep -Eqx '[0-9a-f]{64}' || fail 'the expected SHA-256 is not 64 hexadecimal digits'
     actual=$(sha256sum <"$archive" | cut -d ' ' -f 1)
@@ -137,7 +165,7 @@ clean_up() {
 }
 
 main() {
-    source='' sum='' work='' release='' accepted=''
+    source='' sum='' key='' work='' release='' accepted=''
     case ${1-} in
     -h | --help) usage && exit 0 ;;
     '' | -*) usage >&2 && exit 2 ;;
@@ -157,6 +185,13 @@ main() {
             remaining=$((remaining - 1))
             sum=$1
             ;;
+        --public-key=?*) key=${1#*=} ;;
+        --public-key | --public-key=)
+            if [ "$1" != --public-key ] || [ "$remaining" -lt 2 ] || [ -z "$2" ]; then fail '--public-key needs a file' 2; fi
+            shift
+            remaining=$((remaining - 1))
+            key=$1
+            ;;
         *) set -- "$@" "$1" ;;
         esac
         shift
@@ -175,7 +210,10 @@ main() {
     rm -rf "$home"/.unpack-*
     work=$(mktemp -d "$home/.unpack-XXXXXX")
 
+    [ -z "$key" ] || read_key
     fetch
+    [ -z "$key" ] || verify_signature
+    if [ -n "$sum" ] || [ -z "$key" ]; then verify_sum; fi
     unpack
     [ -L "$home/nodejs" ] || ln -s current/nodejs "$home/nodejs"
     point_at "$release"

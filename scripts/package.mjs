@@ -44,11 +44,14 @@ const { values } = parseArgs({
   },
 });
 
+const licences = 'usr/share/doc/balsa/licences';
+
 /** What the package holds: the program, as `balsactl install` puts it in place too, and what only a package has. */
 const contents = [
   ...JSON.parse(readFileSync(join(root, 'deploy/files.json'), 'utf8')),
   { from: 'README.md', to: 'usr/share/doc/balsa/README.md' },
   { from: 'LICENSE', to: 'usr/share/doc/balsa/copyright' },
+  { from: 'dist/licences', to: licences },
   { from: 'docs', to: 'usr/share/doc/balsa' },
   ...['postinst', 'prerm', 'postrm'].map((name) => ({
     from: `deploy/debian/${name}`,
@@ -84,6 +87,23 @@ function put(stage, { from, to, executable = false }) {
   mkdirSync(dirname(target), { recursive: true });
   copyFileSync(source, target);
   chmodSync(target, executable ? 0o755 : 0o644);
+}
+
+/** For the programs that come from this host: BusyBox, which is in the demo image with its glibc, and Node. */
+function putHostLicences(stage) {
+  const packages = ['busybox-static', 'libc6'];
+  for (const name of packages)
+    put(stage, { from: `/usr/share/doc/${name}/copyright`, to: `${licences}/debian/${name}` });
+  put(stage, { from: '/etc/os-release', to: `${licences}/debian-release` });
+  const status = text('dpkg-query', '--status', ...packages.map((name) => `${name}:${architecture}`));
+  writeFileSync(join(stage, licences, 'debian-packages'), `${status}\n`);
+  if (!values['with-node']) return;
+  const places = ['LICENSE', 'share/doc/nodejs/LICENSE', 'share/doc/nodejs/copyright'].map((path) =>
+    join(process.execPath, '../..', path),
+  );
+  const from = places.find((path) => existsSync(path));
+  if (from === undefined) throw new Error(`--with-node needs Node's licence: put it at ${places[0]}`);
+  put(stage, { from, to: `${licences}/nodejs` });
 }
 
 /** Dependencies on this system's packages for the libraries that `files` need, with their versions. */
@@ -150,6 +170,7 @@ process.umask(0o022);
 try {
   chmodSync(stage, 0o755);
   for (const row of contents) put(stage, row);
+  putHostLicences(stage);
   writeControl(stage, version, architecture);
   const date = sourceDate();
   for (const name of readdirSync(stage, { recursive: true })) utimesSync(join(stage, name), date, date);

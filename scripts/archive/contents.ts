@@ -20,6 +20,14 @@ export const architectures: readonly Architecture[] = [
   { name: 'arm64', node: 'arm64', triplet: 'aarch64-linux-gnu', loader: 'ld-linux-aarch64.so.1' },
 ];
 
+/** Returns the architecture that `--arch` names. */
+export function architectureNamed(name: string): Architecture {
+  const found = architectures.find((row) => row.name === name);
+  if (found === undefined)
+    throw new Error(`--arch ${name}: choose ${architectures.map((row) => row.name).join(' or ')}`);
+  return found;
+}
+
 export const packages: readonly string[] = [
   'nodejs',
   'containerd',

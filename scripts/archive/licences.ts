@@ -1,65 +1,56 @@
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { sourceCopyrights } from '../lib/debian.ts';
 import { suite } from './contents.ts';
-import type { DebianFiles } from './debian-files.ts';
+import type { DebianFiles, DebianPackage } from './debian-files.ts';
 import { projectRoot } from './run.ts';
 
-interface NpmPackage {
-  readonly name: string;
-  readonly version: string;
-  readonly license?: string;
-}
-
-/** The directories of the npm packages that the bundles' source maps name, and of the one that is compiled into the addons. */
-function bundledPackages(): readonly string[] {
-  const dist = join(projectRoot, 'dist');
-  const directories = readdirSync(dist)
-    .filter((name) => name.endsWith('.js.map'))
-    .flatMap((name) => (JSON.parse(readFileSync(join(dist, name), 'utf8')) as { sources: string[] }).sources)
-    .flatMap((source) => /node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(source)?.[0] ?? [])
-    .filter((directory) => existsSync(join(projectRoot, directory, 'package.json')));
-  return [...new Set([...directories, 'node_modules/node-addon-api'])].sort().map((path) => join(projectRoot, path));
-}
-
-function addNpmLicences(out: string): readonly string[] {
-  return bundledPackages().map((directory) => {
-    const { name, version, license } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as NpmPackage;
-    const texts = readdirSync(directory).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
-    // Where a package has no text, its package.json names the licence and the authors.
-    for (const file of texts.length > 0 ? texts : ['package.json'])
-      cpSync(join(directory, file), join(out, 'npm', `${name}@${version}`, file), { recursive: true });
-    return `${name} ${version}${license === undefined ? '' : `, ${license}`}`;
+/** The source packages that are compiled into a package, such as Go modules. */
+const compiledInto = ({ builtUsing }: DebianPackage): DebianPackage[] =>
+  builtUsing.map((part) => {
+    const [name = '', version = ''] = part.split(/ \(= |\)/);
+    return { name, version, source: name, builtUsing: [] };
   });
-}
+
+/** As in dpkg's status file. */
+const statusEntry = ({ name, version, source }: DebianPackage): string =>
+  `Package: ${name}\nStatus: install ok installed\nVersion: ${version}\nSource: ${source}\n\n`;
 
 async function addDebianLicences(debian: DebianFiles, out: string): Promise<readonly string[]> {
   const packages = await debian.usedPackages();
+  const parts = packages.flatMap(compiledInto);
   cpSync(join(debian.root, 'usr/share/common-licenses'), join(out, 'common-licenses'), {
     recursive: true,
     verbatimSymlinks: true,
   });
-  return packages.flatMap(({ name, version, source, builtUsing }) => {
-    debian.copy(`usr/share/doc/${name}/copyright`, join(out, 'debian', name));
-    return [`${name} ${version}, source ${source}`, ...builtUsing.map((part) => `  built using ${part}`)];
-  });
+  const copyrights = sourceCopyrights(suite, [...new Set(parts.map(({ name }) => name))].sort());
+  cpSync(copyrights, join(out, 'debian'), { recursive: true });
+  for (const { name } of packages) debian.copy(`usr/share/doc/${name}/copyright`, join(out, 'debian', name));
+  debian.copy('usr/lib/os-release', join(out, 'debian-release'));
+  writeFileSync(join(out, 'debian-packages'), [...new Set([...packages, ...parts].map(statusEntry))].join(''));
+  const partLine = ({ name, version }: DebianPackage): string =>
+    `  built using ${name} ${version}${existsSync(join(copyrights, name)) ? '' : ': see debian/copyright in its source'}`;
+  return packages.flatMap((row) => [
+    `${row.name} ${row.version}, source ${row.source}`,
+    ...compiledInto(row).map(partLine),
+  ]);
 }
 
 /** Writes `licences/` with the licence of all that is in the archive, and a list of it with versions. Call it last. */
 export async function addLicences(debian: DebianFiles, stage: string): Promise<void> {
   const out = join(stage, 'licences');
   cpSync(join(projectRoot, 'LICENSE'), join(out, 'balsa'));
+  cpSync(join(projectRoot, 'dist/licences'), out, { recursive: true });
   const lines = [
     'Balsa: see the file balsa.',
+    '',
+    'From npm, bundled into app/: see npm/<package>@<version>.',
     '',
     `From Debian ${suite}: see debian/<package>. common-licenses/ has the texts that those files refer to.`,
     'Debian publishes the source of each under the name and version below (apt-get source <source>=<version>).',
     'Changed here: the loader and library path of each program, and the path of built-in modules in libnode.',
     '',
     ...(await addDebianLicences(debian, out)),
-    '',
-    'From npm, bundled into app/: see npm/<package>.',
-    '',
-    ...addNpmLicences(out),
   ];
   writeFileSync(join(out, 'README'), `${lines.join('\n')}\n`);
 }

@@ -18,7 +18,7 @@ import { version } from '../../daemon/lib/version.ts';
 import { installOnHost, unpackPackages } from '../lib/debian.ts';
 import { buildAddons, buildDnsResponder } from './addons.ts';
 import { addApplication } from './application.ts';
-import { type Architecture, architectures, packages, suite } from './contents.ts';
+import { type Architecture, architectureNamed, architectures, packages, suite } from './contents.ts';
 import { DebianFiles } from './debian-files.ts';
 import { addLicences } from './licences.ts';
 import { addPrograms } from './programs.ts';
@@ -96,9 +96,7 @@ try {
       'no-build': { type: 'boolean', default: false },
     },
   });
-  const architecture = architectures.find(({ name }) => name === values.arch);
-  if (architecture === undefined)
-    throw new Error(`--arch ${values.arch}: choose ${architectures.map(({ name }) => name).join(' or ')}`);
+  const architecture = architectureNamed(values.arch);
   if (!values['no-build']) await run(process.execPath, ['scripts/build.mjs']);
   console.log(await buildArchive(architecture, resolve(values.out)));
 } catch (error) {

@@ -47,9 +47,12 @@ export interface DebianPackages {
   readonly withDependencies?: boolean;
 }
 
+const aptDirectory = (suite: string, architecture: string): string =>
+  join(cacheDirectory, `apt-${suite}-${architecture}`);
+
 /** Returns an `apt-get` with its own sources and lists, which knows of no installed package. */
 function privateApt(suite: string, architecture: string): (args: readonly string[], cwd?: string) => void {
-  const directory = join(cacheDirectory, `apt-${suite}-${architecture}`);
+  const directory = aptDirectory(suite, architecture);
   mkdirSync(join(directory, 'lists/partial'), { recursive: true });
   writeFileSync(join(directory, 'sources.list'), `deb [signed-by=${keyring}] ${debianMirror()} ${suite} main\n`);
   const options = Object.entries({
@@ -81,6 +84,53 @@ export function unpackPackages({ suite, architecture, packages, withDependencies
     const install = ['-o', `Dir::Cache::Archives=${debs}`, 'install', '--download-only', '--no-install-recommends'];
     apt([...(withDependencies ? install : ['download']), ...packages], debs);
     for (const name of readdirSync(debs)) if (name.endsWith('.deb')) run('dpkg-deb', ['-x', join(debs, name), draft]);
+  });
+}
+
+/** The binary packages in apt's lists, smallest first. */
+function listedPackages(lists: string): { name: string; source: string; size: number }[] {
+  const files = readdirSync(lists).filter((name) => /_Packages(\.\w+)?$/.test(name));
+  const options = { cwd: lists, encoding: 'utf8', maxBuffer: 1 << 30 } as const;
+  return execFileSync('/usr/lib/apt/apt-helper', ['cat-file', ...files], options)
+    .trim()
+    .split('\n\n')
+    .map((entry) => {
+      const name = /^Package: (\S+)/m.exec(entry)?.[1] ?? '';
+      return {
+        name,
+        source: /^Source: (\S+)/m.exec(entry)?.[1] ?? name,
+        size: Number(/^Size: (\d+)/m.exec(entry)?.[1]),
+      };
+    })
+    .sort((a, b) => a.size - b.size);
+}
+
+/** Returns a cached directory with the copyright file of each source package, by its name. Warns of those that `suite` has dropped. */
+export function sourceCopyrights(suite: string, sources: readonly string[]): string {
+  return cached(`${suite}-copyrights`, sources, (draft) => {
+    process.stderr.write(`balsa: fetching the licences of ${sources.length} source packages from Debian ${suite}\n`);
+    const architecture = output('dpkg', '--print-architecture');
+    const apt = privateApt(suite, architecture);
+    const debs = join(draft, '.debs');
+    mkdirSync(debs);
+    const missing = new Set(sources);
+    let untried = listedPackages(join(aptDirectory(suite, architecture), 'lists'));
+    // A binary package may have only a link to a sibling's file, so each round takes the smallest one left of each source.
+    for (;;) {
+      const round = [...missing].flatMap((source) => untried.find((row) => row.source === source) ?? []);
+      if (round.length === 0) break;
+      apt(['download', ...round.map(({ name }) => name)], debs);
+      for (const { name, source } of round) {
+        const extract = 'dpkg-deb --fsys-tarfile "$0"_*.deb | tar -xO "./usr/share/doc/$0/copyright"';
+        const { status, stdout } = spawnSync('sh', ['-c', extract, name], { cwd: debs, maxBuffer: 1 << 28 });
+        if (status !== 0 || stdout.length === 0) continue;
+        writeFileSync(join(draft, source), stdout);
+        missing.delete(source);
+      }
+      untried = untried.filter((row) => missing.has(row.source) && !round.includes(row));
+    }
+    rmSync(debs, { recursive: true });
+    if (missing.size > 0) process.stderr.write(`balsa: Debian ${suite} has no package of ${[...missing].join(', ')}\n`);
   });
 }
 

@@ -1,6 +1,6 @@
 // deploy/install.sh with small stand-in archives, in a mount namespace with its own /opt. test/stacks/archive.test.ts has the real one.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import {
   chmodSync,
   copyFileSync,
@@ -17,6 +17,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { installOnHost } from '../../../scripts/lib/debian.ts';
+import { writeSumsAndSignatures } from '../../../scripts/release/signing.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
@@ -171,6 +172,47 @@ t.test('/opt/balsa may be a link or a mount point', async (t) => {
     'mv /opt/balsa /opt/real; ln -s real /opt/balsa',
   ])
     t.match(host.install(['good'], { before }), { status: 0, stderr: /^$/, opt: /current release-/ });
+});
+
+t.test('with a key, only an archive that it signed is installed', async (t) => {
+  const host = makeHost(t);
+  const pairs = {
+    ec: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+    rsa: generateKeyPairSync('rsa', { modulusLength: 2048 }),
+  };
+  for (const [name, { publicKey, privateKey }] of Object.entries(pairs)) {
+    host.write(`${name}.pub`, publicKey.export({ type: 'spki', format: 'pem' }));
+    host.archive(name);
+    writeSumsAndSignatures(host.at(''), [name], privateKey);
+    rmSync(host.at(`${name}.sha256`));
+  }
+  for (const name of ['unsigned', 'altered', 'empty']) host.archive(name);
+  host.write('altered.sig', readFileSync(host.at('ec.sig')));
+  host.write('empty.sig', '');
+  const key = '--public-key=ec.pub';
+  for (const [args, message] of [
+    [['rsa', key], /rsa is not signed by ec\.pub/],
+    [['altered', key], /is not signed by/],
+    [['empty', key], /is not signed by/],
+    [['http://127.0.0.1/altered', key], /is not signed by/],
+    [['unsigned', key], /unsigned\.sig is missing/],
+    [['http://127.0.0.1/unsigned', key], /cannot download \S+\.sig/],
+    [['ec', key, '--sha256', 'f'.repeat(64)], /not f{64}/],
+    [['ec', '--public-key=absent'], /cannot read the file absent/],
+    [['ec', '--public-key=ec.sig'], /not a public key/],
+    [['unsigned', '--public-key', ''], /needs a file/],
+    [['unsigned', '--public-key='], /needs a file/],
+    [['unsigned', '--public-key'], /needs a file/],
+  ] as const) {
+    const { status, stderr, opt } = host.install(args, served);
+    t.match(stderr, message, args.join(' '));
+    t.same({ failed: status !== 0, opt }, { failed: true, opt: '' });
+  }
+  t.notOk(existsSync(host.at('calls')), 'nothing of a refused archive has run');
+  t.match(host.install(['ec', key]), { status: 0, stderr: /ec is signed by ec\.pub/ });
+  t.equal(host.install(['http://127.0.0.1/rsa', '--public-key', 'rsa.pub'], served).status, 0);
+  t.equal(host.version(), 'rsa');
+  t.notMatch(readFileSync(host.at('calls'), 'utf8'), /pub/);
 });
 
 t.test('one runs at a time', async (t) => {

@@ -50,6 +50,21 @@ await t.test('the same tree gives the same bytes', async (t) => {
   t.match(control, `, librocksdb${linked}`, 'the RocksDB that the addon was linked with');
 });
 
+await t.test('it has the licence of every package that its bundles name', async (t) => {
+  const bundles = readdirSync(inPackage('usr/lib/balsa')).filter((name) => name.endsWith('.js'));
+  const code = bundles.map((name) => readFileSync(inPackage(`usr/lib/balsa/${name}`), 'utf8')).join('\n');
+  const named = new Set(code.match(/(?<=^\/\/ )(\S+\/)?node_modules\/(@[^/]+\/)?[^/]+/gm));
+  t.ok(named.has('node_modules/yaml'));
+  const licences = inPackage('usr/share/doc/balsa/licences');
+  const lacksText = (path: string): boolean => {
+    const { name, version } = JSON.parse(readFileSync(join(root, path, 'package.json'), 'utf8'));
+    return readdirSync(join(licences, 'npm', `${name}@${version}`)).every((file) => file === 'package.json');
+  };
+  // The console's bundle is minified, and names none.
+  t.same([...named, 'node_modules/preact'].filter(lacksText), []);
+  t.match(readFileSync(join(licences, 'debian/busybox-static'), 'utf8'), /GPL/);
+});
+
 await t.test('the scripts start nothing', async (t) => {
   for (const script of ['postinst', 'prerm', 'postrm']) {
     execFileSync('sh', ['-n', inPackage(`DEBIAN/${script}`)]);

@@ -1,0 +1,81 @@
+// npm run release [-- --key <private key>] [-- --arch <name>]... [-- --out <directory>]: builds every file of a release.
+// docs/internals/releasing.md describes them.
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { architectureNamed, architectures } from '../archive/contents.ts';
+import { projectRoot, run } from '../archive/run.ts';
+import { fetchSyft, writeSbom } from './sbom.ts';
+import { readSigningKey, writeSumsAndSignatures } from './signing.ts';
+
+const say = (message: string): void => void process.stderr.write(`balsa: ${message}\n`);
+
+/** npm runs scripts in the project's root, whichever directory the user is in. */
+const usersPath = (path: string): string => resolve(process.env['INIT_CWD'] ?? '', path);
+
+/** Builds the archives, the Debian package and the npm package in `out`. Returns their paths. */
+async function buildPackages(architectureNames: Iterable<string>, out: string): Promise<string[]> {
+  const script = (name: string): string[] => ['run', name, '--', '--no-build', '--out', out];
+  const steps = [
+    ...[...architectureNames].map((name) => ({
+      what: `${name} archive`,
+      args: [...script('archive'), '--arch', name],
+    })),
+    { what: 'Debian package', args: script('package') },
+    { what: 'npm package', args: ['pack', '--pack-destination', out] },
+  ];
+  const files: string[] = [];
+  for (const { what, args } of steps) {
+    say(`building the ${what}`);
+    // Each prints its file last.
+    const output = await run('npm', ['--loglevel=error', ...args]);
+    files.push(resolve(out, output.trim().split('\n').at(-1) ?? ''));
+  }
+  return files;
+}
+
+async function release(): Promise<string> {
+  const { values } = parseArgs({
+    options: {
+      key: { type: 'string' },
+      arch: { type: 'string', multiple: true, default: architectures.map(({ name }) => name) },
+      out: { type: 'string', default: join(projectRoot, 'dist/release') },
+    },
+  });
+  const chosen = new Set(values.arch.map((name) => architectureNamed(name).name));
+  const passphrase = process.env['BALSA_SIGNING_PASSPHRASE'];
+  // Build tools do not inherit it.
+  delete process.env['BALSA_SIGNING_PASSPHRASE'];
+  const key = values.key === undefined ? undefined : readSigningKey(usersPath(values.key), passphrase);
+  const out = usersPath(values.out);
+  if (existsSync(out) && readdirSync(out).length > 0)
+    throw new Error(`${out} is not empty: remove it, or name another directory with --out`);
+  const changes = await run('git', ['status', '--porcelain']);
+  if (changes !== '') throw new Error(`a release is built from a commit; commit or remove these:\n${changes}`);
+  const syft = fetchSyft();
+  say('building the programs');
+  await run(process.execPath, ['scripts/setup.mjs', 'build', 'package']);
+
+  const draft = mkdtempSync(join(tmpdir(), 'balsa-release-'));
+  try {
+    const names = ['install.sh'];
+    for (const file of await buildPackages(chosen, draft)) {
+      say(`writing the SBOM of ${basename(file)}`);
+      names.push(basename(file), basename(await writeSbom(syft, file)));
+    }
+    writeSumsAndSignatures(draft, names, key);
+    for (const name of readdirSync(draft)) cpSync(join(draft, name), join(out, name));
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+  if (key === undefined) say('the files are not signed: --key signs them');
+  return out;
+}
+
+try {
+  console.log(await release());
+} catch (error) {
+  say((error as Error).message);
+  process.exitCode = 1;
+}
