@@ -1,15 +1,36 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
 import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
 import type { Programs } from '../harness/test-node.ts';
 
-/** Release 0.1.0, which wrote format 1. It builds on Debian 12 and runs on Node 20 only. */
-export const firstRelease = '968ef53';
+export interface Release {
+  readonly commit: string;
+  /** Of a new server's data directory. From 2 on, it has its own keys for Secrets. */
+  readonly format: number;
+  readonly hasHistory: boolean;
+  readonly hasExternalEtcd: boolean;
+}
+
+/** The first two both call themselves 0.1.0. The first builds on Debian 12 and runs on Node 20 only. */
+export const releases: readonly Release[] = [
+  { commit: '968ef53', format: 1, hasHistory: false, hasExternalEtcd: false },
+  { commit: 'ae63be5', format: 2, hasHistory: true, hasExternalEtcd: true },
+];
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/**
+ * Lets ccache reuse this checkout's object for each unchanged source. That takes the compiler's flags in the same order, and gyp
+ * orders those of an included file differently from those of binding.gyp itself.
+ */
+function shareCompiledObjects(tree: string): void {
+  if (existsSync(join(tree, 'native/targets.gypi'))) return;
+  renameSync(join(tree, 'binding.gyp'), join(tree, 'targets.gypi'));
+  writeFileSync(join(tree, 'binding.gyp'), JSON.stringify({ includes: ['targets.gypi'] }));
+}
 
 /** Returns the programs of a released commit, built from this repository's history and cached. */
 export function programsOf(commit: string, node: string): Programs {
@@ -19,6 +40,7 @@ export function programsOf(commit: string, node: string): Programs {
     execFileSync('tar', ['-xC', tree], {
       input: execFileSync('git', ['archive', commit], { cwd: root, maxBuffer: 1 << 30 }),
     });
+    shareCompiledObjects(tree);
     const env = {
       ...process.env,
       PATH: `${join(node, '..')}:${process.env['PATH']}`.replace('/usr/lib/ccache:', ''),

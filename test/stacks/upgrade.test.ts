@@ -1,7 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { version } from '../../daemon/lib/version.ts';
+import { TestEtcd } from '../harness/test-etcd.ts';
 import {
   builtPrograms,
   createTestNodesOf,
@@ -12,21 +15,20 @@ import {
 } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
 import { nodeDirectory } from './programs.ts';
-import { firstRelease, programsOf } from './release.ts';
+import { programsOf, type Release, releases } from './release.ts';
 
-/** What the first release has stored opens whole, and its clusters can be upgraded while they work. */
+/** What each release has stored opens whole, and its clusters can be upgraded while they work. */
 requireRoot();
 t.setTimeout(1_800_000);
-t.jobs = 1;
+t.jobs = 2;
 
-const released = programsOf(
-  firstRelease,
-  process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node'),
-);
+const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
+// A build blocks this process, so all come before the first node starts.
+for (const { commit } of releases) programsOf(commit, node20);
 
 /** Nodes that run the release until `use` says otherwise. */
-function createNodes(t: Test) {
-  const programs = { ...released };
+function createNodes(t: Test, { commit }: Release) {
+  const programs = { ...programsOf(commit, node20) };
   return {
     nodes: createTestNodesOf(t, programs, 3) as [TestNode, TestNode, TestNode],
     use: (next: Programs) => Object.assign(programs, next),
@@ -65,67 +67,135 @@ spec:
   volumes: [{ name: data, persistentVolumeClaim: { claimName: data } }]
 `;
 
-await t.test('the data directories of a server and an agent, and a snapshot, open whole', async (t) => {
-  const { nodes, use } = createNodes(t);
-  const [server, agent, spare] = nodes;
-  const encryption = join(server.directory, 'encryption.json');
+const formatOf = (node: TestNode): number => JSON.parse(readFileSync(join(node.dataDir, 'format.json'), 'utf8')).format;
+const apply = (node: TestNode, input: string) => node.kubectl(['apply', '-f', '-'], { input });
+const inDatabase = (server: TestNode, script: string) => server.kubectl(['exec', 'db', '--', 'sh', '-c', script]);
+const containers = (server: TestNode) => server.kubectl(['get', 'pods', '-o', 'jsonpath={..containerID}']);
+
+async function objects(server: TestNode): Promise<unknown> {
+  const kinds = 'secrets,configmaps,services,ingresses,deployments,replicasets,boats,pvc,pv,crds';
+  const { items } = JSON.parse(await server.kubectl(['get', kinds, '-o', 'json']));
+  return items.map(({ metadata, status: _, ...content }) => ({ uid: metadata.uid, ...content }));
+}
+
+async function history(server: TestNode): Promise<unknown[]> {
+  const { code, stdout, stderr } = await server.balsactl('history', 'secret/password', '--show-secrets', '-o', 'json');
+  if (code !== 0) throw new Error(stderr);
+  return JSON.parse(stdout).changes;
+}
+
+async function startDatabase(server: TestNode, host: TestNode): Promise<void> {
+  await apply(server, database(host.name));
+  await server.kubectl(['wait', '--for=condition=Ready', 'pod/db', '--timeout=90s']);
+}
+
+/** Gives the Deployment a new Service and Ingress, and waits until the DNS, the proxy and HAProxy of `host` serve them. */
+async function expose(server: TestNode, host: TestNode, name: string): Promise<void> {
+  await server.kubectl(['expose', 'deployment/web', `--name=${name}`, '--port=80', '--target-port=8080']);
+  await server.kubectl(['create', 'ingress', name, `--rule=${name}.test/*=${name}:80`]);
+  const wget = `timeout 5 wget -qO- http://${name}.default.svc.cluster.local/`;
+  await eventually(`the Service ${name}`, async () => greeting.test(await inDatabase(server, wget)));
+  const curl = ['curl', '-sSf', '-m', '5', '--noproxy', '*', '-H', `Host: ${name}.test`, host.namespace.address];
+  await eventually(`the Ingress ${name}`, async () => greeting.test(await server.namespace.exec(curl)));
+}
+
+/** Stores objects, a history and, on `host`, a volume. Returns what an upgrade must keep. */
+async function populate(server: TestNode, host: TestNode, release: Release) {
+  await apply(server, stored);
+  await server.kubectl(['patch', 'secret/password', '-p', '{"stringData":{"password":"changed-by-the-release"}}']);
+  await Promise.all([deployAndFetch(server), startDatabase(server, host)]);
+  const boat = '{"apiVersion":"example.com/v1","kind":"Boat","metadata":{"name":"raft"},"logs":9007199254740993}';
+  await eventually('the CRD is served', () => apply(server, boat));
+  await inDatabase(server, 'echo precious > /data/file');
+  await expose(server, host, 'before');
+  return {
+    objects: await objects(server),
+    containers: await containers(server),
+    history: release.hasHistory ? await history(server) : undefined,
+  };
+}
+
+async function checkKept(t: Test, server: TestNode, host: TestNode, before: Awaited<ReturnType<typeof populate>>) {
+  t.strictSame(await objects(server), before.objects);
+  t.match(await server.kubectl(['get', 'boat/raft', '-o', 'json']), '"logs": 9007199254740993');
+  if (before.history !== undefined) {
+    t.equal(before.history.length, 2);
+    t.strictSame(await history(server), before.history);
+  }
+  t.match(await deployAndFetch(server), greeting);
+  await expose(server, host, 'after');
+  t.equal(await containers(server), before.containers, 'no container was restarted');
+  await server.kubectl(['delete', 'pod', 'db', '--grace-period=1']);
+  await startDatabase(server, host);
+  t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'a new pod finds the volume');
+}
+
+async function checkVersion(t: Test, server: TestNode): Promise<void> {
+  const head = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: new URL('.', import.meta.url), encoding: 'utf8' });
+  t.equal(JSON.parse(await server.kubectl(['get', '--raw', '/version'])).gitCommit, head.trim());
+  t.match(await server.balsad('--version'), `${version}+${head.slice(0, 12)}`);
+}
+
+function encryptWithProvider(servers: readonly [TestNode, ...TestNode[]]): void {
+  const file = join(servers[0].directory, 'encryption.json');
   const providers = [{ aesgcm: { keys: [{ name: 'y', secret: randomBytes(32).toString('base64') }] } }];
   const kind = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' };
-  writeFileSync(encryption, JSON.stringify({ ...kind, resources: [{ resources: ['secrets'], providers }] }));
-  for (const node of [server, spare]) node.configure(`--encryption-provider-config=${encryption}`);
+  writeFileSync(file, JSON.stringify({ ...kind, resources: [{ resources: ['secrets'], providers }] }));
+  for (const server of servers) server.configure(`--encryption-provider-config=${file}`);
+}
+
+async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
+  const { nodes, use } = createNodes(t, release);
+  const [server, agent, spare] = nodes;
+  if (release.format === 1) encryptWithProvider([server, spare]);
   await server.start();
   const token = (await server.balsactl('token', 'create')).stdout.trim();
   await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${token}`]);
-  await deployAndFetch(server);
-  await server.kubectl(['apply', '-f', '-'], { input: `${stored}---${database(agent.name)}` });
-  const boat = '{"apiVersion":"example.com/v1","kind":"Boat","metadata":{"name":"raft"},"logs":9007199254740993}';
-  await eventually('the CRD is served', () => server.kubectl(['apply', '-f', '-'], { input: boat }));
-  await server.kubectl(['wait', '--for=condition=Ready', 'pod/db', '--timeout=90s']);
-  await server.kubectl(['exec', 'db', '--', 'sh', '-c', 'echo precious > /data/file']);
-
-  const kinds = 'secrets,configmaps,services,deployments,replicasets,boats,pvc,pv,crds';
-  const objects = async (node: TestNode) =>
-    JSON.parse(await node.kubectl(['get', kinds, '-o', 'json'])).items.map(
-      ({ metadata, status: _, ...content }: { metadata: { uid: string }; status: unknown }) => ({
-        uid: metadata.uid,
-        ...content,
-      }),
-    );
-  const containers = () => server.kubectl(['get', 'pods', '-o', 'jsonpath={..containerID}']);
-  const [before, containersBefore] = [await objects(server), await containers()];
+  const before = await populate(server, agent, release);
   const snapshot = join(server.directory, 'release.snapshot');
   t.equal((await server.balsactl('snapshot', 'save', snapshot)).code, 0);
 
   use(builtPrograms);
   await server.stop();
   await server.start();
-  t.equal(
-    await server.kubectl(['exec', 'db', '--', 'cat', '/data/file']),
-    'precious\n',
-    'an old agent works with the new server',
-  );
+  await checkVersion(t, server);
+  t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'an old agent works with the new server');
   await agent.kill();
   await agent.start();
-  t.strictSame(await objects(server), before);
-  t.match(await deployAndFetch(server), greeting);
-  t.equal(await containers(), containersBefore, 'no container was restarted');
-  await server.kubectl(['delete', 'pod', 'db', '--grace-period=1']);
-  await server.kubectl(['apply', '-f', '-'], { input: database(agent.name) });
-  await server.kubectl(['wait', '--for=condition=Ready', 'pod/db', '--timeout=90s']);
-  t.equal(await server.kubectl(['exec', 'db', '--', 'cat', '/data/file']), 'precious\n', 'a new pod finds the volume');
+  await checkKept(t, server, agent, before);
+  t.same([server, agent].map(formatOf), [release.format, 1]);
 
   await server.stop();
   const here = ['--data-dir', spare.dataDir, '--node-name', spare.name, '--node-ip', spare.namespace.address];
   const restored = await spare.balsactl('snapshot', 'restore', snapshot, ...here);
   t.equal(restored.code, 0, restored.stderr);
   await spare.start();
-  t.strictSame(await objects(spare), before, 'the snapshot has it all');
-  const [volume] = readdirSync(join(server.dataDir, 'local-path')).filter((name) => !name.startsWith('.'));
-  t.equal(readFileSync(join(server.dataDir, 'local-path', volume!, 'file'), 'utf8'), 'precious\n');
-});
+  t.strictSame(await objects(spare), before.objects, 'the snapshot has it all');
+  const volumes = join(server.dataDir, 'local-path');
+  const [volume] = readdirSync(volumes).filter((name) => !name.startsWith('.'));
+  t.equal(readFileSync(join(volumes, volume!, 'file'), 'utf8'), 'precious\n');
+}
 
-await t.test('three servers are upgraded one by one, and no acknowledged write is lost', async (t) => {
-  const { nodes, use } = createNodes(t);
+async function upgradeOnEtcd(t: Test, release: Release): Promise<void> {
+  const { nodes, use } = createNodes(t, release);
+  const [server, etcdHost] = nodes;
+  const etcd = new TestEtcd(etcdHost.namespace);
+  t.teardown(() => etcd.destroy());
+  etcd.start();
+  server.configure(...etcd.flags);
+  await server.start();
+  const before = await populate(server, server, release);
+  t.equal(formatOf(server), 3);
+
+  use(builtPrograms);
+  await server.stop();
+  await server.start();
+  await checkKept(t, server, server, before);
+  t.equal(formatOf(server), 3);
+}
+
+async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
+  const { nodes, use } = createNodes(t, release);
   for (const node of nodes) node.configure('--role=server');
   const [first, ...others] = nodes;
   await first.start();
@@ -168,17 +238,25 @@ await t.test('three servers are upgraded one by one, and no acknowledged write i
   }
   t.equal((await first.balsactl('status')).code, 0);
 
-  const format = () => JSON.parse(readFileSync(join(first.dataDir, 'format.json'), 'utf8')).format;
-  t.equal(format(), 1);
+  t.equal(formatOf(first), release.format);
   const rotated = await first.balsactl('secrets-encrypt', 'rotate');
   t.equal(rotated.code, 0, rotated.stderr);
-  t.equal(format(), 2);
+  t.equal(formatOf(first), 2);
   t.match(
     await others[0].kubectl(['get', acknowledged[0]!, '-o', 'jsonpath={.data.n}']),
     /^\S+$/,
     'old Secrets are still read',
   );
+  if (release.format > 1) return;
   await first.stop();
-  use(released);
+  use(programsOf(release.commit, node20));
   await t.rejects(first.start(), /in format 2/, 'the release does not open what it would misread');
-});
+}
+
+for (const release of releases) {
+  const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>
+    void t.test(`from ${release.commit}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
+  from('the data directories of a server and an agent, and a snapshot, open whole', upgradeServerAndAgent);
+  from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
+  if (release.hasExternalEtcd) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
+}
