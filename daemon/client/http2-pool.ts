@@ -35,7 +35,7 @@ export interface Http2Response {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   /** The body, in UTF-8 pieces; must be read or closed. */
-  readonly stream: ClientHttp2Stream;
+  readonly stream: AsyncIterable<string> & { close(): void };
 }
 
 /** No server could be reached, or the one asked was lost before it answered. */
@@ -210,6 +210,15 @@ function connectTo(
   });
 }
 
+/** Node 24's own iterator reports a premature close for a response that is complete before the first read. */
+async function* chunksOf(stream: ClientHttp2Stream): AsyncGenerator<string> {
+  if (stream.closed && !stream.destroyed && stream.rstCode === constants.NGHTTP2_NO_ERROR) {
+    for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) yield chunk;
+  } else {
+    yield* stream;
+  }
+}
+
 function respond(session: ClientHttp2Session, request: Http2Request): Promise<Http2Response> {
   return new Promise((resolve, reject) => {
     let stream: ClientHttp2Stream;
@@ -239,7 +248,8 @@ function respond(session: ClientHttp2Session, request: Http2Request): Promise<Ht
     });
     stream.once('response', (headers) => {
       answered = true;
-      resolve({ status: headers[':status'] ?? 0, headers, stream });
+      const body = { [Symbol.asyncIterator]: () => chunksOf(stream), close: () => stream.close() };
+      resolve({ status: headers[':status'] ?? 0, headers, stream: body });
     });
     if (request.body !== undefined) {
       stream.end(request.body);

@@ -214,6 +214,7 @@ export async function textOf(stream: AsyncIterable<string>): Promise<string> {
   return text;
 }
 
+/** Every event of a watch ends with a newline: text after the last one is an event that was cut off. */
 async function* lines(stream: AsyncIterable<string>): AsyncGenerator<string> {
   let rest = '';
   for await (const chunk of stream) {
@@ -224,9 +225,6 @@ async function* lines(stream: AsyncIterable<string>): AsyncGenerator<string> {
         yield line;
       }
     }
-  }
-  if (rest.trim() !== '') {
-    yield rest;
   }
 }
 
