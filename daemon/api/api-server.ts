@@ -45,9 +45,9 @@ export interface ApiServerOptions {
     readonly verificationKeys: readonly string[];
     readonly issuer: string;
   };
-  /** What this server shows to kubelets, and the authority of their serving certificates. PEM. */
+  /** What this server shows to kubelets, and the CA of their serving certificates. PEM. */
   readonly kubeletClient: { readonly cert: string; readonly key: string; readonly ca: string };
-  /** What this server shows to extension servers: a certificate of the front proxy's authority. PEM. */
+  /** What this server shows to extension servers: a certificate of the front proxy's CA. PEM. */
   readonly proxyClient?: { readonly cert: string; readonly key: string };
   readonly serviceCidr: string;
   readonly nodePortRange: { readonly from: number; readonly to: number };

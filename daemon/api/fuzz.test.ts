@@ -6,7 +6,7 @@ import { startTestingServer } from './testing/server.ts';
 
 /**
  * Whatever is sent, the answer is a client's error or a success: never a failure of the server, never silence. A few refusals
- * are a 500 in the original, which has no reason for them; a failure of ours has the reason that every unforeseen one has.
+ * are a 500 in upstream, which has no reason for them; a failure of ours has the reason that every unforeseen one has.
  */
 const isFailure = ({ code, body }: Answer): boolean => code === 500 && body?.reason !== undefined;
 

@@ -147,7 +147,7 @@ export function internalError(message: string): ApiError {
   return apiError('InternalError', `Internal error occurred: ${message}`, { causes: [{ message }] });
 }
 
-/** A failure that the original has no reason for: 500 with its bare message. */
+/** A failure that upstream has no reason for: 500 with its bare message. */
 export function unexplained(message: string): ApiError {
   return apiError('', message, undefined, 500);
 }

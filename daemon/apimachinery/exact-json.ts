@@ -21,7 +21,7 @@ export function parseExact(text: string): unknown {
     if (part.length < 16 || part.length > 20 || !/^-?\d+$/.test(part) || Number.isSafeInteger(Number(part)))
       return part;
     const number = BigInt(part);
-    // What does not fit is a floating point number to the original, too.
+    // What does not fit is a floating point number to upstream, too.
     if (number < least || number > most) return part;
     found = true;
     return `"${mark}${part}"`;

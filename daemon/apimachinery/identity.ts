@@ -1,4 +1,4 @@
-/** Who a request is made as; what authentication yields (Kubernetes `user.Info`). */
+/** Who a request is made as; what authentication returns (Kubernetes `user.Info`). */
 export interface Identity {
   readonly name: string;
   readonly uid?: string;

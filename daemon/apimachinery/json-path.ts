@@ -18,7 +18,7 @@ export class JsonPathError extends Error {
 
 export type JsonPath = (object: unknown) => readonly unknown[];
 
-/** Compiles a path; the result yields every value it leads to. Throws a `JsonPathError`. */
+/** Compiles a path; the result returns every value it leads to. Throws a `JsonPathError`. */
 export function compileJsonPath(text: string): JsonPath {
   const source = /^\{.*\}$/.test(text) ? text.slice(1, -1) : text;
   const steps = parseSteps(source.replace(/^[$@]/, ''));

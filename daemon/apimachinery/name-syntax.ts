@@ -3,7 +3,7 @@ import { parseCidr } from '../lib/ip.ts';
 import { labelKeyErrors } from './label-syntax.ts';
 
 /**
- * The syntax of names, with the messages of `util/validation`. Each check yields what is wrong: a shared empty list when
+ * The syntax of names, with the messages of `util/validation`. Each check returns what is wrong: a shared empty list when
  * nothing is, so that a valid name costs one match.
  */
 
@@ -170,7 +170,7 @@ export function asPrefix(check: (value: string) => readonly string[]): Check {
 export const inclusiveRange = (from: number, to: number) => `must be between ${from} and ${to}, inclusive`;
 export const notNegative = 'must be greater than or equal to 0';
 export const positive = 'must be greater than 0';
-/** The same of sizes and numbers of domains, which another part of the original words. */
+/** The same of sizes and numbers of domains, which another part of upstream words. */
 export const aboveZero = 'must be greater than zero';
 export const ipMessage = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 export const cidrMessage = 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';

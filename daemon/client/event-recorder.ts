@@ -127,7 +127,7 @@ class CorrelatingRecorder implements EventRecorder {
   #make(reference: ObjectReference, type: EventType, reason: string, message: string, details: EventDetails): Event {
     const { component, host = '', series = false } = this.#options;
     const now = new Date(this.#clock.now());
-    // The counter stands in for the nanoseconds that make the original's names unique.
+    // The counter stands in for the nanoseconds that make upstream's names unique.
     const stamp = (BigInt(now.getTime()) * 1_000_000n + BigInt(this.#sequence++ % 1_000_000)).toString(16);
     const time = formatTime(now);
     return {
@@ -221,7 +221,7 @@ class CorrelatingRecorder implements EventRecorder {
     else this.#options.logger?.debug(fields, 'event rejected');
   }
 
-  /** Counts one more on the event already written, or writes it anew when that one has expired. */
+  /** Counts one more on the event already written, or writes it again when that one has expired. */
   async #repeat(event: Event, patch: Partial<Event>): Promise<Event> {
     const { namespace = '', name = '' } = event.metadata;
     try {

@@ -34,7 +34,7 @@ export interface Http2Request {
 export interface Http2Response {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The body, in UTF-8 pieces; must be read or closed. */
+  /** The body, in UTF-8 chunks; must be read or closed. */
   readonly stream: AsyncIterable<string> & { close(): void };
 }
 
@@ -113,7 +113,7 @@ export class Http2Pool {
     return this.#session;
   }
 
-  /** No new requests on it, while those under way end in peace. */
+  /** No new requests on it, while those in flight end in peace. */
   #retire(session: ClientHttp2Session): void {
     session.close();
     this.#open = undefined;
@@ -170,7 +170,7 @@ export class Http2Pool {
     this.#open = session;
     this.#openTo = server;
     session.on('close', end);
-    // No new requests on it, while those under way end in peace.
+    // No new requests on it, while those in flight end in peace.
     session.on('goaway', replace);
     session.on('error', (error) => this.#options.logger?.debug({ server, err: error }, 'connection lost'));
     if (this.#closed) {

@@ -10,7 +10,7 @@ export interface HttpsClientOptions {
   /** Such as `https://10.0.0.1:6443`; the next is asked when one cannot be reached. */
   readonly servers: readonly string[];
   readonly tls: {
-    /** PEM of the authority that signed the servers' certificates. All of these are read for each connection. */
+    /** PEM of the CA that signed the servers' certificates. All of these are read for each connection. */
     readonly ca: string;
     /** PEM of the client's certificate and key; or else a token. */
     readonly cert?: string;

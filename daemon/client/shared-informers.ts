@@ -170,7 +170,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
       return;
     }
     if (old.metadata?.uid !== object.metadata?.uid) {
-      // Deleted and created anew, unseen in between: whoever counts by identity must see both.
+      // Deleted and created again, unseen in between: whoever counts by identity must see both.
       for (const handler of this.#handlers) {
         this.#call(handler, () => handler.onDelete?.(old));
         this.#call(handler, () => handler.onAdd?.(object));

@@ -11,7 +11,7 @@ import type { EvictionLimits } from './node/zone-disruption.ts';
 export interface ControllerSettings {
   /** PEM bundle published as `kube-root-ca.crt` in every namespace. */
   readonly rootCa: string;
-  /** The authority that signs certificate requests of Kubernetes' own signers; absent: they stay unsigned. */
+  /** The CA that signs certificate requests of Kubernetes' own signers; absent: they stay unsigned. */
   readonly signingCa?: KeyPair;
   /** Makes a token of these claims with the key of service accounts; absent: Secrets get none. */
   readonly signToken?: ((claims: Record<string, string>) => Promise<string>) | undefined;

@@ -19,7 +19,7 @@ export interface ControllersOptions {
   readonly logger: Logger;
   /** PEM bundle published as `kube-root-ca.crt` in every namespace. */
   readonly rootCa: string;
-  /** The authority, key included, that signs certificate requests; absent: they stay unsigned. */
+  /** The CA, key included, that signs certificate requests; absent: they stay unsigned. */
   readonly signingCa?: KeyPair;
   readonly signToken?: ControllerSettings['signToken'];
   /** Pod network: one CIDR, or one of each IP family separated by a comma. */
@@ -50,7 +50,7 @@ export interface ControllersOptions {
 }
 
 export interface Controllers {
-  /** Resolves once every reconcile under way has ended. */
+  /** Resolves once every reconcile in flight has ended. */
   stop(): Promise<void>;
 }
 

@@ -1,7 +1,7 @@
 import { readdir, rm } from 'node:fs/promises';
 import { refuseMountsBelow } from './mount-table.ts';
 
-/** For `catch`: a file that is not there yields `fallback`; any other error is thrown again. */
+/** For `catch`: a file that is not there returns `fallback`; any other error is thrown again. */
 export const ifMissing =
   <T>(fallback: T) =>
   (error: NodeJS.ErrnoException): T => {

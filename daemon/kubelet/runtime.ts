@@ -137,7 +137,7 @@ export const rpcCodes = [
 
 export type RpcCode = (typeof rpcCodes)[number];
 
-/** A failed call; its message has the form that users know from the original's events. */
+/** A failed call; its message has the form that users know from upstream's events. */
 export class RuntimeError extends Error {
   override readonly name = 'RuntimeError';
   readonly code: RpcCode;

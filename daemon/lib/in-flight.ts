@@ -3,9 +3,9 @@ interface Held<V> {
 }
 
 /**
- * What is under way, by key, oldest first. A `Map` alone would hold on to it: each time that some dozens have come and gone it makes itself
+ * What is in flight, by key, oldest first. A `Map` alone would hold on to it: each time that some dozens have come and gone it makes itself
  * a new table, and what the former one held at that moment, with all that hangs on it, stays in memory until V8 collects its whole
- * heap. In a busy server that is everything that was ever under way.
+ * heap. In a busy server that is everything that was ever in flight.
  */
 export class InFlight<K, V> {
   readonly #held = new Map<K, Held<V>>();

@@ -51,7 +51,7 @@ export async function inTimeSlicesIfLong<T>(items: readonly T[], visit: (item: T
 let waiting: (() => void)[] = [];
 let isWorking = false;
 
-/** As `setImmediate`, for what thousands may ask for at once: tasks run in their order, over as many turns as they need. They must not throw. */
+/** As `setImmediate`, for what thousands may ask for at once: tasks run in their order, over as many time slices as they need. They must not throw. */
 export function inComingTurn(task: () => void): void {
   waiting.push(task);
   if (!isWorking) void workOff();

@@ -12,7 +12,7 @@ export interface Netlink {
   nftablesElements(family: NftablesFamily, table: string, set: string): Promise<NftablesElements>;
   /** `protocol`: IP protocol number. */
   conntrackList(family: 'ip' | 'ip6', protocol: number): Promise<ConntrackEntry[]>;
-  /** `originals`: the original direction of each connection to forget. Yields how many were still there. */
+  /** `originals`: the original direction of each connection to forget. Returns how many were still there. */
   conntrackDelete(originals: readonly ConntrackTuple[]): Promise<number>;
   /** All virtual services with their destinations; null: this kernel has no IPVS. */
   ipvsServices(): Promise<IpvsService[] | null>;

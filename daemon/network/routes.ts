@@ -97,7 +97,7 @@ async function applyRoutes(netlink: Netlink, wanted: readonly RouteChange[]): Pr
   await applyRouteChanges(netlink, present, wanted);
 }
 
-/** The tunnel as it should be: a VXLAN link's identity cannot be changed, so one that differs is made anew. */
+/** The tunnel as it should be: a VXLAN link's identity cannot be changed, so one that differs is made again. */
 async function ensureTunnel(
   netlink: Netlink,
   ownIp: string,

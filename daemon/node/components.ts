@@ -272,7 +272,7 @@ export const nodeComponents = {
     when: embedsStore,
     needs: ['snapshots'],
     start({ snapshots }) {
-      snapshots.look();
+      snapshots.poll();
       return snapshots;
     },
   }),

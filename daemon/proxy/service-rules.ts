@@ -69,7 +69,7 @@ export interface Applied {
   /** Elements and rules written. */
   readonly added: number;
   readonly removed: number;
-  /** True when everything was written anew. */
+  /** True when everything was written again. */
   readonly full: boolean;
   /** Ports whose address and port another Service had first, by `ServicePortRule.key`. */
   readonly conflicts: readonly string[];
@@ -77,7 +77,7 @@ export interface Applied {
 
 /**
  * Makes the kernel do what the rules say, in one atomic step where the kernel can. Writes only what differs from what it wrote last;
- * after an error the next call writes everything anew. Calls must not overlap.
+ * after an error the next call writes everything again. Calls must not overlap.
  */
 export interface RuleBackend {
   readonly name: 'nftables' | 'iptables' | 'ipvs';

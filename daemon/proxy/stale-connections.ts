@@ -7,7 +7,7 @@ const udp = 17;
 /**
  * UDP has no end of a connection: a client that keeps sending from one port stays with an endpoint that is gone, or with
  * the untranslated address of a Service that had no endpoints. Forgets such connections of the rules that changed.
- * Yields how many.
+ * Returns how many.
  */
 export async function forgetStaleConnections(
   netlink: Netlink,
@@ -15,7 +15,7 @@ export async function forgetStaleConnections(
   desired: ServiceRules,
   nodeIps: readonly string[],
 ): Promise<Map<IpFamily, number>> {
-  const forgotten = new Map<IpFamily, number>();
+  const removed = new Map<IpFamily, number>();
   for (const family of ['ip', 'ip6'] as const) {
     const changed = changedUdpRules(before, desired, family);
     if (changed.length === 0) continue;
@@ -30,9 +30,9 @@ export async function forgetStaleConnections(
       // The reply comes from the endpoint.
       if (allowed !== undefined && !allowed.has(frontend(reply.source, reply.sourcePort))) stale.push(original);
     }
-    if (stale.length > 0) forgotten.set(family, await netlink.conntrackDelete(stale));
+    if (stale.length > 0) removed.set(family, await netlink.conntrackDelete(stale));
   }
-  return forgotten;
+  return removed;
 }
 
 function changedUdpRules(before: ServiceRules, desired: ServiceRules, family: IpFamily): ServicePortRule[] {

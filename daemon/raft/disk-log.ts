@@ -143,7 +143,7 @@ export class DiskLog implements LogStorage {
     this.#first = Math.max(this.#first, index + 1);
   }
 
-  /** The disk log starts anew, after a snapshot that ends here. */
+  /** The disk log starts again, after a snapshot that ends here. */
   restarted(index: number, term: number): void {
     this.#first = index + 1;
     this.#tail.reset(index, term);

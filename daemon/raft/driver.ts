@@ -54,7 +54,7 @@ const silentHeartbeats = 3;
 const handOverBackOff = 10;
 
 /**
- * Runs one member on a real disk, network and clock. One write to disk is under way at a time, and whatever arrives meanwhile
+ * Runs one member on a real disk, network and clock. One write to disk is in flight at a time, and whatever arrives meanwhile
  * goes into the next: the busier the member, the larger its batches.
  */
 export class RaftDriver implements PeerHandler {
@@ -74,7 +74,7 @@ export class RaftDriver implements PeerHandler {
   #lastTick: number;
   #isStarted = false;
   #stopped = false;
-  /** A write to disk is under way; the promise settles with it. */
+  /** A write to disk is in flight; the promise settles with it. */
   #busy = false;
   #writing: Promise<void> = Promise.resolve();
   /** When each other member last sent something. */
@@ -261,7 +261,7 @@ export class RaftDriver implements PeerHandler {
       snapshot.discard();
       return;
     }
-    // Nothing else may be under way on the disk when the state is replaced.
+    // Nothing else may be in flight on the disk when the state is replaced.
     const { index } = message.snapshot.metadata;
     this.#arrivedSnapshot = { index, snapshot };
     this.receive([message]);
@@ -421,7 +421,7 @@ export class RaftDriver implements PeerHandler {
     this.#reads.answer(this.#applier.index);
     this.#compact();
     if (ready.softState !== undefined) {
-      // Another leader may take what waits, and has never heard of the reads under way.
+      // Another leader may take what waits, and has never heard of the reads in flight.
       const now = performance.now();
       this.#proposeWaiting(now);
       this.#reads.askAgain(now);

@@ -19,7 +19,7 @@ export interface HardState {
   readonly commit: number;
 }
 
-/** The members of a configuration; `votersOutgoing` is empty unless a joint change is under way. */
+/** The members of a configuration; `votersOutgoing` is empty unless a joint change is in flight. */
 export interface ConfigState {
   readonly voters: readonly number[];
   readonly votersOutgoing: readonly number[];

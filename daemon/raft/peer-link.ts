@@ -17,7 +17,7 @@ import { toWire } from './wire-message.ts';
 const maxWaiting = 4096;
 /** Milliseconds between two attempts to reach a peer that could not be reached. */
 const reconnectDelay = 200;
-/** Milliseconds after which a connection that broke is tried anew, to see whether the peer has ended: by then all that it had open is closed. */
+/** Milliseconds after which a connection that broke is tried again, to see whether the peer has ended: by then all that it had open is closed. */
 const probeDelay = 20;
 /** Bytes of entries after which a batch of messages is sent, and the next begun. */
 const batchBytes = 256 * 1024;

@@ -310,7 +310,7 @@ class GrpcPeerTransport implements PeerServer {
     let message: Message | undefined;
     let writer: StateWriter | undefined;
     let over = false;
-    // Pieces are written in order, and the peer is held back while more than a few wait for the disk.
+    // Chunks are written in order, and the peer is held back while more than a few wait for the disk.
     let writing: Promise<void> = Promise.resolve();
     let waiting = 0;
     const finish = (error?: unknown) => {

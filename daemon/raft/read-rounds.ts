@@ -18,7 +18,7 @@ interface Round {
 }
 
 /**
- * Linearizable reads. One round of confirmation is under way at a time and serves all the reads that waited for it to begin: the
+ * Linearizable reads. One round of confirmation is in flight at a time and serves all the reads that waited for it to begin: the
  * busier the member, the more reads share a round.
  */
 export class ReadRounds {

@@ -3,7 +3,7 @@ import { Slowness } from './slowness.ts';
 
 const electionTimeout = 1000;
 
-/** Has member 2 speak for a while, with pauses of so many milliseconds; yields when that was over. */
+/** Has member 2 speak for a while, with pauses of so many milliseconds; returns when that was over. */
 function speak(slowness: Slowness, pause: number, from = 0): number {
   let now = from;
   for (let word = 0; word < 20; word++) {

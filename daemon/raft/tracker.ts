@@ -18,7 +18,7 @@ export const emptyMembership: Membership = {
   autoLeave: false,
 };
 
-/** The members, what the leader knows of each, and the votes of the election under way. */
+/** The members, what the leader knows of each, and the votes of the election in flight. */
 export class Tracker {
   membership: Membership = emptyMembership;
   progress: Map<number, Progress> = new Map();

@@ -46,7 +46,7 @@ interface MemoryWatcher {
   next: number;
 }
 
-/** A write transaction under way: reads see its own writes. */
+/** A write transaction in flight: reads see its own writes. */
 interface Writing {
   readonly revision: number;
   readonly changes: Change[];

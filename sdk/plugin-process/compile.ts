@@ -56,7 +56,7 @@ export function compile(entry: string, { directory, checksOwners, onReading }: C
   const fault = (path: string, line: number | undefined, message: string, isPermanent = true): PluginError =>
     new PluginError({ message, location: relative(directory, path) + (line ? `:${line}` : ''), isPermanent });
 
-  const look = (path: string): Stats | undefined => {
+  const statOf = (path: string): Stats | undefined => {
     let status: Stats | undefined;
     try {
       status = statSync(path);
@@ -104,14 +104,14 @@ export function compile(entry: string, { directory, checksOwners, onReading }: C
       const bases = new Set([dirname(path), dirname(realpathSync(path))]);
       const found = [...bases]
         .flatMap((base) => candidatesOf(resolve(base, specifier)))
-        .find((each) => look(each)?.isFile());
+        .find((each) => statOf(each)?.isFile());
       if (found === undefined) throw fault(path, lineOfImport(code, specifier), `cannot find ${specifier}`);
       imports[specifier] = found;
       add(found);
     }
   };
 
-  if (look(entry)?.isFile() !== true) throw fault(entry, undefined, 'the file is missing', false);
+  if (statOf(entry)?.isFile() !== true) throw fault(entry, undefined, 'the file is missing', false);
   add(entry);
   return { entry, files, digest: hash.digest('hex').slice(0, 12) };
 }

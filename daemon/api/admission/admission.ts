@@ -67,7 +67,7 @@ export interface AdmissionPlugin {
   /** `pods` or `pods.apps`-like qualified names (`deployments.apps`); absent: every resource. */
   readonly resources?: readonly string[];
   /**
-   * Yields true, or a promise of it, when it has changed the object in a way that those before it must see: all are asked
+   * Returns true, or a promise of it, when it has changed the object in a way that those before it must see: all are asked
    * once more then, with `again`.
    */
   readonly admit?: (request: AdmissionRequest, again: boolean) => unknown;

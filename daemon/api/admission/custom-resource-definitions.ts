@@ -3,7 +3,7 @@ import type { CustomResources } from '../customresources/custom-resources.ts';
 import { forbidden } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';
 
-/** No objects of a definition that is being deleted. */
+/** No objects of a CRD that is being deleted. */
 export const refuseTerminating = (customResources: () => CustomResources | undefined): AdmissionPlugin => ({
   name: 'CustomResourceTerminating',
   operations: ['CREATE'],

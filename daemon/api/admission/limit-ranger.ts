@@ -86,7 +86,7 @@ function applyDefaults(pod: Pod, range: LimitRange): void {
   };
 }
 
-/** Sets what is missing; yields the names of it. */
+/** Sets what is missing; returns the names of it. */
 function fill(container: Container, list: 'requests' | 'limits', defaults: Readonly<Record<string, string>>): string[] {
   const current = container.resources?.[list] ?? {};
   const missing = Object.keys(defaults)

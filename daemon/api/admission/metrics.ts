@@ -66,7 +66,7 @@ export class Timing {
     this.labels = labels;
   }
 
-  /** `started`: by the clock of `performance`. Yields the present time. */
+  /** `started`: by the clock of `performance`. Returns the present time. */
   observe(isRejected: boolean, started: number): number {
     const now = performance.now();
     if (isRejected) this.rejected ??= new Buckets(stepBounds);

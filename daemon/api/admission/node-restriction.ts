@@ -204,7 +204,7 @@ function checkPod(
     throw refuse(`node ${JSON.stringify(node)} cannot update labels through pod status`);
   }
   if (subresource !== 'status') return;
-  // The node may read the claims that these name. The spelling is the original's.
+  // The node may read the claims that these name. The spelling is upstream's.
   if (!equalJson(pod?.status?.resourceClaimStatuses ?? [], existing?.status?.resourceClaimStatuses ?? [])) {
     throw refuse(`node ${JSON.stringify(node)} cannot update resource claim statues`);
   }

@@ -6,7 +6,7 @@ export function replaceObject({ object, objectKind, row }: AdmissionRequest, nex
   if (object === undefined) throw new Error('a request without an object has none to replace');
   object.metadata ??= {};
   const { metadata } = object;
-  // The writer holds on to the metadata object: it is filled anew rather than replaced.
+  // The writer holds on to the metadata object: it is filled again rather than replaced.
   for (const name of Object.keys(metadata)) delete (metadata as Record<string, unknown>)[name];
   Object.assign(metadata, next.metadata);
   for (const name of Object.keys(object)) delete (object as Record<string, unknown>)[name];

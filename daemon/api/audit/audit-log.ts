@@ -64,7 +64,7 @@ export function openAuditLog(
       const decision = decideFor(caller, info);
       if (decision.level === 'None') return nothing;
       const record = new AuditRecord(exchange, info, caller, decision, write);
-      // The one event that the original writes of it.
+      // The one event that upstream writes of it.
       if (caller === nobody) return { ...nothing, end: () => record.write('ResponseStarted') };
       record.write('RequestReceived');
       return record;

@@ -10,7 +10,7 @@ export interface TokenUser {
   readonly audiences?: readonly string[];
 }
 
-/** One kind of token. Yields undefined for what is none of its own, or no longer valid. */
+/** One kind of token. Returns undefined for what is none of its own, or no longer valid. */
 export interface TokenSource {
   readonly name: string;
   /** `audiences`: those the caller would accept. Throws when the answer cannot be had. */

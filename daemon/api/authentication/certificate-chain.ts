@@ -45,8 +45,8 @@ function validityOf(chain: readonly X509Certificate[]): Validity {
 }
 
 /**
- * When all certificates are valid that lead from the peer's to one of the authorities. Undefined: none lead there, or they are
- * not for clients. `isAuthorized`: OpenSSL has found no fault in the handshake. Only that knows the limits which authorities put on
+ * When all certificates are valid that lead from the peer's to one of the CAs. Undefined: none lead there, or they are
+ * not for clients. `isAuthorized`: OpenSSL has found no fault in the handshake. Only that knows the limits which CAs put on
  * names and on the length of paths, so no intermediate one counts without.
  */
 export function chainValidity(
@@ -58,9 +58,9 @@ export function chainValidity(
   for (let sent = peer; chain.length <= longestChain; sent = sent.issuerCertificate) {
     const last = chain.at(-1)!;
     if (!isForClients(last)) return undefined;
-    // An authority that has been renewed with its key may be there twice.
+    // A CA that has been renewed with its key may be there twice.
     const ways = cas.filter((each) => hasIssued(each, last)).map((each) => validityOf([...chain, each]));
-    // What OpenSSL has not passed is parsed here: slowly, so only when an authority has signed it.
+    // What OpenSSL has not passed is parsed here: slowly, so only when a CA has signed it.
     if (ways.length > 0 && !isAuthorized && !isUnderstood(peer.raw)) return undefined;
     if (ways.length > 0) return ways.sort((a, b) => b.to - a.to).find((way) => isWithin(way, Date.now())) ?? ways[0];
     const raw = sent.issuerCertificate?.raw;

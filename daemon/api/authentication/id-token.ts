@@ -9,7 +9,7 @@ export interface IdTokenIssuer {
   readonly discoveryUrl?: string;
   /** A token must be meant for one of these. */
   readonly audiences: readonly string[];
-  /** PEM of the authority of the issuer's certificate; absent: the host's. */
+  /** PEM of the CA of the issuer's certificate; absent: the host's. */
   readonly ca?: string;
   readonly signingAlgorithms: readonly string[];
 }
@@ -34,7 +34,7 @@ export class IdTokenVerifier {
     this.#issuer = issuer;
   }
 
-  /** `claims`: those of `token`, which names this issuer. Throws with why it does not count, in the original's words. */
+  /** `claims`: those of `token`, which names this issuer. Throws with why it does not count, in upstream's words. */
   async verify(token: string, { aud = [], exp, nbf }: JWTPayload): Promise<void> {
     const { audiences: accepted, signingAlgorithms } = this.#issuer;
     const audiences = [aud].flat();

@@ -8,11 +8,11 @@ import { extraKey } from './impersonation.ts';
 const extraPrefix = 'x-remote-extra-';
 
 export interface ProxyTrust {
-  /** PEM, one or more authorities; read for each connection. */
+  /** PEM, one or more CAs; read for each connection. */
   readonly requestHeaderCa?: string;
 }
 
-/** A front proxy, known by a certificate of its own authority, names the user in `X-Remote-*` headers. */
+/** A front proxy, known by a certificate of its own CA, names the user in `X-Remote-*` headers. */
 export class RequestHeaderAuthenticator implements Authenticator {
   readonly name = 'request-header';
   readonly #trust: ProxyTrust;

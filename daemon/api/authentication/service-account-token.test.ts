@@ -6,7 +6,7 @@ import { ServiceAccountTokens } from './service-account-token.ts';
 const account = { namespace: 'n', name: 'a', uid: '1' };
 const signingKey = newKey();
 
-/** A server that knows of the account what `stored` yields, once it has caught up. */
+/** A server that knows of the account what `stored` returns, once it has caught up. */
 function serverOf(stored: () => ObjectMeta | undefined): ServiceAccountTokens {
   let known: ObjectMeta | undefined;
   const objects = {

@@ -320,7 +320,7 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
     ],
   },
   {
-    // The original's acts as the whole controller manager.
+    // Upstream's acts as the whole controller manager.
     name: 'balsa-tokens-controller',
     rules: [rule('', ['serviceaccounts'], ['get', 'update']), rule('', ['secrets'], ['delete', 'update'])],
   },

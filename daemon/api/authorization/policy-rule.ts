@@ -28,7 +28,7 @@ function resourceMatches(resources: readonly string[], resource: string, subreso
   return false;
 }
 
-/** Whether the rules `owned` together allow everything that `wanted` does (`validation.Covers`). Yields what is missing. */
+/** Whether the rules `owned` together allow everything that `wanted` does (`validation.Covers`). Returns what is missing. */
 export function uncovered(owned: readonly PolicyRule[], wanted: readonly PolicyRule[]): PolicyRule[] {
   const missing: PolicyRule[] = [];
   for (const rule of wanted) {

@@ -122,7 +122,7 @@ export class RbacAuthorizer implements Authorizer {
     };
   }
 
-  /** Calls `visit` for each rule until it says true, and yields the binding that led to that rule. */
+  /** Calls `visit` for each rule until it says true, and returns the binding that led to that rule. */
   #visit(
     identity: Identity,
     namespace: string,

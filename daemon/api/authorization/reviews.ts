@@ -102,7 +102,7 @@ function validateReview({ kind = '', metadata, spec }: SubjectAccessReview, name
       );
     if (path) invalidField(errors, 'spec.nonResourceAttributes', path, 'disallowed on this kind of request');
   }
-  // The original has forgotten the kind by now.
+  // Upstream has forgotten the kind by now.
   if (errors.length > 0) throw invalid({ group: authorization.group, kind: '' }, '', errors);
 }
 

@@ -22,7 +22,7 @@ t.test('what the server has made for itself is told in every form', async (t) =>
     await server.stop();
   });
   for (const path of ['/api/v1/namespaces/default', '/api/v1/namespaces/default/endpoints/kubernetes']) {
-    // People get JSON that is written anew, not as it is stored.
+    // People get JSON that is written again, not as it is stored.
     t.match((await http.get(path, { 'user-agent': 'curl/8' })).body, { apiVersion: 'v1', kind: /./ }, path);
     t.equal((await http.get(path, { accept: 'application/vnd.kubernetes.protobuf' })).code, 200, path);
   }

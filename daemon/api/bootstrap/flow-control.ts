@@ -23,7 +23,7 @@ const repairMs = 60_000;
 
 /**
  * Creates the shipped flow schemas and priority levels, puts back what is changed or deleted of them, and tells in each schema's
- * status whether its level exists. Yields how to stop.
+ * status whether its level exists. Returns how to stop.
  */
 export async function maintainFlowControl(registry: Registry, logger: Logger): Promise<() => void> {
   const keepAll = (resource: string, kind: 'levels' | 'schemas'): Promise<unknown> =>

@@ -29,7 +29,7 @@ interface Repair {
 /**
  * Keeps one `IPAddress` for each cluster IP of a service (KEP-1880), and none of this allocator's beyond them. They tell
  * what is allocated and do not decide it, so they follow the services. The store's leader does it for all servers.
- * Yields how to stop.
+ * Returns how to stop.
  */
 export function maintainIpAddresses(registry: Registry, logger: Logger): () => void {
   const row = registry.require(group, 'v1', 'ipaddresses');
@@ -63,13 +63,13 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
     if (errors.length === 0 || isStopped) return;
     logger.warn({ err: errors[0], count: errors.length }, 'cannot reconcile the IPAddress objects of Services');
   };
-  const look = (): void => {
+  const check = (): void => {
     gathering ??= setTimeout(
       guarded(logger, () => {
         inBackground(
           logger,
           settling.run(() => {
-            // What changes from here on is seen by the next look.
+            // What changes from here on is seen by the next check.
             gathering = undefined;
             return settle();
           }),
@@ -78,10 +78,10 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
       gatherMs,
     ).unref();
   };
-  const timer = every(repairMs, { logger }, look);
-  const stops = [services, addresses].flatMap((cache) => [cache.subscribe(look), cache.onReset(look)]);
-  stops.push(registry.store.onLeadership(look));
-  look();
+  const timer = every(repairMs, { logger }, check);
+  const stops = [services, addresses].flatMap((cache) => [cache.subscribe(check), cache.onReset(check)]);
+  stops.push(registry.store.onLeadership(check));
+  check();
   return () => {
     isStopped = true;
     void timer.stop();

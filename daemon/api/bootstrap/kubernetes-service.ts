@@ -85,7 +85,7 @@ export async function maintainKubernetesService(
     },
     async stop() {
       void timer.stop();
-      // What is under way must not put this server back.
+      // What is in flight must not put this server back.
       await publishing;
       await withdrawKubernetesService(registry, leases, address.port).catch((error: unknown) =>
         logger.warn({ err: error }, 'cannot withdraw the service default/kubernetes'),

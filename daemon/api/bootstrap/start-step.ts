@@ -7,7 +7,7 @@ const retryMs = 500;
 
 /**
  * Does a step of the API server's start, one that may be done twice, until the store has an answer: it may be slow, or between two leaders, and a
- * server that gave up for that would begin its whole start anew. An object that cannot be read ends the step, and not the start. Rejects with whatever else goes wrong.
+ * server that gave up for that would begin its whole start again. An object that cannot be read ends the step, and not the start. Rejects with whatever else goes wrong.
  */
 export async function startStep(step: () => Promise<void>, logger: Logger, betweenMs = retryMs): Promise<void> {
   for (;;)

@@ -79,7 +79,7 @@ export function labelOf({ kind, version }: Pick<BodyKind, 'kind' | 'version'>): 
 }
 
 /**
- * Custom resources are of no type that the original knows: they have to say what they are, and what they say is validated
+ * Custom resources are of no type that upstream knows: they have to say what they are, and what they say is validated
  * like any field. `sent`: what a client has written; undefined for what this process or a patch has made.
  */
 function checkCustomType(
@@ -114,7 +114,7 @@ function checkCustomType(
   throw invalid({ group, kind: kindName }, (value as KubernetesObject).metadata?.name ?? '', errors);
 }
 
-/** Where the original keeps the kinds that may stand in for one of a group; its messages say so. */
+/** Where upstream keeps the kinds that may stand in for one of a group; its messages say so. */
 function schemeOf(group: string): string {
   return group === 'apiextensions.k8s.io'
     ? 'k8s.io/apiextensions-apiserver/pkg/apiserver/apiserver.go:55'
@@ -136,7 +136,7 @@ function checkRegistered(
     throw unreadableBody(kind.kind, `unexpected GroupVersion string: ${of}`, text);
   }
   const version = parts.at(-1) ?? '';
-  // Of versions before the first stable one the original knows some that are served no more.
+  // Of versions before the first stable one upstream knows some that are served no more.
   const isKnown =
     !/^v\d+$/.test(version) || schemaNameOfKind(parts.length === 1 ? '' : parts[0]!, version, name) !== undefined;
   // Definitions of custom resources are read by a part that knows no others.

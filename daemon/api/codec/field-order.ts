@@ -4,7 +4,7 @@ import { type FieldType, schemaNameOf } from '../../apimachinery/codec/schema.ts
 import { isObject } from '../../apimachinery/json-value.ts';
 
 /**
- * An object with its fields in the order in which the original writes them: of a built-in kind as its type lists them, of
+ * An object with its fields in the order in which upstream writes them: of a built-in kind as its type lists them, of
  * a custom one by name. Only messages that show an object need it.
  */
 export function inFieldOrder(definition: string, object: unknown): unknown {

@@ -24,7 +24,7 @@ export function nameClaimOf({ metadata, status }: CustomResourceDefinition): Nam
   return { name: metadata.name!, accepted: status?.acceptedNames, hasConflict };
 }
 
-/** Names of one definition that the others of its group may not take. */
+/** Names of one CRD that the others of its group may not take. */
 function takenBy(others: readonly NameClaim[]) {
   const resources = new Set<string>();
   const kinds = new Set<string>();
@@ -35,7 +35,7 @@ function takenBy(others: readonly NameClaim[]) {
   return { resources, kinds };
 }
 
-/** Which of the names that a definition asks for it gets; `others` are those of the same group. */
+/** Which of the names that a CRD asks for it gets; `others` are those of the same group. */
 export function decideNames(crd: CustomResourceDefinition, others: readonly NameClaim[]): NameDecision {
   const { names } = crd.spec;
   const before = crd.status?.acceptedNames;

@@ -50,7 +50,7 @@ function columnOf(definition: CustomResourceColumnDefinition): Column<Kubernetes
   };
 }
 
-/** Name, and what the definition adds; Age when it adds nothing, or what cannot be read. */
+/** Name, and what the CRD adds; Age when it adds nothing, or what cannot be read. */
 export function customColumns(version: CustomResourceDefinitionVersion): readonly Column<KubernetesObject>[] {
   const added = version.additionalPrinterColumns ?? [];
   try {

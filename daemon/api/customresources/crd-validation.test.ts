@@ -159,7 +159,7 @@ t.test('a combination limits values and gives them no form', async (t) => {
   ]);
 });
 
-/** Each as the original judges it: what is wrong, without the path of the property; nothing when it is fine. */
+/** Each as upstream judges it: what is wrong, without the path of the property; nothing when it is fine. */
 const judged: readonly (readonly [schema: object, ...problems: string[]])[] = [
   [{ type: 'string', 'x-kubernetes-int-or-string': true }],
   [{ type: 'object', additionalProperties: false }],

@@ -60,8 +60,8 @@ const mostSelectableFields = 8;
 type Version = CustomResourceDefinitionVersion;
 
 /**
- * Where the original reports what versions say: what all of them say alike it holds once, above them (`spec.validation`
- * for schemas), and its messages show that. Yields the versions to look at, with the path of each.
+ * Where upstream reports what versions say: what all of them say alike it holds once, above them (`spec.validation`
+ * for schemas), and its messages show that. Returns the versions to look at, with the path of each.
  */
 function placesOf<Part extends keyof Version>(
   versions: readonly Version[],
@@ -78,7 +78,7 @@ function placesOf<Part extends keyof Version>(
   });
 }
 
-/** What the versions of a definition say: schemas, rules, columns, subresources. */
+/** What the versions of a CRD say: schemas, rules, columns, subresources. */
 export function validateVersions(
   { metadata, spec }: CustomResourceDefinition,
   errors: Errors,
@@ -143,7 +143,7 @@ function validateWarning(warning: string | undefined, field: string, errors: Err
 /** What may not change any more, and versions that may still be in the store. */
 export function validateCrdUpdate(next: CustomResourceDefinition, old: CustomResourceDefinition, errors: Errors): void {
   const isEstablished = old.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True');
-  // A patch can take away anything, even what every definition has to have.
+  // A patch can take away anything, even what every CRD has to have.
   const spec: Partial<CustomResourceDefinition['spec']> = next.spec ?? {};
   const keep = (field: string, value: string | undefined, before: string) => {
     if ((value ?? '') !== before) invalid(errors, field, value ?? '', immutableMessage);
@@ -168,7 +168,7 @@ function validateConversion(spec: CustomResourceDefinition['spec'], errors: Erro
   const { strategy, webhook } = conversion;
   if (!strategy) required(errors, 'spec.conversion.strategy');
   else validateChoice(strategy, ['None', 'Webhook'], 'spec.conversion.strategy', errors);
-  // The paths of the original's internal form, which its messages show.
+  // The paths of upstream's internal form, which its messages show.
   const at = 'spec.conversion.webhookClientConfig';
   const versionsAt = 'spec.conversion.conversionReviewVersions';
   if (strategy !== 'Webhook') {

@@ -98,7 +98,7 @@ function deprecationOf({ spec }: CustomResourceDefinition, version: CustomResour
 
 /**
  * The rows of a custom resource, one for each served version and one for the stored version in any case: that of the
- * stored version comes first. `scope` sets apart the definitions of two servers in one process.
+ * stored version comes first. `scope` sets apart the CRDs of two servers in one process.
  */
 export function customRows(
   crd: CustomResourceDefinition,

@@ -81,7 +81,7 @@ const widget = (name: string, of: object) => ({
   spec: of,
 });
 
-/** Resolves when the definition is as `wanted`; the watch tells, no clock. */
+/** Resolves when the CRD is as `wanted`; the watch tells, no clock. */
 async function until(http: TestingHttp, name: string, wanted: (crd: Answer['body']) => boolean): Promise<void> {
   for await (const { object } of http.watch(`${crds}?watch=true&fieldSelector=metadata.name=${name}`)) {
     if (wanted(object)) return;

@@ -28,7 +28,7 @@ const retryMs = 200;
 let scopes = 0;
 
 interface Installed {
-  /** What the rows were made of: they are made anew when it changes. */
+  /** What the rows were made of: they are made again when it changes. */
   readonly spec: CustomResourceDefinition['spec'];
   readonly storage: ResourceDescriptor;
   readonly served: readonly ResourceDescriptor[];
@@ -36,7 +36,7 @@ interface Installed {
   readonly violation: FieldError | undefined;
 }
 
-/** What discovery still offers of a custom resource whose definition is being deleted. */
+/** What discovery still offers of a custom resource whose CRD is being deleted. */
 const lastVerbs = ['delete', 'deletecollection', 'get', 'list'];
 
 /** The server itself writes conditions and cleans up. */
@@ -125,7 +125,7 @@ export class CustomResources {
     return [...this.#installed.values()].flatMap(({ served }) => served.slice(0, 1).map(({ handle }) => handle));
   }
 
-  /** Whether the objects of the resource are being removed with its definition: nothing new is let in then. */
+  /** Whether the objects of the resource are being removed with its CRD: nothing new is let in then. */
   isTerminating(group: string, resource: string): boolean {
     return isConditionTrue(this.#definition(`${resource}.${group}`)?.status?.conditions, 'Terminating');
   }
@@ -153,7 +153,7 @@ export class CustomResources {
       });
   }
 
-  /** One definition after the other: each may depend on the names of those before. */
+  /** One CRD after the other: each may depend on the names of those before. */
   #drain(): Promise<void> {
     this.#running ??= this.#work().finally(() => {
       this.#running = undefined;
@@ -331,7 +331,7 @@ export class CustomResources {
     this.#isDiscoveryStale = false;
   }
 
-  /** Deletes every object of a definition that is being deleted, then lets the definition go. */
+  /** Deletes every object of a CRD that is being deleted, then lets the CRD go. */
   async #cleanUp(crd: CustomResourceDefinition): Promise<void> {
     const name = crd.metadata.name!;
     if (!crd.metadata.finalizers?.includes(cleanupFinalizer)) return;
@@ -347,7 +347,7 @@ export class CustomResources {
     else await this.#terminating(crd, 'False', 'InstanceDeletionCompleted', 'removed all instances');
   }
 
-  /** Says how far the deletion is; a definition that is `Terminating` no more is let go with the same write. */
+  /** Says how far the deletion is; a CRD that is `Terminating` no more is let go with the same write. */
   async #terminating(
     crd: CustomResourceDefinition,
     status: 'True' | 'False',

@@ -59,7 +59,7 @@ const metadataOf = (flavour: Flavour): Json => {
   return { ...(flavour === 'v2' ? reference : { allOf: [reference] }), description: metadataText };
 };
 
-/** Spells out what extensions imply, and takes away what the original forgets, in place. */
+/** Spells out what extensions imply, and takes away what upstream forgets, in place. */
 function unfold(schema: Json, flavour: Flavour): void {
   const { properties, items, additionalProperties: values } = schema;
   for (const one of [...Object.values((properties ?? {}) as Json), items, values]) {

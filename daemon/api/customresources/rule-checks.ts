@@ -135,7 +135,7 @@ function checkForm(rule: ValidationRule, schema: JsonSchema, at: string, errors:
   }
 }
 
-/** A rule as the original shows it: its own form as JSON, escaped as Go does. */
+/** A rule as upstream shows it: its own form as JSON, escaped as Go does. */
 function shownRule({ rule, message = '', messageExpression = '', fieldPath = '', ...others }: ValidationRule): string {
   const { reason: Reason = null, optionalOldSelf: OptionalOldSelf = null } = others;
   const texts = { Rule: rule, Message: message, MessageExpression: messageExpression };

@@ -17,7 +17,7 @@ const map = (additionalProperties: object, more: object = {}) => ({ type: 'objec
 const object = { type: 'object', required: ['required'], properties: { required: string, optional: string } };
 const all = 'self.all(x, true)';
 
-/** The numbers are Kubernetes' own: definitions that one accepts the other must accept, too. */
+/** The numbers are Kubernetes' own: CRDs that one accepts the other must accept, too. */
 const cases: readonly (readonly [schema: object, rule: string, cost: number])[] = [
   [list(number), all, 4718591],
   [list(number, { maxItems: 10 }), all, 32],

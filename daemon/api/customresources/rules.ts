@@ -49,7 +49,7 @@ class OutOfBudget extends Error {
 export interface RuleOptions {
   /** The value is a whole object: rules see its type and its name. */
   readonly isResource: boolean;
-  /** The rules are those of a definition that has not been accepted yet. */
+  /** The rules are those of a CRD that has not been accepted yet. */
   readonly isNew?: boolean;
   /** Is told of rules that fail for what an update has left as it was. Absent: those are errors like others. */
   readonly warn?: (text: string) => void;

@@ -8,7 +8,7 @@ const mapTypes = ['atomic', 'granular'];
 
 const unsupported = ['$ref', 'id', 'definitions', 'dependencies', 'patternProperties', 'additionalItems'] as const;
 
-/** Yields whether there are none of the keywords that no structural schema can have. */
+/** Returns whether there are none of the keywords that no structural schema can have. */
 function checkKeywords(schema: JsonSchema, path: string, errors: Errors): boolean {
   const before = errors.length;
   for (const keyword of unsupported) {
@@ -22,7 +22,7 @@ function checkKeywords(schema: JsonSchema, path: string, errors: Errors): boolea
 }
 
 /**
- * Pushes what is wrong with the keywords, the types and the extensions (`x-kubernetes-...`) of a schema and all below it. Yields whether
+ * Pushes what is wrong with the keywords, the types and the extensions (`x-kubernetes-...`) of a schema and all below it. Returns whether
  * it can be asked if the schema is structural.
  */
 export function checkSchema(schema: JsonSchema, path: string, errors: Errors): boolean {

@@ -4,7 +4,7 @@ import { propertyNamed } from './cel-value.ts';
 import type { JsonSchema } from './json-schema.ts';
 import { resourceFields } from './rule-types.ts';
 
-/** How large values of a schema can be, as the original reckons when it estimates what rules about them cost. */
+/** How large values of a schema can be, as upstream reckons when it estimates what rules about them cost. */
 
 /** Bytes that a request may have: what a schema leaves open is as large as fits in. */
 const requestBytes = 3 * 1024 * 1024;
@@ -52,7 +52,7 @@ function mostElements(schema: JsonSchema): number {
   );
 }
 
-/** Keys are as good as empty to the original. */
+/** Keys are as good as empty to upstream. */
 const key: JsonSchema = { type: 'string', maxLength: 0 };
 
 function below(schema: JsonSchema, step: string, isResource: boolean): JsonSchema | undefined {

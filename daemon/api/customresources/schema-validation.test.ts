@@ -8,7 +8,7 @@ const embedded = { type: 'object', 'x-kubernetes-embedded-resource': true };
 const ofType = (type: string, value: string) =>
   `a: Invalid value: ${JSON.stringify(value)}: a in body must be of type ${type}: ${JSON.stringify(value)}`;
 
-/** Values as the original judges them; nothing when they are fine. */
+/** Values as upstream judges them; nothing when they are fine. */
 const judged: readonly (readonly [schema: object, value: unknown, ...problems: string[]])[] = [
   [{ type: 'string', format: 'duration' }, '-1s'],
   [{ type: 'string', format: 'duration' }, '1 day'],

@@ -41,7 +41,7 @@ function fail(errors: Errors, path: string, value: unknown, why: string): void {
 
 const rooted = (path: string): string => (path === '' ? '<nil>' : path);
 
-/** Combinations have no field of their own in the original's answers. */
+/** Combinations have no field of their own in upstream's answers. */
 function failWhole(errors: Errors, why: string): void {
   errors.push({ type: 'FieldValueInvalid', field: '<nil>', detail: `Invalid value: "": ${why}` });
 }

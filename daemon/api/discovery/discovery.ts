@@ -39,7 +39,7 @@ export interface ForeignVersion extends GroupVersion {
   readonly isStale: boolean;
 }
 
-/** In the order in which the original names them. */
+/** In the order in which upstream names them. */
 const customVerbs = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
 
 /** Kubernetes lists `watch` between `update` and nothing: verbs are sorted, and watch is one where list is. */
@@ -288,7 +288,7 @@ function connectVerbs(name: string): string[] {
 }
 
 function aggregatedResources({ resources, priorities, ...own }: GroupVersion): object[] {
-  // Only of custom resources does the original repeat where they are.
+  // Only of custom resources does upstream repeat where they are.
   const { group, version } = priorities === customPriorities ? own : { group: '', version: '' };
   // An extension server may have subresources alone, as those for custom metrics do.
   const names = new Set(resources.map(({ name }) => name.split('/')[0]!));

@@ -6,7 +6,7 @@ export interface Priorities {
   readonly versionPriority: number;
 }
 
-/** By the first label of a group, as the original ranks them. */
+/** By the first label of a group, as upstream ranks them. */
 const groupPriorities: Readonly<Record<string, number>> = {
   '': 18_000,
   apiregistration: 18_000,

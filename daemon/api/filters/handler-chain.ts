@@ -46,7 +46,7 @@ export interface PathContext {
   readonly identity: Identity;
 }
 
-/** Yields false when the path is not one of its own. */
+/** Returns false when the path is not one of its own. */
 export type PathHandler = (context: PathContext) => boolean | Promise<boolean>;
 
 export interface HandlerChainOptions {
@@ -162,7 +162,7 @@ export class HandlerChain {
     }
   }
 
-  /** Waits for the request's turn; yields what ends it. A watch keeps its seat until its first events are sent. */
+  /** Waits for the request's turn; returns what ends it. A watch keeps its seat until its first events are sent. */
   async #seat(exchange: Exchange, info: RequestInfo, identity: Identity): Promise<() => void> {
     const { fairness, seatsOf } = this.#options;
     const flow = fairness.classify(identity, info);

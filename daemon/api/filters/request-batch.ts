@@ -6,7 +6,7 @@ import { nextTurn } from '../../lib/time-slices.ts';
  * (cohort scheduling: Larus and Parkes, 2002). A request that comes alone waits for nobody.
  */
 
-/** More make several cohorts, so that the store works on one while this thread works on the next. */
+/** More make several request batches, so that the store works on one while this thread works on the next. */
 const largest = 16;
 
 let gathering: Promise<void> | undefined;

@@ -94,7 +94,7 @@ t.test('a level without room refuses, and says when to come back', async (t) => 
     roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
     subjects: [{ kind: 'User', name: 'slow', apiGroup: 'rbac.authorization.k8s.io' }],
   });
-  // A body that is not complete keeps its request under way; the server asks for it when the request has its seat.
+  // A body that is not complete keeps its request in flight; the server asks for it when the request has its seat.
   const body = JSON.stringify({ metadata: { name: 'late' } });
   const late = request(server.api.url + configmaps, {
     method: 'POST',

@@ -63,7 +63,7 @@ export class PriorityAndFairness {
     return this.#counts.values();
   }
 
-  /** Requests that are under way in the old levels end there; those that wait are served as they do. */
+  /** Requests that are in flight in the old levels end there; those that wait are served as they do. */
   #rebuild(): void {
     const withMandatory = <T extends { metadata: { name?: string } }>(
       cache: ResourceCache,

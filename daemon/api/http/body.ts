@@ -69,7 +69,7 @@ export async function readOptionalBody(
 }
 
 function requireBodyType(exchange: Exchange, accepted: readonly string[]): void {
-  // The original names protobuf here even where it has no use for it.
+  // Upstream names protobuf here even where it has no use for it.
   if (!accepted.includes(mediaTypeOf(exchange))) throw unsupportedMediaType(bodyTypes);
 }
 

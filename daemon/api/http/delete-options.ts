@@ -8,7 +8,7 @@ import type { Exchange } from './exchange.ts';
 import { dryRunProblems, integerParameter } from './options.ts';
 
 const body = { kind: 'DeleteOptions', version: 'v1', definition: 'io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions' };
-/** Where the original has the types that options are read with; refusals print it. */
+/** Where upstream has the types that options are read with; refusals print it. */
 const scheme = 'k8s.io/apimachinery/pkg/apis/meta/internalversion/scheme/register.go:27';
 
 type Options = DeleteRequest & { readonly dryRun?: readonly string[] };

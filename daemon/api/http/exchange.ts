@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls';
 
 export type ResponseHeaders = Record<string, string | number | readonly string[]>;
 
-/** A response that is written piece by piece. */
+/** A response that is written chunk by chunk. */
 export interface ResponseStream {
   /** False: the client is behind. */
   write(chunk: Buffer | string): boolean;

@@ -1,6 +1,6 @@
 import type { HealthResult } from '../../lib/metrics/healthchecks.ts';
 
-/** One named condition of a healthy server. Yields undefined when it holds, else why not. */
+/** One named condition of a healthy server. Returns undefined when it holds, else why not. */
 export interface HealthCheck {
   readonly name: string;
   /** The endpoints it belongs to. */

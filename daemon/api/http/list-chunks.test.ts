@@ -10,7 +10,7 @@ interface Item {
 let serial = 0;
 const item = (length: number): Item => ({ text: String(serial++).padEnd(length, '.') });
 
-/** Checks what is written; yields how many texts were asked for. `isSlow`: the client holds on to every piece. */
+/** Checks what is written; returns how many texts were asked for. `isSlow`: the client holds on to every chunk. */
 async function list(objects: readonly Item[], form: string, isSlow = false): Promise<number> {
   const chunks: Buffer[] = [];
   let asked = 0;

@@ -48,7 +48,7 @@ function keptAt({ form, objects }: ListItems, index: number): Chunk | undefined 
   return chunk.objects.every((object, offset) => object === objects[index + offset]) ? chunk : undefined;
 }
 
-/** Writes the items in pieces, none of which takes long to make. One buffer serves for all of them where it can. */
+/** Writes the items in chunks, none of which takes long to make. One buffer serves for all of them where it can. */
 export async function writeInChunks(
   body: Pick<ResponseBody, 'write'>,
   items: ListItems,

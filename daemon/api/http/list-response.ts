@@ -34,7 +34,7 @@ interface ListForm {
 const shortList = { objects: 250, bytes: 256 * 1024 };
 /** What zlib holds for one response. */
 const gzipBytes = 256 * 1024;
-/** Of whole objects up to so many the length is told beforehand, and the pieces are kept. */
+/** Of whole objects up to so many the length is told beforehand, and the chunks are kept. */
 const countedUpTo = 5000;
 
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
@@ -45,7 +45,7 @@ function jsonForm(head: object, items: string, item: ListForm['item']): ListForm
   return { head: () => text, item, separator: ',', end: ']}\n' };
 }
 
-/** Whole objects. What an object's text says of its type is cut off where the list says it: no text is made anew. */
+/** Whole objects. What an object's text says of its type is cut off where the list says it: no text is made again. */
 function wholeForm(page: ListPage, head: object): ListForm {
   const isCut = !saysItemTypes(page) && page.items.length > 0;
   const cut = isCut ? typeLength(page.items[0]!.row) : 0;

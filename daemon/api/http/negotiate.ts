@@ -86,7 +86,7 @@ export const routeTypes = {
 } as const;
 
 /**
- * The original's routes look at the types before anything else does, and know no `application/*`. Custom resources have no
+ * Upstream's routes look at the types before anything else does, and know no `application/*`. Custom resources have no
  * routes. Fails with 406.
  */
 export function checkRoute(accept: string | undefined, offered: readonly string[]): void {

@@ -1,6 +1,6 @@
 import { hostPort } from '../../lib/host-port.ts';
 
-/** Why a connection failed, as the original words it: people search for these words. */
+/** Why a connection failed, as upstream words it: people search for these words. */
 export function goNetworkError(error: Error, host: string, port: number): string {
   const { code = '' } = error as NodeJS.ErrnoException;
   const at = `dial tcp ${hostPort(host, port)}`;

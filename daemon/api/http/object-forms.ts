@@ -5,7 +5,7 @@ import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { unexplained } from '../status-errors.ts';
 import type { Representation } from './negotiate.ts';
 
-/** The original's name of the type that it holds objects of a kind in; refusals print it. */
+/** Upstream's name of the type that it holds objects of a kind in; refusals print it. */
 function typeName({ handle }: Pick<ResourceDescriptor, 'handle'>, isList: boolean): string {
   const suffix = isList ? 'List' : '';
   if (isCustomSchema(handle.definition)) return `*unstructured.Unstructured${suffix}`;

@@ -180,7 +180,7 @@ export function sendError(exchange: Exchange, error: ApiError, warnings: readonl
 const noQuery = new URLSearchParams();
 
 export interface ResponseBody {
-  /** Waits while the client is behind; yields whether `chunk` may be written over. */
+  /** Waits while the client is behind; returns whether `chunk` may be written over. */
   write(chunk: Buffer): Promise<boolean>;
   end(): void;
 }

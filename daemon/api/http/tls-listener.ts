@@ -25,7 +25,7 @@ const handshakeErrors = new Counter({
 export interface ListenerTls {
   readonly cert: string;
   readonly key: string;
-  /** PEM of the authorities whose client certificates are asked for. */
+  /** PEM of the CAs whose client certificates are asked for. */
   readonly clientCa: string;
   /** When the three above have other values. */
   readonly renewals?: Renewals | undefined;
@@ -95,7 +95,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     const connection = new Http2Connection(socket, {
       side: 'server',
       ...http2Limits,
-      // The answers of one cohort do not wait for the next to be served.
+      // The answers of one request batch do not wait for the next to be served.
       defer: afterMicrotasks,
       // curl 7 drops an answer that comes together with that.
       dismissAfterMs: 250,

@@ -24,7 +24,7 @@ publishHistogram(name, 'Bytes that events of watches have.', () =>
   [...series.values()].flatMap(({ buckets, labels }) => buckets.samples(name, labels)),
 );
 
-/** Yields what counts the events sent to one watcher of a resource, by their sizes in bytes. */
+/** Returns what counts the events sent to one watcher of a resource, by their sizes in bytes. */
 export function watchEvents({ group, version, resource }: Resource): (sizes: readonly number[]) => void {
   const key = `${group}/${version}/${resource}`;
   let found = series.get(key);

@@ -91,7 +91,7 @@ export const linesAsText: Framing = (chunk) =>
     .split(/(?<=\n)/)
     .filter((line) => line !== '');
 
-/** A message for each piece, as it is or, for `base64.binary.k8s.io`, as text. */
+/** A message for each chunk, as it is or, for `base64.binary.k8s.io`, as text. */
 export const chunksAsMessages: Framing = (chunk, protocol) => [
   protocol.startsWith('base64') ? Buffer.from(chunk).toString('base64') : Buffer.from(chunk),
 ];

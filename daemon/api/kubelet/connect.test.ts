@@ -147,7 +147,7 @@ t.test('a GET is sent again when the kubelet closes a kept-alive connection, and
   t.equal((await http.post(`${proxy}/stale`, {})).code, 503);
 });
 
-/** Sends one HTTP/1.1 request on a connection of its own; yields all that came once `until` is in it. */
+/** Sends one HTTP/1.1 request on a connection of its own; returns all that came once `until` is in it. */
 function raw(request: string, until: string, then: string | Buffer = ''): Promise<string> {
   const { port } = new URL(server.api.url);
   return new Promise((resolve, reject) => {

@@ -6,7 +6,7 @@ export type Descriptions = Readonly<Record<string, Readonly<Record<string, strin
 const file = new URL('./descriptions.generated.json', import.meta.url);
 
 /**
- * The texts that `scripts/generate-descriptions.mjs` wrote, read anew for each document: they are large and wanted
+ * The texts that `scripts/generate-descriptions.mjs` wrote, read again for each document: they are large and wanted
  * rarely. Empty when the file was never generated.
  */
 export function readDescriptions(): Descriptions {

@@ -44,7 +44,7 @@ function shownIn<T>(document: string, byGroupVersion: ReadonlyMap<string, T>): T
 }
 
 /**
- * The OpenAPI documents of the API. Each is made when it is asked for and forgotten when memory is wanted elsewhere: an
+ * The OpenAPI documents of the API. Each is made when it is asked for and removed when memory is wanted elsewhere: an
  * idle daemon holds none.
  */
 export class OpenApi {

@@ -64,7 +64,7 @@ function fieldSchema(name: string, owner: string, field: FieldSchema, set: Schem
   if (description !== undefined) schema['description'] = description;
   const go = goFields(owner).get(name);
   const value = go?.declaredDefault ?? (go?.isAlwaysWritten && !go.isPointer ? defaultOf(field.t) : undefined);
-  // The original takes all defaults out of the older document.
+  // Upstream takes all defaults out of the older document.
   if (value !== undefined && set.flavour === 'v3') schema['default'] = value;
   if (go?.values !== undefined) {
     const element = ['items', 'additionalProperties'].find((key) => key in schema);

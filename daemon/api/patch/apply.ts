@@ -55,7 +55,7 @@ export interface ApplyRequest<T extends KubernetesObject> {
  * `metadata.managedFields` brought up to date. The result shares only sets of fields with its arguments.
  *
  * Throws the 409 that lists every field of which another manager holds another value, unless `force` is set; BadRequest
- * for a configuration that carries managed fields; what the original answers to fields that the schema does not have, and
+ * for a configuration that carries managed fields; what upstream answers to fields that the schema does not have, and
  * to list entries without keys.
  */
 export function applyServerSide<T extends KubernetesObject>(request: ApplyRequest<T>): T {

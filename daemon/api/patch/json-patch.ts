@@ -84,7 +84,7 @@ function remove(document: unknown, pointer: Operation['path']): unknown {
 }
 
 /**
- * RFC 6902 as the original bends it: a field that is not there reads as null and can be replaced, and indexes may be negative.
+ * RFC 6902 as upstream bends it: a field that is not there reads as null and can be replaced, and indexes may be negative.
  * The result shares nothing with `object` or `patch`.
  */
 export function applyJsonPatch(

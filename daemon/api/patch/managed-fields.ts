@@ -144,7 +144,7 @@ function writtenPart(object: KubernetesObject, reset: ResetFields): JsonObject {
   return part;
 }
 
-/** A list with nothing in it, or with one entry that says nothing: who managed what is to be forgotten. */
+/** A list with nothing in it, or with one entry that says nothing: who managed what is to be removed. */
 function isEmptied(entries: readonly ManagedFieldsEntry[]): boolean {
   return entries.length === 0 || (entries.length === 1 && Object.keys(entries[0]!).length === 0);
 }

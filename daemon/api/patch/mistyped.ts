@@ -3,7 +3,7 @@ import { goSyntax, goValue } from '../../apimachinery/go-value.ts';
 import { isObject } from '../../apimachinery/json-value.ts';
 import { elementText } from './field-set.ts';
 
-/** Values of an applied configuration that are not of the type that the schema has there, in the original's words. */
+/** Values of an applied configuration that are not of the type that the schema has there, in upstream's words. */
 export function mistypedFields(value: unknown, shape: Shape, path = ''): string[] {
   if (value === null || value === undefined || shape.kind === 'deduced') return [];
   const expected = (what: string) => [`${path}: expected ${what}, got &{${goValue(value)}}`];

@@ -10,7 +10,7 @@ export interface PatchField {
   readonly element: PatchType;
 }
 
-/** The type of a value: a definition's name, the type of a map's values, or unknown (merged by JSON's own rules). */
+/** The type of a value: a schema's name, the type of a map's values, or unknown (merged by JSON's own rules). */
 export type PatchType = { readonly definition: string } | { readonly values: FieldType } | undefined;
 
 const unknownField: PatchField = { replace: false, merge: false, mergeKey: '', element: undefined };

@@ -11,7 +11,7 @@ export class TypedPatchError extends Error {
   override readonly name = 'TypedPatchError';
 }
 
-/** The refusal of an apply, which the original answers as an error of its own: 500, and no reason. */
+/** The refusal of an apply, which upstream answers as an error of its own: 500, and no reason. */
 export function typedPatchFailure({ apiVersion = '', kind = '', metadata }: KubernetesObject, why: string): ApiError {
   const groupVersion = apiVersion.includes('/') ? apiVersion : `/${apiVersion}`;
   const about = `${metadata?.namespace ?? ''}/${metadata?.name ?? ''}; ${groupVersion}, Kind=${kind}`;

@@ -5,7 +5,7 @@ import { writeMessage } from '../../lib/protobuf-writer.ts';
 import { isRawJson, type WireField, wireLayout } from './layout.ts';
 
 /**
- * Writes a value of JSON as the protobuf message of its definition, driven by the wire numbers of `kubernetes-api.json`.
+ * Writes a value of JSON as the protobuf message of its schema, driven by the wire numbers of `kubernetes-api.json`.
  * What JSON does not have is not written: readers take it for the zero value.
  */
 export function encodeMessage(definition: string, value: object): Uint8Array {
@@ -101,7 +101,7 @@ function writeField(field: number, encoder: ValueEncoder, value: unknown, writer
   encoder.encode(value, writer);
 }
 
-/** Compiled on first use: definitions may lead back to themselves. */
+/** Compiled on first use: schemas may lead back to themselves. */
 function structEncoder(name: string): ValueEncoder {
   return nested((value, writer) => encoderOf(name)(value as JsonObject, writer));
 }

@@ -3,12 +3,12 @@ import type { ByteText } from '../codec/byte-text.ts';
 import { byteTextOf } from '../codec/byte-text.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 
-/** What nobody has asked for between two of these moments, in milliseconds, is forgotten. */
+/** What nobody has asked for between two of these moments, in milliseconds, is removed. */
 const forgetMs = 30_000;
 
 /**
  * Remembers what objects are in protobuf, up to `maxBytes`. Controllers written in Go all ask for that form, and after a
- * restart every one of them for every object there is. Beyond the limit objects are encoded anew each time.
+ * restart every one of them for every object there is. Beyond the limit objects are encoded again each time.
  */
 export class EncodedObjects {
   readonly #encode: (stored: StoredObject) => Uint8Array;

@@ -16,7 +16,7 @@ export const isEnvelope = (bytes: Buffer): boolean =>
   bytes[0] === magic[0] && magic.equals(bytes.subarray(0, magic.length));
 
 /**
- * The definition of an `apiVersion` and `kind`; undefined for custom resources, which have no protobuf form. The oldest
+ * The schema of an `apiVersion` and `kind`; undefined for custom resources, which have no protobuf form. The oldest
  * discovery documents have no `apiVersion`.
  */
 export function protobufSchemaName(apiVersion: string, kind: string): string | undefined {

@@ -171,7 +171,7 @@ const renamed: Readonly<Record<string, Numbers>> = {
   },
 };
 
-/** Definitions whose message holds their JSON as text. Others without fields are messages with nothing in them. */
+/** Schemas whose message holds their JSON as text. Others without fields are messages with nothing in them. */
 export function isRawJson(name: string): boolean {
   return /\.(RawExtension|FieldsV1|JSON)$/.test(name);
 }
@@ -183,7 +183,7 @@ function shortName(definition: string): string {
   return definition.split('.').slice(-3).join('.');
 }
 
-/** The fields of a definition by their number on the wire. */
+/** The fields of a schema by their number on the wire. */
 export function wireLayout(name: string): ReadonlyMap<number, WireField> {
   let layout = layouts.get(name);
   if (layout === undefined) {

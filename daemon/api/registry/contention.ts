@@ -19,7 +19,7 @@ export class Contender {
   }
 
   /**
-   * To be awaited before each attempt but a first one that nobody contends. Yields true when others have had their turn
+   * To be awaited before each attempt but a first one that nobody contends. Returns true when others have had their turn
    * meanwhile, so that what was known of the object is old. Fails with 504 when the write has lost for too long.
    */
   async turn(): Promise<boolean> {

@@ -80,7 +80,7 @@ export class Creation {
     }
   }
 
-  /** A name that is taken may be free soon: the original says so. */
+  /** A name that is taken may be free soon: upstream says so. */
   async #whetherDeleted(row: ResourceDescriptor, key: string, error: ApiError): Promise<ApiError> {
     const current = await this.#parts.objects.current(row, key);
     if (current?.object.metadata?.deletionTimestamp === undefined) return error;

@@ -29,7 +29,7 @@ export function planDeletion(
 
   const requested = options.gracePeriodSeconds === undefined ? undefined : atLeastOne(options.gracePeriodSeconds);
   const left = atLeastOne(metadata.deletionGracePeriodSeconds ?? 0);
-  // A deletion that is under way can only be sped up.
+  // A deletion that is in flight can only be sped up.
   if (isMarked && left > 0 && (requested ?? left) >= left) return 'pending';
   const finalizers = finalizersFor(row, metadata.finalizers ?? [], options);
   let grace = isMarked ? (left > 0 ? requested! : 0) : (row.gracePeriod?.(object, requested) ?? 0);

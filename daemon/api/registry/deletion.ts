@@ -185,7 +185,7 @@ function checkPreconditions(
     const why = `Precondition failed: ${what} in precondition: ${wanted}, ${what} in object meta: ${is}`;
     throw conflict(row.handle, name, why);
   }
-  // The original names the kind here, where it names the resource everywhere else.
+  // Upstream names the kind here, where it names the resource everywhere else.
   const kind = { group: row.handle.group, resource: row.handle.kind };
   if (!hasUid) {
     throw conflict(

@@ -99,7 +99,7 @@ export class ObjectStore {
     return viewOf(write.at(result.revision), row);
   }
 
-  /** Replaces `current`. Yields the newer object instead when it has been replaced since, undefined when it is gone. */
+  /** Replaces `current`. Returns the newer object instead when it has been replaced since, undefined when it is gone. */
   async replace(
     row: ResourceDescriptor,
     current: StoredObject,

@@ -15,7 +15,7 @@ export type Reserve = (
   old: KubernetesObject | undefined,
 ) => Reservation | undefined;
 
-/** What the writes under way have reserved. */
+/** What the writes in flight have reserved. */
 export class Reservations {
   readonly #seen: (revision: number) => Promise<boolean> | true;
   /** Set once the caches are loaded. */

@@ -72,7 +72,7 @@ new Gauge({
   },
 });
 
-/** Tells of the objects of a registry and of its store from now on; yields how to stop. */
+/** Tells of the objects of a registry and of its store from now on; returns how to stop. */
 export function measureStorage(registry: Registry, store: Store): () => void {
   registries.set(registry, store);
   return () => registries.delete(registry);

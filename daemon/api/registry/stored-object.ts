@@ -219,7 +219,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     return this.#text;
   }
 
-  /** Puts the revision into the text; false when it does not begin as ours does, or has to be made anew. */
+  /** Puts the revision into the text; false when it does not begin as ours does, or has to be made again. */
   #splice(): boolean {
     const prefix = prefixOf(this.row);
     const text = this.#text;

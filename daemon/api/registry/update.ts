@@ -125,7 +125,7 @@ export class Update {
     const version = metadata.resourceVersion ?? '';
     if (version === '' || version === '0') {
       if (row.allowUnconditionalUpdate === false && write.operation !== 'Apply') {
-        // The original names the resource here, not the kind.
+        // Upstream names the resource here, not the kind.
         throw invalid({ group: row.handle.group, kind: row.handle.resource }, name, [
           {
             type: 'FieldValueInvalid',
@@ -200,7 +200,7 @@ export class Update {
     const metadataErrors = [...metadataChanges(next, old), ...changed];
     refuseInvalid(row, name, held?.errors ?? []);
     refuseInvalid(row, name, [
-      // Checked for all kinds, and by each kind again: the original says it twice.
+      // Checked for all kinds, and by each kind again: upstream says it twice.
       ...metadataErrors,
       ...metadataErrors,
       ...(strategy.validateUpdate?.(next, old, context) ?? []),

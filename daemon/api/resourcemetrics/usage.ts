@@ -24,7 +24,7 @@ export interface Measurement {
 
 /** As long as this a measurement is given to whoever asks: twice as often as autoscalers look. */
 const freshMs = 7_500;
-/** A rate needs two looks; when the last one is too long ago, or there was none, they are this far apart. */
+/** A rate needs two checks; when the last one is too long ago, or there was none, they are this far apart. */
 const shortWindowMs = 1000;
 const longestWindowMs = 60_000;
 

@@ -54,7 +54,7 @@ function fromStored(stored: KubernetesObject): AutoscalerV1 {
   };
 }
 
-/** Takes an annotation away, and yields it as the object of v2 that `place` makes of it. */
+/** Takes an annotation away, and returns it as the object of v2 that `place` makes of it. */
 function taken(
   annotations: Record<string, string>,
   key: string,
@@ -66,7 +66,7 @@ function taken(
   try {
     return decodeObject<HorizontalPodAutoscaler>(horizontalpodautoscalers.definition, place(JSON.parse(text))).object;
   } catch (error) {
-    // The annotation is the user's to write: one that does not parse says nothing, as in the original.
+    // The annotation is the user's to write: one that does not parse says nothing, as in upstream.
     if (error instanceof SyntaxError || error instanceof DecodeError) return undefined;
     throw error;
   }

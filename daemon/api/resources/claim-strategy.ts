@@ -10,7 +10,7 @@ const snapshotGroup = 'snapshot.storage.k8s.io';
  * `dataSourceRef`, which older clients do not know.
  */
 export function dropForeignDataSource({ spec }: PersistentVolumeClaim, old?: PersistentVolumeClaim): void {
-  // Sources in other namespaces are off in the original too.
+  // Sources in other namespaces are off in upstream too.
   if (spec.dataSourceRef?.namespace && old?.spec.dataSourceRef === undefined) delete spec.dataSourceRef;
   const { dataSource, dataSourceRef } = spec;
   if (dataSource === undefined || dataSourceRef !== undefined || old?.spec.dataSource !== undefined) return;

@@ -3,7 +3,7 @@ import type { CustomResourceDefinition } from '../../apimachinery/types/apiexten
 
 export const cleanupFinalizer = 'customresourcecleanup.apiextensions.k8s.io';
 
-/** A definition that is deleted stays until its objects are gone. */
+/** A CRD that is deleted stays until its objects are gone. */
 export function markCrdDeleted(crd: CustomResourceDefinition): void {
   const finalizers = crd.metadata.finalizers ?? [];
   if (!finalizers.includes(cleanupFinalizer)) crd.metadata.finalizers = [...finalizers, cleanupFinalizer];

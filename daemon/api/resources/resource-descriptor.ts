@@ -29,7 +29,7 @@ export interface Column<T> {
   readonly description?: string;
   /** `list`: the objects shown in one table, for what depends on the others; empty for the object of a watch event. */
   readonly cell: (object: T, now: Date, list: readonly KubernetesObject[]) => string | number | boolean | null;
-  /** The cell cannot do without the whole list, so no table with it is made in pieces. */
+  /** The cell cannot do without the whole list, so no table with it is made in chunks. */
   readonly needsList?: true;
 }
 

@@ -23,7 +23,7 @@ export const podFields = ({ spec, status }: Pod): Fields => ({
   'spec.hostNetwork': String(spec.hostNetwork ?? false),
   'status.phase': status?.phase ?? '',
   'status.podIP': status?.podIP ?? '',
-  // The original takes this name, and has no value for it.
+  // Upstream takes this name, and has no value for it.
   'status.podIPs': '',
   'status.nominatedNodeName': status?.nominatedNodeName ?? '',
 });

@@ -61,7 +61,7 @@ class Holders<T> {
 
 /**
  * Cluster IPs and node ports: knows what is in use from the services it is shown (`observe`, `forget`, by a watch) and
- * from allocations under way.
+ * from allocations in flight.
  */
 export class ServiceAllocator {
   /** Families of the cluster, the default first. */

@@ -28,7 +28,7 @@ export class ServiceIpPool {
     return formatIp({ family: this.range.family, value: this.range.first + 1n + BigInt(offset) });
   }
 
-  /** A free address, or undefined when the range is full. `random` yields numbers below 1. */
+  /** A free address, or undefined when the range is full. `random` returns numbers below 1. */
   allocate(isUsed: IsUsed, random: () => number): string | undefined {
     return this.#scan(this.#lowerBand, this.#size, isUsed, random) ?? this.#scan(0, this.#lowerBand, isUsed, random);
   }

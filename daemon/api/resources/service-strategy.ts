@@ -61,7 +61,7 @@ function keepAllocated(service: Service, old: Service): void {
   }
 }
 
-/** `clusterIPs` follows a change of `clusterIP` alone; without a second family the second address goes. */
+/** `clusterIPs` follows a change of `clusterIP` alone; without dual-stack the second address goes. */
 function alignClusterIps({ spec }: Service, { spec: before }: Service): void {
   if (spec.clusterIP !== before.clusterIP && equalJson(spec.clusterIPs, before.clusterIPs)) {
     if (spec.clusterIP) spec.clusterIPs = [spec.clusterIP];

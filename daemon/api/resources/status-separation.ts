@@ -8,7 +8,7 @@ interface WithStatus extends KubernetesObject {
 
 const written = ['labels', 'annotations', 'finalizers', 'ownerReferences'] as const;
 
-/** How much of the metadata a path leaves alone: the original's kinds differ in that. */
+/** How much of the metadata a path leaves alone: upstream's kinds differ in that. */
 const keptMetadata = {
   labels: ['labels'],
   'written metadata': written,

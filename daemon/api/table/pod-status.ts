@@ -65,7 +65,7 @@ export function summarizePod(pod: Pod): PodSummary {
   for (const container of status.initContainerStatuses ?? []) {
     countRestarts(restarts, container);
     if (sidecars.has(container.name)) countRestarts(sidecarRestarts, container);
-    // Those after the one that is under way have not begun.
+    // Those after the one that is in flight have not begun.
     if (container.state?.terminated?.exitCode !== 0 && !(sidecars.has(container.name) && container.started)) break;
   }
   const progress = initProgress(pod, sidecars, counts);

@@ -6,7 +6,7 @@ import { formatIp, IpRange, isIpv4Mapped, parseCidr, parseIp } from '../../lib/i
  * family, `10.0.0.5/24` a range or an address in one. What such a text was meant to say is told in words of its own.
  */
 
-/** Decimal numbers that begin with zeros, as the original reads them before it refuses them. */
+/** Decimal numbers that begin with zeros, as upstream reads them before it refuses them. */
 const withoutZeros = (address: string) => (address.includes(':') ? address : address.replace(/\b0+(?=\d)/g, ''));
 
 /** What is wrong with an address. */

@@ -4,7 +4,7 @@ import type { PodDisruptionBudgetSpec } from '../../apimachinery/types/policy-v1
 import type { RoleRef } from '../../apimachinery/types/rbac-v1.ts';
 
 /**
- * Values that are no plain text or number as refusals show them: as the original keeps them in its memory, where fields have
+ * Values that are no plain text or number as refusals show them: as upstream keeps them in its memory, where fields have
  * other names than on the wire and those that were left out are there too.
  */
 

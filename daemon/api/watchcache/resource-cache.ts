@@ -142,7 +142,7 @@ export class ResourceCache {
     return () => this.#listeners.delete(listener);
   }
 
-  /** `listener` runs when the cache was loaded anew and events may have been missed: watches must end. */
+  /** `listener` runs when the cache was loaded again and events may have been missed: watches must end. */
   onReset(listener: () => void): () => void {
     this.#resetListeners.add(listener);
     return () => this.#resetListeners.delete(listener);

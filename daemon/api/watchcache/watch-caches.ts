@@ -94,7 +94,7 @@ export class WatchCaches {
   /** The cache that serves `row`, which may be another version of the stored kind. */
   cacheOf(row: ResourceDescriptor): ResourceCache {
     const cache = this.#byStorage.get(row.storage);
-    // A custom resource may be withdrawn while a request for it is under way.
+    // A custom resource may be withdrawn while a request for it is in flight.
     if (cache === undefined) throw noSuchResource();
     return cache;
   }

@@ -24,7 +24,7 @@ export function bytesOfEvents(events: readonly SelectedEvent[]): number {
 
 export interface WatchMember {
   onBatch(batch: WatchBatch): void;
-  /** The cache was loaded anew: changes may have been missed. */
+  /** The cache was loaded again: changes may have been missed. */
   onReset(): void;
 }
 

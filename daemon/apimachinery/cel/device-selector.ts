@@ -17,7 +17,7 @@ const device = objectType('kubernetes.DRADevice', {
 });
 const environment = { variables: new Map([['device', device]]), hasBind: true };
 
-/** Why an expression cannot choose devices, in the words of the original; undefined when it can. */
+/** Why an expression cannot choose devices, in the words of upstream; undefined when it can. */
 export function deviceSelectorProblem(expression: string): string | undefined {
   const program = tryCompile(expression, environment);
   if (program instanceof CelCompileError) return `compilation failed: ${program.message}`;

@@ -5,7 +5,7 @@ import { type Call, type Expression, type Field, type Loop, partsOf } from './sy
 import type { CelType } from './types.ts';
 
 /**
- * What an expression costs at worst, in the units and by the model of the original. Definitions are accepted and refused by it, so it must
+ * What an expression costs at worst, in the units and by the model of upstream. CRDs are accepted and refused by it, so it must
  * come to the same numbers, also where those are too high or too low.
  */
 
@@ -146,7 +146,7 @@ class Estimator {
     ]);
     const [condition, step] = [this.of(node.condition, within), this.of(node.step, within)];
     const result = this.of(node.result, after);
-    // Where the name stands, twice, the original has the whole expression.
+    // Where the name stands, twice, upstream has the whole expression.
     if (node.accumulator === optionalTarget) return { cost: result.cost + 2 * (initial.cost - 1), most: result.most };
     const count = range.most ?? unlimited;
     const cost = total([range, initial, result]) + times(count, condition.cost + step.cost);

@@ -72,7 +72,7 @@ function fieldEvaluator({ name, mode }: Field, operand: Evaluate): Evaluate {
   };
 }
 
-/** Yields undefined for an optional item without a value. */
+/** Returns undefined for an optional item without a value. */
 function itemEvaluator({ value, isOptional }: Item, names: Names): (frame: Frame) => Value | undefined {
   const evaluate = evaluatorOf(value, names);
   if (!isOptional) return evaluate;
@@ -88,7 +88,7 @@ function listEvaluator(items: readonly Item[], names: Names): Evaluate {
   const constants = items.flatMap(({ value, isOptional }) =>
     value.kind === 'literal' && !isOptional ? [value.value] : [],
   );
-  // The original makes these once too, and counts nothing for them.
+  // Upstream makes these once too, and counts nothing for them.
   if (constants.length === items.length) return () => constants;
   const parts = items.map((item) => itemEvaluator(item, names));
   return (frame) => {
@@ -200,7 +200,7 @@ function collecting([soFar, more]: readonly Evaluate[]): Evaluate {
   };
 }
 
-/** Of a list the first element is looked at, as the original does. */
+/** Of a list the first element is looked at, as upstream does. */
 function isOfType(value: Value, { name, of, isParameter }: CelType): boolean {
   if (isParameter === true || name === dyn.name) return true;
   return typeOfValue(value) === name && (!isList(value) || value.length === 0 || isOfType(value[0]!, of[0]!));
@@ -214,7 +214,7 @@ function overloadFor({ name, overloads }: Call, values: readonly Value[]): Overl
   return fail(/^[a-z]/.test(name) && !anonymous.has(name) ? `no such overload: ${name}(${types})` : 'no such overload');
 }
 
-/** Functions that the original, like operators, does not name when their arguments are wrong. */
+/** Functions that upstream, like operators, does not name when their arguments are wrong. */
 const anonymous: ReadonlySet<string> = new Set(['matches', 'contains', 'startsWith', 'endsWith']);
 
 function callEvaluator(node: Call, names: Names): Evaluate {

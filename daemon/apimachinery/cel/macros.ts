@@ -2,7 +2,7 @@ import { own } from '../../lib/own-keys.ts';
 import { call, type Expression, type Loop, literal, SyntaxProblem } from './syntax.ts';
 
 /**
- * `all`, `map` and the like, written out as loops. They are the same loops as the original's, step for step: what an expression costs, and the
+ * `all`, `map` and the like, written out as loops. They are the same loops as upstream's, step for step: what an expression costs, and the
  * words in which it is refused, come of them.
  */
 
@@ -117,7 +117,7 @@ const ofOptional =
         w.call('optional.none'),
       );
     };
-    // The original names the optional value twice. With a chain of these that would double the tree for each link.
+    // Upstream names the optional value twice. With a chain of these that would double the tree for each link.
     return range.kind === 'name'
       ? choice(() => w.name(range.name))
       : w.bind(

@@ -12,7 +12,7 @@ import {
 } from './syntax.ts';
 import { isInt64, isUint64, Uint } from './values.ts';
 
-/** CEL's grammar, with optional fields and elements. Of several faults the first is told, in the words of the original's parser. */
+/** CEL's grammar, with optional fields and elements. Of several faults the first is told, in the words of upstream's parser. */
 
 const mostCharacters = 100_000;
 const mostLevels = 250;

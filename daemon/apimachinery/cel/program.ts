@@ -51,7 +51,7 @@ export class Program {
     compilations.observe((performance.now() - started) / 1000);
   }
 
-  /** Of what it yields. */
+  /** Of what it returns. */
   get type(): CelType {
     return this.#tree.type!;
   }

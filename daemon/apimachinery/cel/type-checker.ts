@@ -54,7 +54,7 @@ const typeNames: ReadonlyMap<string, CelType> = new Map([
 const largestType = 500;
 const sizeOf = ({ of }: CelType): number => of.reduce((size, part) => size + sizeOf(part), 1);
 
-/** Finds the types of one expression and what is wrong with them, as the original's checker does. */
+/** Finds the types of one expression and what is wrong with them, as upstream's checker does. */
 class Check {
   readonly problems: Problem[] = [];
   readonly #types = new Unification();
@@ -226,13 +226,15 @@ class Check {
   /** Undefined: it does not take such arguments. */
   #resultOf(overload: Overload, given: readonly CelType[]): CelType | undefined {
     const parameters = new Map<string, CelType>();
-    const anew = (type: CelType): CelType => {
-      if (type.isParameter !== true) return type.of.length === 0 ? type : { ...type, of: type.of.map(anew) };
+    const instantiate = (type: CelType): CelType => {
+      if (type.isParameter !== true) return type.of.length === 0 ? type : { ...type, of: type.of.map(instantiate) };
       const known = parameters.get(type.name) ?? this.#types.fresh();
       parameters.set(type.name, known);
       return known;
     };
-    return this.#types.accepts(given, overload.args.map(anew)) ? this.#types.resolve(anew(overload.result)) : undefined;
+    return this.#types.accepts(given, overload.args.map(instantiate))
+      ? this.#types.resolve(instantiate(overload.result))
+      : undefined;
   }
 }
 

@@ -87,7 +87,7 @@ const neverNull: ReadonlySet<string> = new Set([
 /** What the parameters of signatures stand for, as far as it has come out. */
 export class Unification {
   readonly #known = new Map<string, CelType | undefined>();
-  /** What the attempt under way has replaced. */
+  /** What the attempt in flight has replaced. */
   readonly #replaced: (readonly [string, CelType | undefined])[] = [];
   #count = 0;
 

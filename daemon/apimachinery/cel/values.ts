@@ -207,7 +207,7 @@ function numberIn(value: Value): bigint | number | undefined {
   return value instanceof Uint ? value.value : undefined;
 }
 
-/** The original counts only the outermost elements of what it compares, but lists that hold one another can have billions. */
+/** Upstream counts only the outermost elements of what it compares, but lists that hold one another can have billions. */
 const partCost = 0.02;
 
 function equalParts(left: Value, right: Value | undefined): boolean {

@@ -29,7 +29,7 @@ const atomicStructs: ReadonlySet<string> = new Set([
   'rbac.v1.Subject',
 ]);
 
-/** Whether the struct of a definition has one owner, whoever changes which part of it. */
+/** Whether the struct of a schema has one owner, whoever changes which part of it. */
 export function isAtomicStruct(definition: string): boolean {
   return atomicStructs.has(definition.split('.').slice(-3).join('.'));
 }

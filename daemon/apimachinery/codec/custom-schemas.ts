@@ -8,17 +8,17 @@ export interface CustomSchema {
   readonly shape: Shape;
 }
 
-/** Names of definitions of custom resources begin with this; no other name does. */
+/** Names of schemas of custom resources begin with this; no other name does. */
 export const customPrefix = 'custom:';
 
-/** Whether a handle's definition is that of a custom resource: it has a schema, and no protobuf form. */
+/** Whether a handle's schema is that of a custom resource: it has a schema, and no protobuf form. */
 export function isCustomSchema(name: string): boolean {
   return name.startsWith(customPrefix);
 }
 
 const definitions = new Map<string, CustomSchema>();
 
-/** Publishes or replaces the definition that a handle names. */
+/** Publishes or replaces the schema that a handle names. */
 export function setCustomSchema(name: string, definition: CustomSchema): void {
   definitions.set(name, definition);
 }

@@ -265,7 +265,7 @@ function compileStruct(name: string, definition: Definition): Decoder {
   let fields: Map<string, CompiledField> | undefined;
   const empty = emptyObject(name);
   const always = Object.keys(empty);
-  // Compiled on first use: definitions such as JSONSchemaProps refer to themselves.
+  // Compiled on first use: schemas such as JSONSchemaProps refer to themselves.
   const compile = (): Map<string, CompiledField> => {
     const compiled = new Map<string, CompiledField>();
     for (const [field, schema] of Object.entries(definition.fields ?? {})) {
@@ -331,7 +331,7 @@ const root: Place = { parent: undefined, key: '', struct: '' };
 
 /**
  * A copy of `value` that holds only what `definition` knows, with types checked and quantities and times in canonical
- * form, as the original would write it: without `hostNetwork: false`, with `resources: {}`. `asSent`: with just the fields that it
+ * form, as upstream would write it: without `hostNetwork: false`, with `resources: {}`. `asSent`: with just the fields that it
  * has, as an applied configuration is read. Throws a `DecodeError` at the first value of a wrong type.
  */
 export function decodeObject<T>(definition: string, value: unknown, asSent = false): Decoded<T> {

@@ -1,7 +1,7 @@
 import facts from '../go-types.json' with { type: 'json' };
 
 /**
- * How the original's Go type holds a field. That decides what becomes of `false`, `0`, `""` and of a field that is left out, and the
+ * How upstream's Go type holds a field. That decides what becomes of `false`, `0`, `""` and of a field that is left out, and the
  * published schema does not tell. `go-types.json` lists the fields of each type, with `*` before pointers and `!` after those that are always written.
  */
 export interface GoField {
@@ -27,7 +27,7 @@ const {
 
 const known = new Map<string, ReadonlyMap<string, GoField>>();
 
-/** The fields of a built-in definition, in the order in which the original writes them. */
+/** The fields of a built-in schema, in the order in which upstream writes them. */
 export function goFields(definition: string): ReadonlyMap<string, GoField> {
   let result = known.get(definition);
   if (result === undefined) {

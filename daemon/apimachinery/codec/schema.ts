@@ -20,7 +20,7 @@ export interface Definition {
   readonly fields?: Readonly<Record<string, FieldSchema>>;
   readonly required?: readonly string[];
   readonly gvk?: readonly [string, string, string];
-  /** A definition that is a scalar: `date-time`, `int-or-string`, `any`, `object`, `string`. */
+  /** A schema that is a scalar: `date-time`, `int-or-string`, `any`, `object`, `string`. */
   readonly t?: string;
 }
 
@@ -67,7 +67,7 @@ for (const [name, definition] of Object.entries(apiFacts.definitions)) {
   if (definition.gvk !== undefined) {
     const key = definition.gvk.join('/');
     const known = schemaNamesByKind.get(key);
-    // Lists and options of meta/v1 are registered under every group: the group's own definition wins.
+    // Lists and options of meta/v1 are registered under every group: the group's own schema wins.
     if (known === undefined || known.includes('.meta.v1.')) schemaNamesByKind.set(key, name);
   }
 }

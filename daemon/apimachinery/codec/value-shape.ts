@@ -33,7 +33,7 @@ export interface ShapeField {
   readonly element: string;
   readonly shape: Shape;
   /**
-   * What the original holds in this field of a struct that is there, before anyone sets it: nobody owns having added it.
+   * What upstream holds in this field of a struct that is there, before anyone sets it: nobody owns having added it.
    * Undefined: nothing.
    */
   readonly always: unknown;
@@ -61,7 +61,7 @@ function structShape(name: string, isGranular = false): Shape {
   const definition = apiFacts.definitions[name];
   if (definition?.fields === undefined) return leaf;
   const fields = new Map<string, ShapeField>();
-  // Known before it is whole: definitions may lead back to themselves.
+  // Known before it is whole: schemas may lead back to themselves.
   const shape: Shape = { kind: 'struct', fields };
   structs.set(name, shape);
   const empty = emptyObject(name);
@@ -93,7 +93,7 @@ function shapeOf(type: FieldType, facts: Partial<FieldSchema>): Shape {
 
 const metadataDefinition = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
-/** The shape of the objects of a definition; an empty name is a custom resource's: only its metadata is known. */
+/** The shape of the objects of a schema; an empty name is a custom resource's: only its metadata is known. */
 export function shapeOfSchemaName(definition: string): Shape {
   if (definition !== '') return customSchema(definition)?.shape ?? structs.get(definition) ?? structShape(definition);
   const known = structs.get('');

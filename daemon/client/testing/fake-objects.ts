@@ -69,7 +69,7 @@ export function mergeBySubresource<T extends KubernetesObject>(
 ): T {
   const withStatus = old as T & { status?: unknown };
   if (subresource === 'status') {
-    // The status path keeps all but the status; metadata such as labels comes along, as in the original.
+    // The status path keeps all but the status; metadata such as labels comes along, as in upstream.
     return { ...old, metadata: next.metadata, status: (next as typeof withStatus).status };
   }
   if (!resource.subresources.includes('status')) {

@@ -9,7 +9,7 @@ import { leafRows } from '../pki/layout.ts';
 import { readKeyFile } from '../secrets-encryption/key-file.ts';
 import type { KeySet } from '../secrets-encryption/key-set.ts';
 
-/** What a snapshot says of its cluster besides the store's content: with it, one file is enough to begin anew. */
+/** What a snapshot says of its cluster besides the store's content: with it, one file is enough to begin again. */
 export interface ClusterLabel {
   /** Absent in labels without `clusterId`, `options` and `schedule`. */
   readonly format?: number;
@@ -29,11 +29,11 @@ export interface ClusterLabel {
   readonly encrypted: boolean;
   /** What Secrets are encrypted with. Never left out: without it they could not be restored. */
   readonly secretsKeys?: KeySet;
-  /** The authorities and the token keys, below the PKI directory; none when they were left out. */
+  /** The CAs and the token keys, below the PKI directory; none when they were left out. */
   readonly keys: readonly { readonly path: string; readonly text: string }[];
 }
 
-/** Every file of the PKI directory that belongs to the cluster, not to this node: certificates of nodes are made anew. */
+/** Every file of the PKI directory that belongs to the cluster, not to this node: certificates of nodes are made again. */
 export function sharedKeys(directory: string): ClusterLabel['keys'] {
   const own = new Set(leafRows.flatMap(({ name }) => [`${name}.crt`, `${name}.key`]));
   if (!existsSync(directory)) return [];

@@ -41,7 +41,7 @@ export interface RunningSchedule {
   /** Why the bucket lacks a snapshot that it should have, or keeps one too many. */
   problem(): string | undefined;
   /** Checks the schedule now instead of soon. */
-  look(): void;
+  poll(): void;
   stop(): Promise<void>;
 }
 
@@ -116,7 +116,7 @@ export function startSnapshotSchedule(options: {
     }
   }
 
-  function look(): void {
+  function poll(): void {
     if (stopping.signal.aborted) return;
     if (working !== undefined) {
       again = true;
@@ -135,12 +135,12 @@ export function startSnapshotSchedule(options: {
         working = undefined;
         if (!again) return;
         again = false;
-        look();
+        poll();
       });
   }
 
-  const timer = every(pollIntervalMs, { logger }, look);
-  look();
+  const timer = every(pollIntervalMs, { logger }, poll);
+  poll();
   return {
     async list() {
       const client = (await store.store.status()).leader === 0n ? undefined : options.client();
@@ -149,7 +149,7 @@ export function startSnapshotSchedule(options: {
     },
     uploads,
     problem: () => uploads && (uploadFailure ?? uploads.saveFailure),
-    look,
+    poll,
     async stop() {
       stopping.abort();
       void timer.stop();

@@ -68,7 +68,7 @@ async function missing(client: ApiClient, store: ClusterStore, step: Step): Prom
   return [...new Set(names)].filter((name) => name !== '' && !confirmed.has(name)).sort();
 }
 
-/** Replaces the authorities of the cluster, phase by phase; yields what is done and whom it waits for. */
+/** Replaces the CAs of the cluster, phase by phase; yields what is done and whom it waits for. */
 export async function* rotateCas(
   client: ApiClient,
   store: ClusterStore,

@@ -36,7 +36,7 @@ export async function endMembership({ store, forgetServer }: NodeRemoval, member
   for (const url of member.peerUrls) await forgetServer(hostOf(url));
 }
 
-/** It is trusted no more either: its daemon ends, and can only join anew, with other certificates. */
+/** It is trusted no more either: its daemon ends, and can only join again, with other certificates. */
 export async function removeMember(removal: NodeRemoval, wanted: string): Promise<MemberResponse> {
   const { store, client } = removal;
   requireEmbedded(store, 'members');

@@ -21,8 +21,8 @@ export interface NodeRemoval {
   readonly ownName: string;
 }
 
-/** How often a Node object is looked for that its kubelet may have made anew before it was refused. */
-const looks = 5;
+/** How often a Node object is looked for that its kubelet may have made again before it was refused. */
+const checks = 5;
 
 async function nodeObject(client: ApiClient, name: string): Promise<Node | undefined> {
   try {
@@ -85,7 +85,7 @@ export async function* removeNode(
   }
   await revokeCertificatesOf(client, name);
   yield { text: 'its certificates are refused' };
-  for (let look = 0; look < looks && (await nodeObject(client, name)) !== undefined; look++) {
+  for (let check = 0; check < checks && (await nodeObject(client, name)) !== undefined; check++) {
     await client.delete(nodes, { name }).catch((error: unknown) => {
       if (!isApiError(error, 'NotFound')) throw error;
     });

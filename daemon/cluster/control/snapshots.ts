@@ -76,6 +76,6 @@ export async function scheduleSnapshots(
       data: scheduleData({ everySeconds, keep, directory }),
     }),
   });
-  running.look();
+  running.poll();
   return wanted;
 }

@@ -23,7 +23,7 @@ export async function requestCertificates(
   );
 }
 
-/** Keeps the certificates of a server's answer, each with the key made for it, and the authority's. */
+/** Keeps the certificates of a server's answer, each with the key made for it, and the CA's. */
 export function writeCertificates(
   directory: string,
   made: Awaited<ReturnType<typeof requestCertificates>>,

@@ -31,15 +31,15 @@ export interface AgentPkiOptions extends KnownServers, Startup {
   readonly logger: Logger;
 }
 
-/** The certificates of a node that is no server, each read anew whenever it is used: they are replaced while it runs. */
+/** The certificates of a node that is no server, each read again whenever it is used: they are replaced while it runs. */
 export interface AgentPki {
   readonly pairs: Readonly<Record<AgentLeafName, KeyPair>>;
-  /** PEM of the authority that signs what components show each other. */
+  /** PEM of the CA that signs what components show each other. */
   readonly ca: string;
   readonly renewals: Renewals;
   /** Replaces them all if they are due at that time; done by itself every so often. */
   renew(now: Date): Promise<void>;
-  /** Replaces them, and the authorities that are believed, for a step in the replacement of these; once each. */
+  /** Replaces them, and the CAs that are believed, for a step in the replacement of these; once each. */
   takeStep(step: string): void;
   stop(): Promise<void>;
 }
@@ -129,7 +129,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
   const renewing = new Mutex();
   const renew = (now: Date, step?: string): Promise<void> => renewing.run(() => renewOnce(now, step));
   /** Whether they are good; throws when no server will renew them. */
-  const look = async (onWaiting?: Startup['onWaiting']): Promise<boolean> => {
+  const check = async (onWaiting?: Startup['onWaiting']): Promise<boolean> => {
     try {
       await renew(new Date());
       return true;
@@ -143,11 +143,11 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
   // Certificates from the future are replaced once: new ones may not have begun either, by a clock that is a little behind.
   let isGood = isUsable(new Date()) && isValidAt(own(), new Date());
   while (!isGood) {
-    isGood = (await look(options.onWaiting)) && isUsable(new Date());
+    isGood = (await check(options.onWaiting)) && isUsable(new Date());
     if (!isGood) await delay(retryMs, undefined, { signal: options.signal });
   }
   // A refusal has been logged; the node may be welcome again.
-  const looking = startPeriodicCheck(checkIntervalMs(lifetimeOf(own())), logger, () => look().catch(() => false));
+  const checking = startPeriodicCheck(checkIntervalMs(lifetimeOf(own())), logger, () => check().catch(() => false));
   return {
     pairs: Object.fromEntries(
       agentLeafRows.map(({ name }) => [name, livePair(() => current.pairs[name])]),
@@ -164,7 +164,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
       );
     },
     async stop() {
-      await looking.stop();
+      await checking.stop();
       await renewing.idle();
     },
   };

@@ -5,7 +5,7 @@ import { caHash } from './token.ts';
 const timeoutMs = 10_000;
 
 /**
- * The authority, PEM, that stands at the end of the chain a server shows, if it is the one with that hash. Nothing is sent:
+ * The CA, PEM, that stands at the end of the chain a server shows, if it is the one with that hash. Nothing is sent:
  * the connection serves to look at the chain, and only what the hash vouches for is trusted afterwards. Throws otherwise.
  */
 export async function caOf(address: { host: string; port: number }, hash: string): Promise<string> {

@@ -51,7 +51,7 @@ export type Caller = <Out>(
   ) => ClientUnaryCall,
 ) => Promise<Out>;
 
-/** Connects to a server's join API, whose authority is `ca`, for as long as `use` takes. */
+/** Connects to a server's join API, whose CA is `ca`, for as long as `use` takes. */
 export async function callJoinServer<Result>(
   address: JoinAddress,
   ca: string,

@@ -393,7 +393,7 @@ class Joins {
   }
 }
 
-/** Serves `balsa.join.v1`: TLS, with the authority in the chain, and no client certificate: a token admits the caller. */
+/** Serves `balsa.join.v1`: TLS, with the CA in the chain, and no client certificate: a token admits the caller. */
 export async function startJoinServer(options: JoinServerOptions): Promise<{ port: number; stop(): Promise<void> }> {
   const { listen, pki, logger } = options;
   const joins = new Joins(options);

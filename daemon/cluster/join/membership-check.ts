@@ -67,18 +67,18 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     const failures = answers.filter((answer) => answer.status === 'rejected');
     if (failures.length === answers.length) throw failures[0]?.reason;
   };
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     await ask().catch((error: Error) => {
       if (!stopped) logger.warn(`the membership check failed: ${error.message}`);
     });
     if (!stopped)
       timer = setTimeout(
-        guarded(logger, () => look()),
+        guarded(logger, () => poll()),
         options.everyMs ?? defaultEveryMs,
       ).unref();
   };
   return {
-    checked: look(),
+    checked: poll(),
     async stop() {
       stopped = true;
       clearTimeout(timer);

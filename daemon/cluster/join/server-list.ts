@@ -6,7 +6,7 @@ import { apiServersOf } from './api-servers.ts';
 
 const everyMs = 10_000;
 
-/** On the endpoints of the API, while authorities are replaced and after: what nodes are to confirm. */
+/** On the endpoints of the API, while CAs are replaced and after: what nodes are to confirm. */
 export const caStepAnnotation = 'balsa.local/authority-step';
 
 /**
@@ -17,7 +17,7 @@ export function followServers(options: {
   readonly client: ApiClient;
   readonly servers: string[];
   readonly onChange: (servers: readonly string[]) => void;
-  /** Told each time which step the replacement of the authorities has come to. */
+  /** Told each time which step the replacement of the CAs has come to. */
   readonly onCaStep?: (step: string) => void;
   readonly logger: Logger;
 }): { stop(): Promise<void> } {

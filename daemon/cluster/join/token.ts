@@ -4,11 +4,11 @@ import { createHash, randomInt, type X509Certificate } from 'node:crypto';
 export const tokenRoles = ['agent', 'server'] as const;
 export type TokenRole = (typeof tokenRoles)[number];
 
-/** A bootstrap token in Kubernetes' form, and the hash by which its holder knows the cluster's authority. */
+/** A bootstrap token in Kubernetes' form, and the hash by which its holder knows the cluster's CA. */
 export interface JoinToken {
   readonly id: string;
   readonly secret: string;
-  /** SHA-256 of the authority's SubjectPublicKeyInfo, hexadecimal. */
+  /** SHA-256 of the CA's SubjectPublicKeyInfo, hexadecimal. */
   readonly caHash: string;
 }
 

@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Config } from '../../config/options.ts';
 import { nthAddress } from '../../lib/ip.ts';
 
-/** One authority per purpose: a certificate for one is worth nothing to another. File names are kubeadm's. */
+/** One CA per purpose: a certificate for one is worth nothing to another. File names are kubeadm's. */
 export const caRows = [
   { name: 'ca', commonName: 'kubernetes' },
   { name: 'front-proxy-ca', commonName: 'front-proxy-ca' },

@@ -11,10 +11,10 @@ import { type CaName, caRows } from './layout.ts';
 import { loadOrCreatePki, type Pki, readPair } from './pki.ts';
 
 /** How many times in its life a certificate is looked at. */
-const looks = 20;
+const checks = 20;
 const mostMs = 3600_000;
 
-/** The certificates of a server, each read anew whenever it is used: they are replaced while the server runs. */
+/** The certificates of a server, each read again whenever it is used: they are replaced while the server runs. */
 export interface LivePki extends Pki {
   readonly renewals: Renewals;
   /** Replaces what is due at that time; done by itself every so often. */
@@ -55,7 +55,7 @@ function livePairs<Name extends string>(read: () => Readonly<Record<Name, KeyPai
 }
 
 /** Milliseconds between two looks at certificates that last so many. */
-export const checkIntervalMs = (lifetimeMs: number): number => Math.min(lifetimeMs / looks, mostMs);
+export const checkIntervalMs = (lifetimeMs: number): number => Math.min(lifetimeMs / checks, mostMs);
 
 /**
  * Loads or makes the certificates of this server, and keeps them from expiring. `issuingTime`: the time that one made now is
@@ -102,7 +102,7 @@ export async function openPki(
   };
   const renewing = new Mutex();
   const renew = (now: Date): Promise<void> => renewing.run(() => renewOnce(now));
-  const looking = startPeriodicCheck(checkIntervalMs(config.certificateLifetime), logger, async () => {
+  const checking = startPeriodicCheck(checkIntervalMs(config.certificateLifetime), logger, async () => {
     try {
       await renew(new Date());
       return unsaved.size === 0;
@@ -118,7 +118,7 @@ export async function openPki(
     renewals: news.follow,
     renew,
     async stop() {
-      await looking.stop();
+      await checking.stop();
       await renewing.idle();
     },
   };

@@ -72,7 +72,7 @@ export function readPair(directory: string, name: string): KeyPair | undefined {
   return existsSync(files.cert) ? { cert: readFileSync(files.cert, 'utf8'), key } : undefined;
 }
 
-/** The certificate, PEM, of an authority whose key this node need not have. */
+/** The certificate, PEM, of a CA whose key this node need not have. */
 export function readCa(directory: string, name: string): string {
   const file = join(directory, `${name}.crt`);
   const text = readFileSync(file, 'utf8');

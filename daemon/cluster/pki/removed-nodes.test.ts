@@ -21,7 +21,7 @@ const pkiOf = (name: string): Promise<Pki> =>
   loadOrCreatePki(configFromArguments(['--data-dir', directory, '--node-name', name, '--node-ip', '127.0.0.1']));
 
 t.test('a server that was removed is cut off, and refused after a restart too', async (t) => {
-  // They share the authorities; what the one had is in memory.
+  // They share the CAs; what the one had is in memory.
   const removed = (await pkiOf('n2')).leaves;
   const kept = { ...removed };
   const { cas, leaves } = await pkiOf('n1');

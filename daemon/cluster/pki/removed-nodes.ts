@@ -69,7 +69,7 @@ export class RemovedNodes {
     node !== undefined && validFrom <= (this.#revocations.get(node) ?? Number.NEGATIVE_INFINITY);
 
   /**
-   * The time that a certificate made now for a node is dated from. Of a node that was removed and has joined anew it is later than the
+   * The time that a certificate made now for a node is dated from. Of a node that was removed and has joined again it is later than the
    * removal, though the clock of who makes it be behind that of who removed the node.
    */
   readonly issuingTime = (node: string, now: Date): Date => {

@@ -11,10 +11,10 @@ import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { LivePki } from './live-pki.ts';
 import { readPair, writePair } from './pki.ts';
 
-/** Authorities that are rotated. Extension servers hear of the front proxy's by a ConfigMap that they watch. */
+/** CAs that are rotated. Extension servers hear of the front proxy's by a ConfigMap that they watch. */
 export const rotated = ['ca', 'etcd/ca', 'front-proxy-ca'] as const;
 
-/** In this order: believe the new authority too, sign with it, forget the old one. */
+/** In this order: believe the new CA too, sign with it, forget the old one. */
 export const phases = ['trust', 'sign', 'forget'] as const;
 export type Phase = (typeof phases)[number];
 
@@ -57,7 +57,7 @@ export function writeRotation({ id, phase, next }: Rotation): Record<string, str
   return Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, Buffer.from(text).toString('base64')]));
 }
 
-/** An authority as it is to be kept in a phase: its first certificate signs, all are believed. Any phase may follow any state. */
+/** A CA as it is to be kept in a phase: its first certificate signs, all are believed. Any phase may follow any state. */
 export function caIn(phase: Phase, current: KeyPair, next: KeyPair): KeyPair {
   const [fresh] = certificatesOf(next.cert);
   const known = certificatesOf(current.cert);
@@ -82,7 +82,7 @@ export async function confirmStep(client: ApiClient, node: string, step: Step): 
 export const confirmedBy = ({ data = {} }: ConfigMap, step: Step): ReadonlySet<string> =>
   new Set(Object.keys(data).filter((node) => data[node] === step));
 
-/** Does on this server what the rotation under way asks for, and says so. */
+/** Does on this server what the rotation in flight asks for, and says so. */
 export class RotationFollower {
   #done: Step = '';
 
@@ -107,7 +107,7 @@ export class RotationFollower {
       for (const name of rotated) {
         const current = readPair(directory, name);
         if (current === undefined) throw new Error(`the CA ${name} is missing`);
-        // Rotations by versions that left this authority alone.
+        // Rotations by versions that left this CA alone.
         if (rotation.next[name].cert === '') continue;
         const wanted = caIn(rotation.phase, current, rotation.next[name]);
         if (wanted.cert !== current.cert) writePair(directory, name, wanted);

@@ -38,7 +38,7 @@ interface Groups {
   readonly missing: string[];
 }
 
-/** Replicas for an average utilisation of `target` percent of what the pods request. Throws in the original's words. */
+/** Replicas for an average utilisation of `target` percent of what the pods request. Throws in upstream's words. */
 export function replicasForUtilization(input: CalculatorInput, target: number): CalculatedReplicas {
   const groups = groupPods(input);
   const requests = requestsOf(input);

@@ -11,7 +11,7 @@ const hourMs = 3600_000;
 const decidedMs = hourMs;
 const pendingMs = 24 * hourMs;
 
-/** Deletes requests that have been answered or forgotten. */
+/** Deletes requests that have been answered or removed. */
 export function startCertificateCleaner(context: ControllerContext, workers: number): void {
   const queue = context.reconciler('certificate_cleaner', workers, async (name) => {
     const request = informer.lister.get(name);

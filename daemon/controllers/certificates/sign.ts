@@ -30,7 +30,7 @@ const extendedUsages: Readonly<Record<string, x509.ExtendedKeyUsage>> = {
 
 /**
  * A certificate, PEM, for subject, names and key of a request, for a year or what the request asks if that is less, and never
- * beyond the authority's own end. Throws when the request is not signed by its own key.
+ * beyond the CA's own end. Throws when the request is not signed by its own key.
  */
 export async function signRequest(
   ca: KeyPair,

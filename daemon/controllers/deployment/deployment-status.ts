@@ -149,7 +149,7 @@ function setFailure(all: readonly ReplicaSet[], newSet: ReplicaSet | undefined):
   return { ...condition, ...(time === undefined ? {} : { lastUpdateTime: time }) };
 }
 
-/** When to look whether the rollout has stalled, in milliseconds from now; undefined when it cannot. */
+/** When to check whether the rollout has stalled, in milliseconds from now; undefined when it cannot. */
 export function stallCheckInMs(deployment: Deployment, status: DeploymentStatus, now: Date): number | undefined {
   const deadline = progressDeadlineMs(deployment);
   const condition = findCondition(deployment.status?.conditions, progressing);

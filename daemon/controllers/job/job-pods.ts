@@ -35,7 +35,7 @@ export interface PodChanges {
   readonly ready: number;
   readonly terminating: number;
   readonly error: unknown;
-  /** When to look again, in milliseconds, for a back-off to end. */
+  /** When to check again, in milliseconds, for a back-off to end. */
   readonly requeueAfterMs: number | undefined;
 }
 

@@ -6,7 +6,7 @@ import { deletionConditions } from './namespace-conditions.ts';
 import { deleteAllContent } from './namespace-content.ts';
 
 const finalizer = 'kubernetes';
-/** Between a deletion and the first look: time for other API servers to stop letting things in. */
+/** Between a deletion and the first check: time for other API servers to stop letting things in. */
 const graceMs = 500;
 /** No event tells that an API or a webhook is back. */
 const maxRetryMs = 10_000;
@@ -60,7 +60,7 @@ export function startNamespaceController(context: ControllerContext, workers: nu
     if (isIncomplete) queue.addAfter(name, maxRetryMs);
     if (content.errors.length > 0) throw new Error(content.errors.join('; '));
     if (content.counts.size > 0) {
-      // Pods take their grace period, other objects as long as their finalizers: look again in a while.
+      // Pods take their grace period, other objects as long as their finalizers: check again in a while.
       queue.addAfter(name, (Math.floor(content.estimateSeconds / 2) + 1) * 1000);
       return;
     }

@@ -18,7 +18,7 @@ export interface NodeHealth {
 
 export interface Assessment {
   readonly health: NodeHealth;
-  /** What the node said of itself before this look; undefined when it has not said anything yet. */
+  /** What the node said of itself before this check; undefined when it has not said anything yet. */
   readonly observed: Readiness | undefined;
   /** What holds now: Unknown when the silence has lasted too long. */
   readonly current: Readiness | undefined;

@@ -94,7 +94,7 @@ class NodeLifecycle {
     await this.#tainter.pass(checked);
   }
 
-  /** Tells in events which nodes have come and gone since the last look; at first all have come. */
+  /** Tells in events which nodes have come and gone since the last check; at first all have come. */
   #noteMembers(all: readonly Node[]): void {
     const before = this.#members;
     this.#members = new Map(all.map((node) => [node.metadata.name ?? '', node]));

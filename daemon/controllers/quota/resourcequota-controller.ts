@@ -7,7 +7,7 @@ import { sameStatus } from '../workload/status-equal.ts';
 import { countUsage, keepCharges } from './count-usage.ts';
 import { CountedKinds } from './counted-kinds.ts';
 
-/** Everything is counted anew this often, whatever has been seen of it. */
+/** Everything is counted again this often, whatever has been seen of it. */
 const resyncMs = 5 * 60_000;
 /** Changes of one namespace within this time are counted together. */
 const gatherMs = 100;

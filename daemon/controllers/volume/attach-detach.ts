@@ -255,7 +255,7 @@ class AttachDetach {
     return !isHealthy && this.#context.clock.elapsed() - since >= maxUnmountMs;
   }
 
-  /** Writes what is attached into the node's status; yields what was there. */
+  /** Writes what is attached into the node's status; returns what was there. */
   async #report(nodeName: string, attached: readonly VolumeAttachment[]): Promise<ReadonlySet<string>> {
     const node = this.#nodes.lister.get(nodeName);
     const old = node?.status?.volumesAttached?.map(({ name }) => name) ?? [];

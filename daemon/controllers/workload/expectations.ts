@@ -18,7 +18,7 @@ interface Expectation {
  * What a controller has asked the API for and not yet seen come back through its informer. While a key's expectations are
  * open its informer's view is known to be stale, and acting on it would create or delete twice.
  *
- * Kept in memory only: after a restart the informers are listed anew, so nothing is pending.
+ * Kept in memory only: after a restart the informers are listed again, so nothing is pending.
  */
 export class Expectations {
   readonly #byKey = new Map<string, Expectation>();

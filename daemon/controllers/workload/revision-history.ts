@@ -98,7 +98,7 @@ export class RevisionHistory {
   }
 
   /**
-   * The revision of the owner's template as it is now: found and, if it was an older one, numbered anew, or made. A name
+   * The revision of the owner's template as it is now: found and, if it was an older one, numbered again, or made. A name
    * taken by another template is answered by `collided`, which has to count one more collision.
    */
   async current(

@@ -20,7 +20,7 @@ export class CsiDrivers implements PluginHandler {
     this.#node = node;
   }
 
-  /** Throws, in the words of the original, when the driver is not there. */
+  /** Throws, in the words of upstream, when the driver is not there. */
   get(name: string): CsiDriver {
     const driver = this.#drivers.get(name);
     if (driver !== undefined) return driver;
@@ -67,7 +67,7 @@ export class CsiDrivers implements PluginHandler {
     this.#limitTimers.set(name, { seconds, timer: every(seconds * 1000, { logger: this.#logger }, update) });
   }
 
-  /** Tells the API again of every driver: the Node was made anew, and what hung on the old one is gone. */
+  /** Tells the API again of every driver: the Node was made again, and what hung on the old one is gone. */
   async renew(): Promise<void> {
     await this.#node.write((known) => [...known]);
     for (const driver of this.#drivers.values()) await this.#describe(driver);

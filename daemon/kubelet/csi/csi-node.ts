@@ -61,7 +61,7 @@ export class CsiNodeObject {
     for (const pause of [...RETRY_MS, undefined]) {
       try {
         const old = await this.#find();
-        // The object of a Node that has been made anew has a new owner.
+        // The object of a Node that has been made again has a new owner.
         const { name = '', uid = '' } = (await this.#node()).metadata;
         const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid }];
         const { metadata = { name }, spec = { drivers: [] }, ...kind } = old ?? newObject;

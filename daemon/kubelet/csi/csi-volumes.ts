@@ -167,7 +167,7 @@ export class CsiVolumes implements VolumePlugin {
       await applyFsGroup(pod, path, false);
   }
 
-  /** Mounts the volume for the node, if the driver has such a step; yields where. */
+  /** Mounts the volume for the node, if the driver has such a step; returns where. */
   async #stage(request: VolumeRequest, source: CsiSource, publishContext: Record<string, string>): Promise<string> {
     const driver = this.#driver('attacher.MountDevice failed to create newCsiDriverClient', source.driver);
     if (!(await driver.can(Capability.STAGE_UNSTAGE_VOLUME))) return '';
@@ -212,7 +212,7 @@ export class CsiVolumes implements VolumePlugin {
       } catch (error) {
         const text = `NodeExpandVolume.NodeExpandVolume failed for ${of} : ${errorMessage(error)}`;
         events.pod(pod, 'Warning', 'VolumeResizeFailed', text);
-        return; // The pod can do without; the next look tries again.
+        return; // The pod can do without; the next check tries again.
       }
       const text = `MountVolume.NodeExpandVolume succeeded for ${of} ${nodeName}`;
       events.pod(pod, 'Normal', 'FileSystemResizeSuccessful', text);
@@ -255,7 +255,7 @@ export class CsiVolumes implements VolumePlugin {
 
   /**
    * What the driver's controller said when it attached the volume to this node. First the node says that it uses the volume, then it
-   * looks whether it has it; the controller takes it off the list first, and then looks whether it is in use: so one of the two sees the other.
+   * checks whether it has it; the controller takes it off the list first, and then checks whether it is in use: so one of the two sees the other.
    */
   async #attachment({ driver, handle }: CsiSource): Promise<Record<string, string>> {
     const { client, nodeName, reportNode } = this.#options;

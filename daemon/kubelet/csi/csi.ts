@@ -10,7 +10,7 @@ export interface Csi {
   readonly volumes: CsiVolumes;
   /** Makes the directories that drivers expect, and lets them register. The Node must be in the API. */
   start(): Promise<void>;
-  /** The Node was made anew: tells the API again what is here. */
+  /** The Node was made again: tells the API again what is here. */
   renew(): void;
   stop(): Promise<void>;
 }

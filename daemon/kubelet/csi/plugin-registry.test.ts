@@ -9,7 +9,7 @@ import { type PluginInfo, PluginRegistry } from './plugin-registry.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'balsa-registry-'));
 
-/** A plug-in that waits to be found; yields what it is told. */
+/** A plug-in that waits to be found; returns what it is told. */
 async function serve(file: string, info: Info): Promise<{ told: Promise<string>; server: Server }> {
   const server = new Server();
   const told = new Promise<string>((resolve) => {

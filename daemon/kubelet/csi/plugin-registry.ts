@@ -49,7 +49,7 @@ export class PluginRegistry {
   readonly #sockets = new Map<string, Socket>();
   readonly #failures = new BackOff(RETRY_MS.initial, RETRY_MS.max);
   #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> = Promise.resolve();
+  #checking: Promise<void> = Promise.resolve();
   #stopped = false;
 
   constructor(directory: string, handlers: Readonly<Record<string, PluginHandler>>, logger: Logger) {
@@ -59,7 +59,7 @@ export class PluginRegistry {
   }
 
   start(): void {
-    this.#looking = this.#look()
+    this.#checking = this.#check()
       .catch((err: unknown) =>
         this.#logger.warn({ err, directory: this.#directory }, 'cannot scan the plugin registration directory'),
       )
@@ -76,10 +76,10 @@ export class PluginRegistry {
   async stop(): Promise<void> {
     this.#stopped = true;
     clearTimeout(this.#timer);
-    await this.#looking;
+    await this.#checking;
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const present = new Map<string, string>();
     for (const name of await readdir(this.#directory)) {
       const path = join(this.#directory, name);
@@ -88,7 +88,7 @@ export class PluginRegistry {
     }
     for (const [path, socket] of this.#sockets) {
       if (present.get(path) === socket.identity) continue;
-      // A plug-in that has come back needs no farewell: registering it anew replaces what is known of it.
+      // A plug-in that has come back needs no farewell: registering it again replaces what is known of it.
       if (socket.registered !== undefined && !present.has(path)) {
         const { type, name, endpoint } = socket.registered;
         await this.#handlers[type]?.deregister(name, endpoint);

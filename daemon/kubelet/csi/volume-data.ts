@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { type KubeletPaths, podsDirectory, volumesDirectory } from '../paths.ts';
 
-/** What is written beside each mount of a driver's volume, so that whoever comes later can undo it. The names are the original's. */
+/** What is written beside each mount of a driver's volume, so that whoever comes later can undo it. The names are upstream's. */
 export interface VolumeData {
   readonly driverName: string;
   readonly volumeHandle: string;

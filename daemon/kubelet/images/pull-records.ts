@@ -38,7 +38,7 @@ export class PullRecords {
   /** Returns who may use the image, or undefined if no pull has brought it. */
   grantsOf(id: string): Promise<readonly string[] | undefined> {
     return this.#locked(async () => {
-      // A pull that is under way, or was cut off, may have brought it.
+      // A pull that is in flight, or was cut off, may have brought it.
       for (const name of await this.#files('.intent')) await this.#recordIntent(name);
       return this.#read(id);
     });

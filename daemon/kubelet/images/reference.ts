@@ -12,7 +12,7 @@ export interface ImageReference {
   readonly digest?: string;
 }
 
-/** Undefined when the text is no image reference; as in the original, a bare 64-digit hex id is none. */
+/** Undefined when the text is no image reference; as in upstream, a bare 64-digit hex id is none. */
 export function parseImageReference(text: string): ImageReference | undefined {
   const match = grammar.exec(text);
   if (match === null || /^[a-f0-9]{64}$/.test(text)) return undefined;

@@ -64,7 +64,7 @@ export function sandboxChange(pod: Pod, runtime: PodRuntime): { changed: boolean
 const definitionChanged = (container: Container, running: RuntimeContainer): boolean =>
   running.status.annotations[annotations.hash] !== containerHash(container);
 
-/** Whether a running container can have the resources of its spec only when it starts anew. */
+/** Whether a running container can have the resources of its spec only when it starts again. */
 export function restartsToResize(container: Container, running: RuntimeContainer): boolean {
   const has = running.status.annotations[annotations.fixedResources];
   return has !== undefined && has !== fixedResources(container);

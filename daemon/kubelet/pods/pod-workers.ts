@@ -5,7 +5,7 @@ import type { KubeletContext } from '../context.ts';
 import type { RuntimePod } from './lifecycle-events.ts';
 import { PodWorker } from './pod-worker.ts';
 
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 /** How often it is asked whether preempted pods have ended. */
 const PREEMPTION_MS = 100;
 
@@ -61,7 +61,7 @@ export class PodWorkers {
     for (const worker of this.#workers.values()) worker.wake();
   }
 
-  /** What volumes hold is made anew soon, such as tokens, which the host's clock may have outrun. */
+  /** What volumes hold is made again soon, such as tokens, which the host's clock may have outrun. */
   renewVolumes(): void {
     for (const { state } of this.#workers.values()) state.volumesAt = Number.NEGATIVE_INFINITY;
     this.wakeAll();
@@ -72,7 +72,7 @@ export class PodWorkers {
     this.#stopped = true;
     const all = Promise.all(this.all.map((worker) => worker.stop()));
     const timeoutMs = new AbortController();
-    await Promise.race([all, sleep(PATIENCE_MS, undefined, { signal: timeoutMs.signal }).catch(() => undefined)]);
+    await Promise.race([all, sleep(TIMEOUT_MS, undefined, { signal: timeoutMs.signal }).catch(() => undefined)]);
     timeoutMs.abort();
   }
 

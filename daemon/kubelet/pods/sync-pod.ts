@@ -29,7 +29,7 @@ import { withUsedVolumes } from './used-volumes.ts';
 
 /** How long content of volumes (ConfigMaps, tokens) may be behind its source. */
 const VOLUME_REFRESH_MS = 60_000;
-/** How often a pod looks whether its volumes have been attached, and after how long an event says that they have not. */
+/** How often a pod checks whether its volumes have been attached, and after how long an event says that they have not. */
 const PENDING_VOLUME = { retryMs: 500, timeoutMs: 123_000 };
 
 /** A step failed in a way that was reported; try again after the pod's back-off, or at a certain time. */
@@ -46,7 +46,7 @@ export class SyncError extends Error {
 export interface SyncResult {
   /** Nothing of the pod runs, and nothing of it will. */
   readonly finished: boolean;
-  /** Something was done: look again at once. */
+  /** Something was done: check again at once. */
   readonly acted: boolean;
   /** When there is something to do again, in milliseconds from now, whether or not anything happens. */
   readonly retryMs?: number;
@@ -55,15 +55,15 @@ export interface SyncResult {
 const podIpsOf = (context: KubeletContext, pod: Pod, runtime: PodRuntime): readonly string[] =>
   pod.spec?.hostNetwork === true ? context.hostIps : sandboxIps(runtime);
 
-/** `anew`: even what has been looked at a moment ago may have changed since. */
+/** `force`: even what has been looked at a moment ago may have changed since. */
 async function setUpVolumes(
   context: KubeletContext,
   state: PodState,
-  anew = false,
+  force = false,
 ): Promise<ReadonlyMap<string, MountedVolume>> {
   const { pod } = state;
   const fresh =
-    !anew && performance.now() - state.volumesAt < VOLUME_REFRESH_MS && state.volumesFor === podVersion(pod);
+    !force && performance.now() - state.volumesAt < VOLUME_REFRESH_MS && state.volumesFor === podVersion(pod);
   if (state.volumes !== undefined && fresh) return state.volumes;
   const facts = {
     podIps: podIpsOf(context, pod, state.runtime),
@@ -218,7 +218,7 @@ async function awaitNetworkPolicy(
   });
 }
 
-/** Starts what the actions say, one after the other. Resolves to when to look again, if some could not be started. */
+/** Starts what the actions say, one after the other. Resolves to when to check again, if some could not be started. */
 async function startAll(
   context: KubeletContext,
   state: PodState,

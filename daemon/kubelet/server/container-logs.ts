@@ -85,7 +85,7 @@ function render({ timestamp, text, partial }: LogLine, options: LogOptions, cont
 }
 
 /**
- * The text of a container's log, piece by piece. With `follow` it goes on until the container has ended and all is read, or
+ * The text of a container's log, chunk by chunk. With `follow` it goes on until the container has ended and all is read, or
  * the signal is aborted; a log that is rotated meanwhile is followed into the new file.
  */
 export async function* readContainerLog(

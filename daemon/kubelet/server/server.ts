@@ -36,7 +36,7 @@ export interface ServingOptions {
   /** PEM. */
   readonly cert: string;
   readonly key: string;
-  /** Authority of the certificates that clients may present; PEM. */
+  /** CA of the certificates that clients may present; PEM. */
   readonly clientCa: string;
   /** When the three above have other values. */
   readonly renewals?: Renewals;

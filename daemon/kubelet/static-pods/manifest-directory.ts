@@ -31,7 +31,7 @@ export class ManifestDirectory {
   #pods: ReadonlyMap<string, Pod> = new Map();
   #watcher: FSWatcher | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> = Promise.resolve();
+  #checking: Promise<void> = Promise.resolve();
   #stopped = false;
   #isComplete = false;
 
@@ -51,15 +51,15 @@ export class ManifestDirectory {
 
   /** Resolves when it has been read once. */
   async start(): Promise<void> {
-    this.#looking = this.#look();
-    await this.#looking;
+    this.#checking = this.#check();
+    await this.#checking;
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
     clearTimeout(this.#timer);
     this.#watcher?.close();
-    await this.#looking;
+    await this.#checking;
   }
 
   #lookIn(ms: number): void {
@@ -67,13 +67,13 @@ export class ManifestDirectory {
     if (this.#stopped) return;
     this.#timer = setTimeout(
       guarded(this.#options.logger, () => {
-        this.#looking = this.#look();
+        this.#checking = this.#check();
       }),
       ms,
     ).unref();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { directory, logger, onChange } = this.#options;
     let isComplete = true;
     try {

@@ -57,15 +57,15 @@ export class StaticPods {
   /** From now on, the API is known: mirrors are made and deleted. */
   mirror(): void {
     const { informer } = this.#options;
-    const look = (pod: Pod): void => {
+    const check = (pod: Pod): void => {
       if (isMirror(pod)) this.#queue.add(keyOf(pod));
     };
     informer.addHandler({
-      onAdd: look,
-      onUpdate: look,
+      onAdd: check,
+      onUpdate: check,
       onDelete: (pod) => {
         if (isMirror(pod)) this.#deleted.set(keyOf(pod), performance.now());
-        look(pod);
+        check(pod);
       },
     });
     for (const key of this.#directory.pods.keys()) this.#queue.add(key);

@@ -3,7 +3,7 @@ import { metrics } from './metrics.ts';
 
 type Samples = Awaited<ReturnType<Histogram['get']>>['values'];
 
-/** Registers a histogram of what `read` yields when someone asks for it. */
+/** Registers a histogram of what `read` returns when someone asks for it. */
 export function publishHistogram(
   name: string,
   help: string,

@@ -100,12 +100,12 @@ export interface NativeSnapshot {
   readonly revision: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** The next piece (about 1 MiB, each with its own checksum), undefined after the last. */
+  /** The next chunk (about 1 MiB, each with its own checksum), undefined after the last. */
   read(): Promise<Buffer | undefined>;
   close(): void;
 }
 
-/** A new state being written beside the running one from a snapshot's pieces. */
+/** A new state being written beside the running one from a snapshot's chunks. */
 export interface SnapshotInstall {
   write(chunk: Buffer): Promise<void>;
   /**

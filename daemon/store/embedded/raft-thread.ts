@@ -23,7 +23,7 @@ import {
   type ToRaftThread,
 } from './raft-thread-protocol.ts';
 
-/** Requests under way beyond which further ones are refused. */
+/** Requests in flight beyond which further ones are refused. */
 const maxPending = 50_000;
 
 interface Pending<T> {

@@ -74,10 +74,10 @@ export class LeaderGuard {
   #follow(call: GrpcCall): void {
     this.#streams.add(call);
     call.caller.gone.addEventListener('abort', () => this.#streams.delete(call), { once: true });
-    this.#timer ??= every(leaderCheckIntervalMs, {}, () => this.#look());
+    this.#timer ??= every(leaderCheckIntervalMs, {}, () => this.#poll());
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#hasLeader()) {
       this.#leaderlessSince = undefined;
       return;

@@ -81,7 +81,7 @@ export class LockQueue {
     }
   }
 
-  /** Who has what is contested. */
+  /** Who has the lock. */
   async holder(): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
     const oldest = { sortTarget: 'create', sortOrder: 'ascend', limit: 1 } as const;
     const { kvs, revision } = await this.#range({ ...this.#all, ...oldest });

@@ -21,7 +21,7 @@ export interface RestoreOptions {
   readonly clusterToken?: string;
   /**
    * How far the new cluster's revisions begin above the snapshot's (0). Clients that have seen later revisions than the snapshot's must
-   * not take new ones for those: far above, they find theirs compacted and read anew, as after etcd's `--bump-revision --mark-compacted`.
+   * not take new ones for those: far above, they find theirs compacted and read again, as after etcd's `--bump-revision --mark-compacted`.
    */
   readonly skipRevisions?: number;
   /** Keys that the new cluster begins without. */

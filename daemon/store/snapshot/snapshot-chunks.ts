@@ -1,6 +1,6 @@
 import { crc32c } from './crc32c.ts';
 
-/** The pieces in which the native store hands out and takes in its whole state: `docs/internals/store-format.md`, "Snapshots". */
+/** The chunks in which the native store hands out and takes in its whole state: `docs/internals/store-format.md`, "Snapshots". */
 
 export interface SnapshotRecord {
   /** A change of a key, or what else there is to know. */
@@ -22,7 +22,7 @@ const recordHeaderBytes = 9;
 const familyLetters = { revisions: 'r', meta: 'm' } as const;
 const chunkBytes = 1024 * 1024;
 
-/** The records of one piece; none of the first and the last. The native store has made it: it is not checked again. */
+/** The records of one chunk; none of the first and the last. The native store has made it: it is not checked again. */
 export function recordsOf(chunk: Buffer): SnapshotRecord[] {
   const records: SnapshotRecord[] = [];
   if (chunk.toString('latin1', 4, 5) !== 'R') return records;
@@ -48,7 +48,7 @@ function integers(...values: readonly number[]): Buffer {
   return bytes;
 }
 
-/** Pieces for the native store to take in. `head` is asked last: what it says may follow from the records. */
+/** Chunks for the native store to take in. `head` is asked last: what it says may follow from the records. */
 export async function* chunksOf(
   head: SnapshotHead,
   batches: AsyncIterable<readonly SnapshotRecord[]>,

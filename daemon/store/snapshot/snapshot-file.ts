@@ -41,7 +41,7 @@ export interface SnapshotStream {
 }
 
 /**
- * Makes a snapshot file of the native store's pieces and streams it. What a file begins with is known last: so it is first written
+ * Makes a snapshot file of the native store's chunks and streams it. What a file begins with is known last: so it is first written
  * to `directory`, where nothing of it is left even after a crash.
  */
 export async function streamSnapshotFile(

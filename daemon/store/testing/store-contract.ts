@@ -82,7 +82,7 @@ export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>
   const test: StoreTest = (name, body) =>
     t.test(name, async (t) => {
       const { store, stop } = await open();
-      // A store's own timers and threads may leave the process free to exit; a test under way does not.
+      // A store's own timers and threads may leave the process free to exit; a test in flight does not.
       const held = setInterval(() => {}, 1000);
       try {
         await body(t, store, (await store.range({ ...everything, countOnly: true })).revision);

@@ -4,12 +4,12 @@ const first = 16_000;
 const most = 120_000;
 /** An answer may take so many times as long as the one before. */
 const slack = 3;
-/** What remains of a long patience with each answer that came soon. */
+/** What remains of a long timeout with each answer that came soon. */
 const decay = 0.98;
 
 /**
  * How long the other side may be silent before its connection is given up. A machine that is short of everything takes seconds to shake hands, and
- * whoever gives up on it too soon makes it begin anew, for ever: so each time that nothing came is followed by a longer wait.
+ * whoever gives up on it too soon makes it begin again, for ever: so each time that nothing came is followed by a longer wait.
  */
 export class AdaptiveTimeout {
   #ms = first;
@@ -29,7 +29,7 @@ export class AdaptiveTimeout {
   }
 }
 
-/** Calls `late` unless what it yields is called in time. What came while this process itself stood still counts: it is read first. */
+/** Calls `late` unless what it returns is called in time. What came while this process itself stood still counts: it is read first. */
 export function within(ms: number, late: () => void): () => void {
   let done = false;
   const timer = setTimeout(() => setImmediate(() => done || late()), ms).unref();

@@ -32,7 +32,7 @@ export interface GrpcSessionOptions {
 
 /**
  * Milliseconds between two pings of a connection, and how long the two kernels may take to make one. After a network has been down,
- * TCP by itself tries again ever more rarely: what does not get through is given up, and made anew.
+ * TCP by itself tries again ever more rarely: what does not get through is given up, and made again.
  */
 const pingInterval = 1_000;
 const connectTimeout = 2_000;

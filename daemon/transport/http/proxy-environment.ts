@@ -60,7 +60,7 @@ function parseProxy(name: string, value: string): HttpProxy {
   if (!/^https?:/i.test(text))
     throw new Error(`${name} must name an http:// or https:// proxy: change it, or add this host to NO_PROXY`);
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  // A "/" in a password ends the authority, and the start of the password would pass for a port.
+  // A "/" in a password ends the CA, and the start of the password would pass for a port.
   if (url === undefined || `${url.pathname}${url.search}${url.hash}`.includes('@'))
     throw new Error(`${name} is not a URL such as http://proxy:3128: percent-encode the user and the password`);
   return { ...originOf(url), credentials: credentialsOf(url) };

@@ -45,7 +45,7 @@ class Served {
     socket.push(greeting);
   }
 
-  /** Yields what the server has written since the last time. */
+  /** Returns what the server has written since the last time. */
   async send(...chunks: Buffer[]): Promise<Frame[]> {
     for (const chunk of chunks) this.connection.socket.push(chunk);
     for (let turn = 0; turn < 2; turn++) await new Promise(setImmediate);

@@ -3,7 +3,7 @@ import { maxHeaderBytes } from './hpack.ts';
 
 /**
  * A frame that is well formed. `payload` is without padding and priority, and of headers the whole block; `length` is what
- * flow control counts. Yields whether more are wanted.
+ * flow control counts. Returns whether more are wanted.
  */
 export type FrameHandler = (type: number, flags: number, stream: number, payload: Buffer, length: number) => boolean;
 
@@ -57,7 +57,7 @@ export class FrameReader {
     else if (this.#cut(chunk.subarray(0, missing))) this.#cut(chunk.subarray(missing));
   }
 
-  /** Yields whether more is wanted. */
+  /** Returns whether more is wanted. */
   #cut(chunk: Buffer): boolean {
     const bytes = this.#kept === undefined ? chunk : Buffer.concat([this.#kept, chunk]);
     let at = 0;

@@ -39,7 +39,7 @@ export class FrameWriter {
   /** The other side has limited the table of headers, and waits to hear that this side keeps to it (RFC 7541, 4.2). */
   owesTableSize = false;
 
-  /** `onWritten`: the system has taken a piece, so there may be room again. */
+  /** `onWritten`: the system has taken a chunk, so there may be room again. */
   constructor(socket: Socket, defer: (flush: () => void) => void, onWritten: () => void) {
     this.#defer = defer;
     this.#socket = socket;
@@ -94,7 +94,7 @@ export class FrameWriter {
     this.#buffer.set(bytes, at);
   }
 
-  /** Hands over what is gathered, unless the socket is busy with the piece before: then that is done when it is through. */
+  /** Hands over what is gathered, unless the socket is busy with the chunk before: then that is done when it is through. */
   flush(): void {
     if (this.#socket.writableLength === 0) this.#handOver();
   }

@@ -67,7 +67,7 @@ function validity(now: Date, days: number): { notBefore: Date; notAfter: Date } 
   return { notBefore: new Date(now.getTime() - backdateMs), notAfter: new Date(now.getTime() + days * day) };
 }
 
-/** A new self-signed certificate authority. */
+/** A new self-signed CA. */
 export async function createCa(commonName: string, now: Date, days = caDays): Promise<KeyPair> {
   const { keys, text } = await newKey();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({

@@ -24,7 +24,7 @@ function seenBy(paramKind: unknown, types?: Readonly<Record<string, CelType>>): 
   };
 }
 
-/** Pushes why an expression cannot be had, or yields its type; `types`: what it may yield. */
+/** Pushes why an expression cannot be had, or returns its type; `types`: what it may yield. */
 function checkExpression(
   expression: string | undefined,
   field: string,
@@ -71,7 +71,7 @@ export function checkMatchConditions(
   }
 }
 
-/** Yields what expressions see that may use the variables. */
+/** Returns what expressions see that may use the variables. */
 function checkVariables(variables: readonly Variable[], paramKind: unknown, errors: Errors): Place {
   const types: Record<string, CelType> = {};
   for (const [index, { name, expression }] of variables.entries()) {
@@ -103,7 +103,7 @@ export function checkValidatingPolicy({ spec }: ValidatingAdmissionPolicy, error
   }
 }
 
-const yields: Readonly<Record<string, string>> = { jsonPatch: 'list(JSONPatch)', applyConfiguration: 'Object' };
+const returnTypes: Readonly<Record<string, string>> = { jsonPatch: 'list(JSONPatch)', applyConfiguration: 'Object' };
 
 /** The expressions of a MutatingAdmissionPolicy. */
 export function checkMutatingPolicy({ spec }: MutatingAdmissionPolicy, errors: Errors): void {
@@ -117,7 +117,7 @@ export function checkMutatingPolicy({ spec }: MutatingAdmissionPolicy, errors: E
         part.expression,
         `spec.mutations[${index}].${name}.expression`,
         { ...seen, isMutation: true },
-        [yields[name]!],
+        [returnTypes[name]!],
         errors,
       );
     }

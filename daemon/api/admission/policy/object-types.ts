@@ -20,7 +20,7 @@ function typeOf(type: FieldType): CelType {
   return typeNamed('map', string, typeOf(type.map));
 }
 
-/** The CEL type of one of the API's own definitions; `dyn` for what has none here, as custom resources. */
+/** The CEL type of one of the API's own schemas; `dyn` for what has none here, as custom resources. */
 export function typeOfSchemaName(definition: string): CelType {
   const { fields, t } = apiFacts.definitions[definition] ?? {};
   // Times are text in the objects that policies see.

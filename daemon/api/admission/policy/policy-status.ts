@@ -6,7 +6,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { typeWarnings } from './expression-checks.ts';
 
-/** Keeps `status.observedGeneration` and `status.typeChecking` of policies. Yields how to stop. */
+/** Keeps `status.observedGeneration` and `status.typeChecking` of policies. Returns how to stop. */
 export function keepPolicyStatus(registry: Registry, logger: Logger): () => void {
   const row = registry.require('admissionregistration.k8s.io', 'v1', 'validatingadmissionpolicies');
   const cache = registry.hub.cacheOf(row);

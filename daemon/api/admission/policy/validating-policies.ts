@@ -86,7 +86,7 @@ export class ValidatingPolicies {
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Warns, or yields the error to refuse with. */
+  /** Warns, or returns the error to refuse with. */
   #act(policy: ValidatingAdmissionPolicy, binding: Binding, failure: Failure, request: AdmissionRequest) {
     const who = `ValidatingAdmissionPolicy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
     const actions =
@@ -136,7 +136,7 @@ export class ValidatingPolicies {
 
 const longestAnnotation = 10 * 1024;
 
-/** `auditAnnotations`: what the policy says about the request in the audit log. Yields those that could not be computed. */
+/** `auditAnnotations`: what the policy says about the request in the audit log. Returns those that could not be computed. */
 function annotate(
   { metadata, spec }: ValidatingAdmissionPolicy,
   { notes }: AdmissionRequest,

@@ -39,7 +39,7 @@ export class WebhookClient {
     this.#agents.clear();
   }
 
-  /** POSTs `body` and yields the parsed answer. Throws a `WebhookCallError`. */
+  /** POSTs `body` and returns the parsed answer. Throws a `WebhookCallError`. */
   async post(config: WebhookClientConfig, body: object, timeoutMs: number, query = true): Promise<unknown> {
     const { url, host, servername, isExternal } = this.#target(
       config,

@@ -15,7 +15,7 @@ export function validateCustomResourceDefinitionUpdate(
   if (next.spec !== undefined && old.spec !== undefined) validateCrdUpdate(next, old, errors);
 }
 
-/** The frame of a definition; what its schemas may say is the business of the part that serves custom resources. */
+/** The frame of a CRD; what its schemas may say is the business of the part that serves custom resources. */
 export function validateCustomResourceDefinition(
   { metadata, spec }: CustomResourceDefinition,
   errors: Errors,

@@ -71,7 +71,7 @@ function validateSpec(spec: Spec, errors: Errors, isNew: boolean, withTemplate =
     const template = withClaims(spec);
     validateLabelsOf(template, selector, errors);
     if (withTemplate) validateTemplate(template, errors);
-    // The original looks at them once more, and says so once more.
+    // Upstream looks at them once more, and says so once more.
     const { labels, annotations } = template.metadata ?? {};
     validateLabels(labels, 'spec.template.labels', errors);
     validateAnnotations(annotations, 'spec.template.annotations', errors);

@@ -16,7 +16,7 @@ type ValidateStatus = (object: { status?: object }, old: { status?: object }, er
 
 const countsOf = ({ status = {} }: { status?: object }) => status as Counts;
 
-/** The rules of a status that counts pods. What hashes have collided so often is never forgotten. */
+/** The rules of a status that counts pods. What hashes have collided so often is never removed. */
 function countRules({ counts, parts = [], ready }: CountRules): ValidateStatus {
   return (object, old, errors) => {
     const status = countsOf(object);

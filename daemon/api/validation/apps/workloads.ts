@@ -23,7 +23,7 @@ export function keepSelector(now: LabelSelector | undefined, before: LabelSelect
   if (!equalJson(now, before)) invalid(errors, 'spec.selector', shownSelector(now), immutableMessage);
 }
 
-/** Yields whether it can select, be it nothing. */
+/** Returns whether it can select, be it nothing. */
 export function validateSelector(selector: LabelSelector | undefined, kind: string, errors: Errors): boolean {
   const before = errors.length;
   validateLabelSelector(selector, 'spec.selector', errors);

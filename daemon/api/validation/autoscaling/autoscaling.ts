@@ -168,7 +168,7 @@ function validateMetric(metric: MetricSpec, at: string, errors: Errors): void {
   const present = readingOrder.map((type) => own(sources, type)!).filter(({ field }) => metric[field] !== undefined);
   const [first] = present;
   first?.check(metric, `${at}.${first.field}`, errors);
-  // The original looks at the type before the sources and after them.
+  // Upstream looks at the type before the sources and after them.
   if (wanted === undefined) refuseType();
   else if (metric[wanted.field] === undefined) {
     required(errors, `${at}.${wanted.field}`, 'must populate information for the given metric source');

@@ -48,7 +48,7 @@ function validateDataSource(source: TypedObjectReference, field: string, errors:
   if (namespace) invalidAll(errors, `${field}.namespace`, namespace, dns1123Label(namespace));
 }
 
-/** The original shows the path of the field in place of a value, and a path has no JSON form. */
+/** Upstream shows the path of the field in place of a value, and a path has no JSON form. */
 const pathAsValue = {};
 
 function validateDataSources({ dataSource, dataSourceRef }: ClaimSpec, at: string, errors: Errors): void {

@@ -147,7 +147,7 @@ function validateDevices(
   }
 }
 
-/** The path of the error is that of the list: so it is in the original. */
+/** The path of the error is that of the list: so it is in upstream. */
 function validateSubPath({ subPath, subPathExpr }: VolumeMount, at: string, index: number, errors: Errors): void {
   if (subPath) validateLocalPath(subPath, `${at}.subPath`, errors);
   if (!subPathExpr) return;

@@ -132,7 +132,7 @@ export function validateNetworkDisk(
   at: string,
   errors: Errors,
 ): void {
-  // The original still has the first name of Google's disks here.
+  // Upstream still has the first name of Google's disks here.
   const field = at.replace(/gcePersistentDisk$/, 'persistentDisk');
   for (const [name, detail] of Object.entries(requiredFields[source as Source] ?? {})) {
     if (isMissing((value as Record<string, unknown>)[name])) required(errors, `${field}.${name}`, detail);

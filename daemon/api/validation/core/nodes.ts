@@ -9,7 +9,7 @@ import { shownAddress, shownTaint } from '../server-form.ts';
 import { validateQuantityOf } from './resources.ts';
 import { validateTaintEffect } from './scheduling.ts';
 
-/** The path is that of the original, which reports taints below metadata. */
+/** The path is that of upstream, which reports taints below metadata. */
 function validateTaints(taints: NonNullable<Node['spec']['taints']>, errors: Errors): void {
   const seen = new Set<string>();
   for (const [index, taint] of taints.entries()) {
@@ -62,7 +62,7 @@ export function validateNodeUpdate(node: Node, old: Node, errors: Errors, writer
     forbidden(errors, 'spec.providerID', 'node updates may not change providerID except from "" to valid');
   }
   if (node.spec.externalID !== old.spec.externalID) forbidden(errors, 'spec.externalID', 'may not be updated');
-  // The original looks at them twice, and lists what is wrong twice.
+  // Upstream looks at them twice, and lists what is wrong twice.
   if (node.spec.taints !== undefined) validateTaints(node.spec.taints, errors);
 }
 

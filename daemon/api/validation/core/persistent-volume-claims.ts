@@ -104,7 +104,7 @@ export function validatePersistentVolumeClaimStatus(
   validateAmounts(status.capacity, 'status.capacity', errors);
   for (const [name, state] of Object.entries(status.allocatedResourceStatuses ?? {})) {
     validateClaimResource(name, 'status.allocatedResourceStatuses', errors);
-    // The original names the resource, not its status.
+    // Upstream names the resource, not its status.
     if (!resizeStatuses.includes(state)) {
       notSupported(errors, 'status.allocatedResourceStatuses', name, resizeStatuses);
     }

@@ -29,7 +29,7 @@ const sourceOrder = (
 const sourcesOf = ({ spec }: PersistentVolume) =>
   Object.entries(spec).filter(([name]) => sourceOrder.includes(name as keyof Spec));
 
-/** The secret for staging is not looked at by the original. */
+/** The secret for staging is not looked at by upstream. */
 const csiSecrets = [
   'controllerPublishSecretRef',
   'controllerExpandSecretRef',

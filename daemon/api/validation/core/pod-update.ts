@@ -150,7 +150,7 @@ function isNarrower(term: NodeSelectorTerm, old: NodeSelectorTerm): boolean {
   });
 }
 
-/** Refusals show a term as the original keeps it. */
+/** Refusals show a term as upstream keeps it. */
 function underServerNames({ matchExpressions, matchFields }: NodeSelectorTerm): object {
   const named = (list: readonly NodeSelectorRequirement[] | undefined) =>
     list?.map(({ key, operator, values = null }) => ({ Key: key, Operator: operator, Values: values })) ?? null;

@@ -49,7 +49,7 @@ function validatePort(port: ServicePort, needsName: boolean, names: Set<string>,
   }
 }
 
-/** A port as the original shows it: by its internal field names. */
+/** A port as upstream shows it: by its internal field names. */
 const portShown = ({ protocol, port }: ServicePort) => ({
   Name: '',
   Protocol: protocol,

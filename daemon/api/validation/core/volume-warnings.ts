@@ -1,7 +1,7 @@
 import { parseQuantity } from '../../../apimachinery/quantity.ts';
 import type { KeyToPath, PersistentVolumeClaimSpec, Volume } from '../../../apimachinery/types/core-v1.ts';
 
-/** Volumes that were part of the original once. */
+/** Volumes that were part of upstream once. */
 const deprecated: Readonly<Record<string, string>> = {
   photonPersistentDisk: 'deprecated in v1.11, non-functional in v1.16+',
   gitRepo: 'deprecated in v1.11, and disabled by default in v1.33+',

@@ -211,7 +211,7 @@ const sourceOrder = (
   'azureDisk storageos projected scaleIO csi ephemeral image'
 ).split(' ') as (keyof Volume)[];
 
-/** Yields the volumes by name, for mounts to find. */
+/** Returns the volumes by name, for mounts to find. */
 export function validateVolumes(
   volumes: readonly Volume[] | undefined,
   field: string,

@@ -135,7 +135,7 @@ export function validateServiceCidr({ spec }: ServiceCIDR, errors: Errors): void
     return;
   }
   if (cidrs.length > 2) {
-    // The value shown is the whole spec, as the original names its field.
+    // The value shown is the whole spec, as upstream names its field.
     invalid(errors, 'spec.cidrs', { CIDRs: cidrs }, 'may only hold up to 2 values');
     return;
   }

@@ -10,7 +10,7 @@ export function validateRuntimeClass({ handler, overhead, scheduling }: RuntimeC
   invalidAll(errors, 'handler', handler ?? '', dns1123Label(handler));
   if (overhead?.podFixed !== undefined) validateResourceRequirements({ limits: overhead.podFixed }, 'overhead', errors);
   validateLabels(scheduling?.nodeSelector, 'scheduling.nodeSelector', errors);
-  // The path is the original's.
+  // The path is upstream's.
   validateTolerations(scheduling?.tolerations, 'scheduling.tolerations.tolerations', errors);
   const { tolerations = [] } = scheduling ?? {};
   for (const [index, toleration] of tolerations.entries()) {

@@ -64,7 +64,7 @@ function validateIdentifier(name: string, field: string, errors: Errors): void {
 /** A name in the domain of a driver, such as `gpu.example.com/memory`; without a domain it is in the device's own. */
 export function validateQualifiedName(name: string, field: string, errors: Errors): void {
   const parts = name.split('/');
-  // The original does not look at names with more slashes.
+  // Upstream does not look at names with more slashes.
   if (parts.length > 2) return;
   const [id, domain] = parts.reverse() as [string, string?];
   if (domain === '') invalid(errors, field, '', 'the domain must not be empty');

@@ -238,7 +238,7 @@ export function validateVolumeAttachmentStatus(
 ): void {
   for (const name of ['attachError', 'detachError'] as const) {
     const { message = '', errorCode = 0 } = status?.[name] ?? {};
-    // The original names another limit than it has.
+    // Upstream names another limit than it has.
     if (Buffer.byteLength(message) > 1024) tooLong(errors, `status.${name}.message`, mostParametersSize);
     if (errorCode < 0) invalid(errors, `status.${name}.errorCode`, errorCode, inclusiveRange(0, 0x7fffffff));
   }

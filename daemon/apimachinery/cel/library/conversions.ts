@@ -9,7 +9,7 @@ import { int, uint } from './operators.ts';
 export const notConvertible = (to: string): never =>
   fail(`type conversion error from 'string' to '${longTypeName(to)}'`);
 
-/** The original reads numbers in one step, however long they are. */
+/** Upstream reads numbers in one step, however long they are. */
 function isWritten(text: string, pattern: RegExp): boolean {
   spend(Math.floor(text.length / 100));
   return pattern.test(text);

@@ -47,7 +47,7 @@ function sortedBy(list: List, keys: List): List {
 
 const walking = (list: Extent): number => times(list.most, 1 + reading(list.element));
 
-/** For what makes a list in so many steps for each of so many elements. The original takes those for the size of the result. */
+/** For what makes a list in so many steps for each of so many elements. Upstream takes those for the size of the result. */
 function making<T extends Extent[]>(count: (...args: T) => number, each: (...args: T) => number = () => 1) {
   return {
     cost: (...args: T) => Math.ceil(times(count(...args), each(...args))) + creationCosts.list + 1,

@@ -73,7 +73,7 @@ const comparedAtOnce: ReadonlySet<string> = new Set([
 ]);
 
 function addLists(left: readonly Value[], right: readonly Value[]): readonly Value[] {
-  // The original copies nothing here, and so counts nothing. Doubling a list must not fill the heap.
+  // Upstream copies nothing here, and so counts nothing. Doubling a list must not fill the heap.
   spend(Math.floor((left.length + right.length) / 20));
   if (!(left instanceof UnorderedList)) return [...left, ...right];
   return UnorderedList.holding(left.byIdentity([...left, ...right]).values(), left.identify);

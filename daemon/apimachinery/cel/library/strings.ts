@@ -52,7 +52,7 @@ function replace(text: string, old: string, fresh: string, most = -1n): string {
   // What is empty is found before and after each character.
   const parts = old === '' ? ['', ...text, ''] : text.split(old);
   const count = most < 0n ? parts.length - 1 : Math.min(parts.length - 1, Number(most));
-  // The original counts what it reads alone, but the result can be that times another text.
+  // Upstream counts what it reads alone, but the result can be that times another text.
   spend(Math.floor((count * fresh.length) / 20));
   return [parts.slice(0, count + 1).join(fresh), ...parts.slice(count + 1)].join(old);
 }
@@ -129,7 +129,7 @@ export const strings: Library = {
   '(string).startsWith(string): bool': { run: (text: string, part: string) => text.startsWith(part), cost: byArgument },
   '(string).endsWith(string): bool': { run: (text: string, part: string) => text.endsWith(part), cost: byArgument },
   '(string).matches(string): bool': { run: matches, cost: byPattern },
-  // The original estimates one step for this form.
+  // Upstream estimates one step for this form.
   'matches(string, string): bool': (text: string, pattern: string) => {
     spend(matching(text.length, pattern.length) - 1);
     return matches(text, pattern);
