@@ -55,7 +55,8 @@ async function release(): Promise<string> {
   if (changes !== '') throw new Error(`a release is built from a commit; commit or remove these:\n${changes}`);
   const syft = fetchSyft();
   say('building the programs');
-  await run(process.execPath, ['scripts/setup.mjs', 'build', 'package']);
+  // In the locale of the user's other builds, because it is part of ccache's key.
+  await run(process.execPath, ['scripts/setup.mjs', 'build', 'package'], { LC_ALL: process.env['LC_ALL'] });
 
   const draft = mkdtempSync(join(tmpdir(), 'balsa-release-'));
   try {
