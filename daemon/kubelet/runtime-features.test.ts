@@ -4,6 +4,7 @@ import { events, nodes } from '../apimachinery/types/resources.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { freeIdBlock } from './container/user-namespace.ts';
 import { featuresOf } from './runtime-features.ts';
+import { containerStatus } from './status/container-status.ts';
 import { startHollowNode } from './testing/hollow-node.ts';
 
 const all = { recursiveReadOnlyMounts: true, userNamespaces: true };
@@ -87,6 +88,10 @@ t.test('a runtime that has the features is asked for them', async (t) => {
     { containerPath: '/etc/hosts', selinuxRelabel: true },
   ]);
   t.equal(pod.status?.containerStatuses?.[0]?.volumeMounts?.[0]?.recursiveReadOnly, 'Enabled');
+
+  const removed = { pod, runtime: { containers: [] }, terminated: true, startFailure: () => undefined };
+  const last = containerStatus(pod.spec.containers[0], pod.status.containerStatuses[0], '', removed);
+  t.equal(last.volumeMounts?.[0]?.recursiveReadOnly, 'Enabled', 'also once the container is removed');
 });
 
 t.test('each pod with a user namespace has its own host IDs, for life', async (t) => {

@@ -86,7 +86,10 @@ function stateOf(current: RuntimeContainer, input: StatusInput): ContainerState 
 function mountStatuses(
   container: Container,
   current: RuntimeContainer | undefined,
+  old: ContainerStatus | undefined,
 ): { volumeMounts?: VolumeMountStatus[] } {
+  // The runtime cannot tell how a removed container's volumes were mounted.
+  if (current === undefined && old?.volumeMounts !== undefined) return { volumeMounts: old.volumeMounts };
   const mounts = container.volumeMounts ?? [];
   if (mounts.length === 0) return {};
   const recursive = (path: string): string =>
@@ -182,7 +185,7 @@ export function containerStatus(
     status.resources = resources;
     if (resources.requests !== undefined) status.allocatedResources = resources.requests;
   }
-  Object.assign(status, mountStatuses(container, current));
+  Object.assign(status, mountStatuses(container, current, old));
   const failure = input.startFailure(container.name);
   if (failure !== undefined && !input.terminated && shouldStart(input.pod, container, current)) {
     if (status.state?.terminated !== undefined) status.lastState = { terminated: status.state.terminated };
