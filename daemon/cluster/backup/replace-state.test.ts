@@ -1,6 +1,7 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
+import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { finishReplacement, replaceState } from './replace-state.ts';
 
 const filesIn = (directory: string) =>
@@ -37,4 +38,30 @@ t.test('a crash after any step is finished', async (t) => {
       t.strictSame(filesIn(dataDir), after('kept'));
     });
   t.notOk(finishReplacement(t.testdir({ store: 'old', restoring: { store: 'half' } })), 'but not an incomplete draft');
+});
+
+t.test('a draft that leaves no room for its plan is removed', async (t) => {
+  const dataDir = t.testdir({ store: 'old' });
+  beforeFileCall(t, fs, 'openSync', failWith('ENOSPC', 'plan.json'));
+  const prepare = async (draft: string) => writeFileSync(join(draft, 'store'), 'new');
+  await t.rejects(replaceState(dataDir, ['store'], prepare), /ENOSPC/);
+  t.strictSame(filesIn(dataDir), { store: 'old' });
+});
+
+t.test('a plan that cannot be followed is named, and nothing moves', async (t) => {
+  const damaged = /plan\.json is damaged.*restore again/;
+  const plans = {
+    '': damaged,
+    '{"format":1,': damaged,
+    null: damaged,
+    '{"format":1,"keptIn":"k","retire":["store"]}': damaged,
+    '{"format":2}': /newer version/,
+  };
+  for (const [index, [plan, message]] of Object.entries(plans).entries())
+    await t.test(`plan ${index}`, async (t) => {
+      const dataDir = t.testdir({ store: 'old', restoring: { 'plan.json': plan, store: 'new' } });
+      const before = filesIn(dataDir);
+      t.throws(() => finishReplacement(dataDir), message);
+      t.strictSame(filesIn(dataDir), before);
+    });
 });

@@ -19,11 +19,26 @@ const draftOf = (dataDir: string): string => join(dataDir, 'restoring');
 const planOf = (dataDir: string): string => join(draftOf(dataDir), 'plan.json');
 const isThere = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 
+function readPlan(dataDir: string): Plan {
+  const path = planOf(dataDir);
+  const damaged = `${path} is damaged, so a restore is unfinished: move ${draftOf(dataDir)} away and restore again with --replace`;
+  const text = readFileSync(path, 'utf8');
+  let plan: Plan | null;
+  try {
+    plan = JSON.parse(text) as Plan | null;
+  } catch (cause) {
+    throw new Error(damaged, { cause });
+  }
+  if (Number(plan?.format) > 1) throw new Error(`${path} is of a restore by a newer version: finish it with that one`);
+  if (plan?.format !== 1 || typeof plan.keptIn !== 'string' || ![plan.replace, plan.retire].every(Array.isArray))
+    throw new Error(damaged);
+  return plan;
+}
+
 /** Finishes a replacement that was interrupted; returns whether there was one. Every step may be repeated. */
 export function finishReplacement(dataDir: string): boolean {
   if (!existsSync(planOf(dataDir))) return false;
-  const { format, keptIn, replace, retire } = JSON.parse(readFileSync(planOf(dataDir), 'utf8')) as Plan;
-  if (format !== 1) throw new Error(`${planOf(dataDir)} is of a restore by a newer version: finish it with that one`);
+  const { keptIn, replace, retire } = readPlan(dataDir);
   const keep = (name: string): void => {
     if (!isThere(join(dataDir, name))) return;
     makeDurableDirectory(join(dataDir, keptIn), 0o700);
@@ -58,16 +73,19 @@ export async function replaceState<T>(
   rmSync(draft, { recursive: true, force: true });
   makeDurableDirectory(draft, 0o700);
   let result: T;
+  let plan: Plan;
   try {
     result = await prepare(draft);
+    const replace = names.filter((name) => isThere(join(draft, name)));
+    const retire = present.filter((name) => !replace.includes(name));
+    plan = { format: 1, keptIn: `replaced-${timeInName(new Date())}`, replace, retire };
+    writeStateFile(planOf(dataDir), plan);
   } catch (error) {
+    // The plan goes first: it must never describe half a draft.
+    rmSync(planOf(dataDir), { force: true });
     rmSync(draft, { recursive: true, force: true });
     throw error;
   }
-  const replace = names.filter((name) => isThere(join(draft, name)));
-  const retire = present.filter((name) => !replace.includes(name));
-  const plan: Plan = { format: 1, keptIn: `replaced-${timeInName(new Date())}`, replace, retire };
-  writeStateFile(planOf(dataDir), plan);
   finishReplacement(dataDir);
   return { result, keptIn: present.length === 0 ? undefined : join(dataDir, plan.keptIn) };
 }

@@ -1,12 +1,20 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
+import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import type { ClusterLabel } from './label.ts';
 import { isTakenBy, scheduleOf } from './schedule-config.ts';
-import { draftIn, pruneSnapshots, scheduledPath, snapshotsIn, writeSnapshot } from './snapshot-directory.ts';
+import {
+  draftIn,
+  pruneSnapshots,
+  requireRoom,
+  scheduledPath,
+  snapshotsIn,
+  writeSnapshot,
+} from './snapshot-directory.ts';
 
 t.setTimeout(180_000);
 const logger = createLogger('test', 'fatal');
@@ -72,4 +80,20 @@ t.test('half a snapshot is none, and none is overwritten', async (t) => {
 
 t.test('a mistyped schedule removes nothing', async (t) => {
   for (const keep of ['ten', '', '-1', '1.5', '0x1']) t.equal(scheduleOf({ metadata: {}, data: { keep } }).keep, 0);
+});
+
+for (const [module, call] of [
+  [fs.promises, 'open'],
+  [fs, 'rmSync'],
+])
+  t.test(`a snapshot whose ${call} fails is reported, and the others are pruned`, async (t) => {
+    const directory = t.testdir();
+    for (const on of [4, 5, 6]) await add(directory, on);
+    beforeFileCall(t, module, call, failWith('EIO', scheduledPath(directory, day(4))));
+    await t.rejects(pruneSnapshots(directory, { keep: 1, now: day(7), isOwn }), /EIO/);
+    t.same(daysIn(directory), [4, 6]);
+  });
+
+t.test('a snapshot that would fill its disk is refused', async (t) => {
+  t.throws(() => requireRoom(t.testdir(), 2 ** 60), /MiB free: make room/);
 });

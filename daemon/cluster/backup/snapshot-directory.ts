@@ -2,6 +2,7 @@ import { existsSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { errorMessage } from '../../lib/errors.ts';
 import { makeDurableDirectory, renameDurably } from '../../lib/replace-file.ts';
 import { SnapshotFileError, snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import { type ClusterLabel, parseLabel } from './label.ts';
@@ -108,11 +109,24 @@ export async function pruneSnapshots(
   const named = byAge(snapshotsIn(directory), now);
   if (keep < 1 || named.length <= keep) return [];
   const own: string[] = [];
+  const failures: string[] = [];
   for (const { path } of named) {
-    const label = await labelOf(path);
-    if (label !== undefined && isOwn(label)) own.push(path);
+    try {
+      const label = await labelOf(path);
+      if (label !== undefined && isOwn(label)) own.push(path);
+    } catch (error) {
+      failures.push(`cannot read ${path}: ${errorMessage(error)}`);
+    }
   }
   const surplus = own.slice(0, -keep);
-  for (const path of surplus) rmSync(path);
+  for (const path of surplus) {
+    try {
+      rmSync(path, { force: true });
+    } catch (error) {
+      failures.push(`cannot remove ${path}: ${errorMessage(error)}`);
+    }
+  }
+  // Thrown last, so that one bad file does not let the others fill the disk.
+  if (failures.length > 0) throw new Error(failures.join('; '));
   return surplus;
 }
