@@ -1,5 +1,6 @@
 import t from 'tap';
 import { noSuchResource } from '../../api/status-errors.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import { makeControllerReference, makeOwnerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { customKind } from '../../apimachinery/testing/custom-kind.ts';
@@ -206,3 +207,22 @@ t.test('a resource that is withdrawn deletes nothing, and is followed in its nex
   t.same(await c.names(configmaps), []);
   await c.stop();
 });
+
+for (const verb of ['list', 'patch'])
+  t.test(`while ${verb} fails, orphaning keeps the owner and its dependents`, async (t) => {
+    const c = cluster();
+    const [owner] = c.client.seed(configmaps, map('owner'));
+    c.client.seed(configmaps, map('child', owner!));
+    await c.start();
+    const heal = c.client.react((action) => {
+      if (action.verb === verb && action.resource === 'configmaps' && action.name !== 'owner')
+        throw apiError('InternalError', 'disk full');
+    });
+    await c.client.delete(configmaps, { namespace: 'default', name: 'owner' }, { propagationPolicy: 'Orphan' });
+    await c.advance(2);
+    t.same((await c.get(configmaps, 'default/owner')).metadata.finalizers, ['orphan']);
+    heal();
+    await c.advance(20);
+    t.same(await c.names(configmaps), ['default/child']);
+    await c.stop();
+  });

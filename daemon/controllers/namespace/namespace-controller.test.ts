@@ -135,3 +135,21 @@ t.test("another cluster's root CA, restored just before ours is published, is re
   t.same((await cluster.get(configmaps, 'default/kube-root-ca.crt')).data, { 'ca.crt': 'CA' });
   await cluster.stop();
 });
+
+t.test('without deletecollection, objects go one by one, and a failure holds the namespace', async (t) => {
+  const verbs = secrets.verbs.filter((verb) => verb !== 'deletecollection');
+  const cluster = new TestCluster({ controllers: ['namespace-controller'], resources: () => [{ ...secrets, verbs }] });
+  terminating(cluster);
+  for (const namespace of ['doomed', 'other']) cluster.client.seed(secrets, { metadata: { name: 's', namespace } });
+  const heal = cluster.client.react(({ verb }) => {
+    if (verb === 'delete') throw apiError('InternalError', 'disk full');
+  });
+  await cluster.start();
+  await cluster.advance(2);
+  t.same((await cluster.get(namespaces, 'doomed')).spec?.finalizers, ['kubernetes']);
+  heal();
+  await cluster.advance(20);
+  t.same(await cluster.names(secrets), ['other/s']);
+  t.same((await cluster.get(namespaces, 'doomed')).spec?.finalizers, []);
+  await cluster.stop();
+});
