@@ -12,8 +12,12 @@ import { isRuntimeError } from './runtime.ts';
 
 async function compress(path: string): Promise<void> {
   const part = `${path}.tmp`;
-  await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { flush: true }));
-  await rename(part, `${path}.gz`);
+  try {
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { flush: true }));
+    await rename(part, `${path}.gz`);
+  } finally {
+    await rm(part, { force: true });
+  }
   await syncDirectoryAsync(dirname(path));
   await rm(path);
 }
@@ -27,6 +31,15 @@ async function rotatedFiles(log: string): Promise<string[]> {
     .map((name) => join(dirname(log), name));
 }
 
+/** Removes what an interrupted compression has left, and all but the newest `keep` rotated files. Returns those. */
+async function pruneRotated(log: string, keep: number): Promise<string[]> {
+  const files = await rotatedFiles(log);
+  const logs = files.filter((file) => !file.endsWith('.tmp') && !files.includes(`${file}.gz`));
+  const kept = logs.slice(Math.max(0, logs.length - keep));
+  for (const file of files) if (!kept.includes(file)) await rm(file, { force: true });
+  return kept;
+}
+
 /**
  * Moves a log aside that has grown too long, has the runtime open a new one, and compresses all rotated files but the last,
  * which a reader may still follow.
@@ -38,13 +51,7 @@ async function rotate(
   limits: LogLimits,
   now: Date,
 ): Promise<void> {
-  for (const file of await rotatedFiles(log)) {
-    if (file.endsWith('.tmp')) await rm(file, { force: true });
-    else if (!file.endsWith('.gz')) await compress(file);
-  }
-  const compressed = await rotatedFiles(log);
-  for (const file of compressed.slice(0, Math.max(0, compressed.length - (limits.files - 2))))
-    await rm(file, { force: true });
+  const kept = await pruneRotated(log, limits.files - 2);
   const stamp = now.toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);
   const aside = `${log}.${stamp}`;
   await rename(log, aside);
@@ -55,6 +62,8 @@ async function rotate(
     await rename(aside, log);
     throw error;
   }
+  // Compression needs room, so it comes last: a full disk must not stop the steps that free some.
+  for (const file of kept) if (!file.endsWith('.gz')) await compress(file);
 }
 
 /** Keeps the logs of running containers within limits. */
@@ -65,8 +74,10 @@ export async function rotateLogs(runtime: ContainerRuntime, limits: LogLimits, n
     try {
       const status = await runtime.containerStatus(id);
       if (status.logPath === '' || !isRunning({ name: '', sandboxId: '', status })) continue;
-      const size = await stat(status.logPath).then((found) => found.size, ifMissing(0));
-      if (size > limits.bytes) await rotate(runtime, id, status.logPath, limits, now);
+      const size = await stat(status.logPath).then((found) => found.size, ifMissing(undefined));
+      // After an interrupted rotation or a deletion, the runtime writes to a file that nothing reads or limits.
+      if (size === undefined) await runtime.reopenContainerLog(id);
+      else if (size > limits.bytes) await rotate(runtime, id, status.logPath, limits, now);
     } catch (error) {
       if (!isRuntimeError(error, 'NotFound')) failures.push(error);
     }

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import {
@@ -10,6 +10,7 @@ import {
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { LocalPathVolumes } from './local-path-reclaim.ts';
 
 function setUp(t: Test) {
@@ -109,4 +110,17 @@ t.test("a directory of another node's volume is reported, also while a pod uses 
   users.set(path, 'db');
   await volumes.reportOrphans();
   t.same(orphansOf(await node()), [{ volume: 'pvc-1', node: 'n', path }]);
+});
+
+t.test('a disk error is reported on its volume, spares the others, and is retried', async (t) => {
+  const { volumes, ordered, statusOf } = setUp(t);
+  const paths = [await ordered('pvc-1'), await ordered('pvc-2')];
+  await t.test('while it lasts', async (t) => {
+    beforeFileCall(t, fs.promises, 'rm', failWith('EIO', 'pvc-1'));
+    await volumes.reclaim();
+    t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /EIO/ });
+    t.strictSame(paths.map(existsSync), [true, false]);
+  });
+  await volumes.reclaim();
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
 });

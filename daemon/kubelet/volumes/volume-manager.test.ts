@@ -1,8 +1,9 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { volumesDirectory } from '../paths.ts';
 import { hugePageSize } from './empty-dir.ts';
 import { createVolumeManager } from './volume-manager.ts';
 
@@ -123,4 +124,20 @@ t.test("only a pod that has started gets another node's volume, or a deleted cla
   await t.resolves(mount('n', 'Running', deleted));
   await t.resolves(mount('other', 'Running'));
   t.same(reasons, ['VolumeSplit']);
+});
+
+t.test('a stuck volume stays, and the others of its kind are torn down', async (t) => {
+  const directory = join(volumesDirectory(paths, 'stuck'), 'kind');
+  for (const name of ['a', 'b']) mkdirSync(join(directory, name), { recursive: true });
+  let isStuck = true;
+  const tearDown = async (path: string) => {
+    if (isStuck && path.endsWith('/a')) throw new Error('the driver is down');
+    rmdirSync(path);
+  };
+  const manager = createVolumeManager(paths, {} as never, { pod() {} }, node, [{ name: 'kind', tearDown } as never]);
+  await t.rejects(manager.tearDown('stuck'), /the driver is down/);
+  t.strictSame(readdirSync(directory), ['a']);
+  isStuck = false;
+  await manager.tearDown('stuck');
+  t.notOk(existsSync(directory));
 });

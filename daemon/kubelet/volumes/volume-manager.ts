@@ -145,8 +145,10 @@ export function createVolumeManager(
         const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
         // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
         try {
-          for (const name of await namesIn(join(root, kind))) await plugin?.tearDown(join(root, kind, name));
-          await removeTree(join(root, kind));
+          const earlierFailures = failures.length;
+          for (const name of await namesIn(join(root, kind)))
+            await plugin?.tearDown(join(root, kind, name)).catch((error: unknown) => failures.push(error));
+          if (failures.length === earlierFailures) await removeTree(join(root, kind));
         } catch (error) {
           failures.push(error);
         }
