@@ -154,7 +154,7 @@ t.test('the zone itself', async (t) => {
 
 t.test('every negative answer says how long it holds', async (t) => {
   for (const name of ['none.default.svc.cluster.local', 'four.default.svc.cluster.local']) {
-    t.match((await dns.ask(name, 'AAAA')).cas, [
+    t.match((await dns.ask(name, 'AAAA')).authorities, [
       {
         type: 'SOA',
         name: 'cluster.local',
