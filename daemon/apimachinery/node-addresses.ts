@@ -2,6 +2,9 @@ import { isIP } from 'node:net';
 import { canonicalIp } from '../lib/ip.ts';
 import type { Node } from './types/core-v1.ts';
 
+/** On a Node that was deleted and has registered again: the ranges that its pods have addresses from, separated by commas. */
+export const previousPodCidrsAnnotation = 'balsa.io/previous-pod-cidrs';
+
 export function podCidrsOf(node: Node): string[] {
   const cidrs = node.spec?.podCIDRs ?? [];
   if (cidrs.length > 0) return cidrs;

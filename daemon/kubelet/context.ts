@@ -15,6 +15,7 @@ import type { ImageManager } from './images/image-manager.ts';
 import type { ImportedImages } from './images/imported-images.ts';
 import type { KubeletMetrics } from './kubelet-metrics.ts';
 import type { Pressures } from './node/node-status.ts';
+import type { PodRanges } from './node/pod-ranges.ts';
 import type { KubeletPaths } from './paths.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
 import type { ProbeManager } from './probes/probe-manager.ts';
@@ -48,6 +49,7 @@ export interface KubeletContext {
   readonly crashes: BackOff;
   readonly clusterDns: ClusterDns;
   readonly hostIps: readonly string[];
+  readonly podRanges: PodRanges;
   readonly node: NodeResources;
   readonly cgroups: Cgroups;
   readonly bindSubPath: KubeletHost['bindSubPath'];

@@ -21,6 +21,8 @@ export interface KubeletOptions {
   readonly podObjects?: Pick<ApiClient, 'get' | 'createSubresource'> | undefined;
   /** See `KubeletContext`. */
   readonly isolate?: KubeletContext['isolate'];
+  /** The ranges from which Balsa's pod network gives out addresses on this host. */
+  readonly podCidrs?: () => readonly string[];
   readonly nodeName: string;
   readonly nodeIp: string;
   /** Its address of the other family, in a dual-stack cluster. */

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { replaceFile } from '../lib/replace-file.ts';
@@ -57,4 +58,17 @@ export async function writeCniConfig(options: CniConfigOptions): Promise<boolean
   await mkdir(options.confDir, { recursive: true });
   await mkdir(options.ipamDir, { recursive: true });
   return replaceFile(file, content);
+}
+
+/** The ranges in this node's configuration; none if it is missing or damaged, which the next write mends. */
+export function configuredPodCidrs(dataDir: string): string[] {
+  try {
+    const config: { plugins?: { ipam?: { ranges?: { subnet: string }[][] } }[] } | null = JSON.parse(
+      readFileSync(ownCniConfigPath(dataDir), 'utf8'),
+    );
+    return config?.plugins?.[0]?.ipam?.ranges?.flat().map(({ subnet }) => subnet) ?? [];
+  } catch (error) {
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
 }

@@ -22,7 +22,7 @@ import { errorMessage } from '../lib/errors.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { NodeBalancer } from '../loadbalancer/node-balancer.ts';
 import { limitPodBandwidth } from '../network/bandwidth.ts';
-import { ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
+import { configuredPodCidrs, ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
 import { type Network, startNetwork } from '../network/network.ts';
 import { writeNetworkRecord } from '../network/network-record.ts';
 import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/policy/network-policy.ts';
@@ -104,6 +104,7 @@ export function startNodeKubelet(
     ...kubeletOptions(needs, context),
     serving: access.serving,
     podObjects,
+    podCidrs: () => configuredPodCidrs(context.config.dataDir),
     isolate: isDisabled(context.config, 'network-policy') ? undefined : (pod, ips) => policies().isolate(pod, ips),
   });
 }

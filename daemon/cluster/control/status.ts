@@ -7,6 +7,7 @@ import type {
   UnhealthyPod,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { duplicateConditionOf } from '../../apimachinery/duplicate-node.ts';
 import { wireguardFailureOf } from '../../apimachinery/network-encryption.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -32,7 +33,7 @@ function nodeReply(node: Node): NodeReply {
     ready: ready.status === 'True',
     reason:
       ready.status === 'True'
-        ? (wireguardFailureOf(node)?.message ?? '')
+        ? ((duplicateConditionOf(node) ?? wireguardFailureOf(node))?.message ?? '')
         : ready.message || ready.reason || 'no status yet',
     internalIp: node.status?.addresses?.find((address) => address.type === 'InternalIP')?.address ?? '',
     version: node.status?.nodeInfo?.kubeletVersion ?? '',

@@ -33,17 +33,25 @@ export class CidrSet {
     return blocks.length > 0;
   }
 
-  /** A free block; undefined when all are taken. */
-  allocate(): string | undefined {
+  /** A free block, one of `preferred` if possible; undefined when all are taken. `preferred` may be any text. */
+  allocate(preferred: readonly string[] = []): string | undefined {
+    for (const cidr of preferred) {
+      const [index] = parseCidr(cidr)?.prefixLength === this.#blockPrefix ? this.#blocksOf(cidr) : [];
+      if (index !== undefined && !this.#used.has(index)) return this.#take(index);
+    }
     for (let tried = 0n; tried < this.#count; tried++) {
       const index = (this.#next + tried) % this.#count;
       if (this.#used.has(index)) continue;
-      this.#used.add(index);
       this.#next = index + 1n;
-      const address = this.#base + (index << BigInt(this.#bits - this.#blockPrefix));
-      return `${formatIp({ family: this.isIPv6 ? 6 : 4, value: address })}/${this.#blockPrefix}`;
+      return this.#take(index);
     }
     return undefined;
+  }
+
+  #take(index: bigint): string {
+    this.#used.add(index);
+    const address = this.#base + (index << BigInt(this.#bits - this.#blockPrefix));
+    return `${formatIp({ family: this.isIPv6 ? 6 : 4, value: address })}/${this.#blockPrefix}`;
   }
 
   release(cidr: string): void {

@@ -1,4 +1,5 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
+import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -78,7 +79,7 @@ class NodeIpam {
     const report = (reason: string): void =>
       this.#context.event(nodes, node, 'Normal', reason, `Node ${name} status is now: ${reason}`);
     for (const set of this.#missing(this.#heldBy(node))) {
-      const cidr = set.allocate();
+      const cidr = set.allocate(node.metadata.annotations?.[previousPodCidrsAnnotation]?.split(',', 2));
       if (cidr === undefined) {
         report('CIDRNotAvailable');
         throw new Error('CIDR allocation failed; there are no remaining CIDRs left to allocate in the accepted range');

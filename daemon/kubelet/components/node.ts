@@ -1,5 +1,7 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { kubernetesVersion } from '../../lib/version.ts';
-import { systemInfo } from '../node/host-facts.ts';
+import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
+import { bootId, systemInfo } from '../node/host-facts.ts';
 import { NodeLease } from '../node/node-lease.ts';
 import { NodeRegistration } from '../node/node-registration.ts';
 import type { Image } from '../runtime.ts';
@@ -26,6 +28,15 @@ export function createNodeParts(
   const port = needs.server?.port ?? 10250;
   let images: readonly Image[] = [];
   let features = noFeatures;
+  const duplicates = new DuplicateMachineGuard({
+    client,
+    nodeName,
+    nodeIp: options.nodeIp,
+    bootId: bootId(),
+    now: () => Date.now(),
+    sleep: (ms, signal) => delay(ms, undefined, { signal }),
+    logger,
+  });
   const registration = new NodeRegistration({
     client,
     nodeName,
@@ -33,6 +44,8 @@ export function createNodeParts(
     taints: options.taints ?? [],
     events,
     logger,
+    podRanges: context.podRanges,
+    duplicates: options.offline === undefined ? duplicates : undefined,
     onNew: () => storage.renew(),
     facts: async () => {
       const problem = await health.check();

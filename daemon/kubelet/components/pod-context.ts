@@ -21,6 +21,7 @@ import { createNodeCredentials } from '../images/node-credentials.ts';
 import { allocate, type NodeAllocation } from '../node/allocatable.ts';
 import { readMachine } from '../node/host-facts.ts';
 import { NodeHealth } from '../node/node-health.ts';
+import { PodRanges } from '../node/pod-ranges.ts';
 import { PodWorkers } from '../pods/pod-workers.ts';
 import { ProbeManager } from '../probes/probe-manager.ts';
 import { cachedFeatures } from '../runtime-features.ts';
@@ -161,7 +162,8 @@ export function createPodParts(
     allocatable: () => ({ ...resources.allocatable, ...devices.count('healthy') }),
     nodeObject: async (now) =>
       now ? client.get(nodes, { name: nodeName }).catch(() => node().registration.node) : node().registration.node,
-    networkProblem: () => health.networkProblem,
+    podRanges: new PodRanges(options.podCidrs ?? (() => []), () => workers.wakeAll()),
+    networkProblem: () => health.networkProblem ?? context.podRanges.problem,
     // A static pod runs also when there is no API to read policies from.
     isolate: async (pod, ips) => (isStatic(pod) ? undefined : options.isolate?.(pod, ips)),
     pressures: () => health.pressures,

@@ -70,13 +70,15 @@ export function readMachine(dataDir: string): Machine {
   return { cpus: cpus().length, memoryBytes: totalmem(), diskBytes: bsize * blocks, pids, hugepages: hugepages() };
 }
 
+export const bootId = (): string => readText('/proc/sys/kernel/random/boot_id');
+
 /** Facts of the host for `status.nodeInfo`. */
 export function systemInfo(containerRuntimeVersion: string, version: string): NodeSystemInfo {
   const machineID = readText('/etc/machine-id') || readText('/var/lib/dbus/machine-id');
   return {
     machineID,
     systemUUID: readText('/sys/class/dmi/id/product_uuid') || machineID,
-    bootID: readText('/proc/sys/kernel/random/boot_id'),
+    bootID: bootId(),
     kernelVersion: release(),
     osImage: osImage(),
     containerRuntimeVersion,

@@ -1,14 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { guarded } from '../../lib/uncaught-errors.ts';
+import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
 import type { KubeletEvents } from '../events.ts';
+import { DuplicateMachineError, type DuplicateMachineGuard } from './duplicate-machine.ts';
 import { architecture } from './host-facts.ts';
 import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
+import type { PodRanges } from './pod-ranges.ts';
 
 const CHECK_MS = 10_000;
 /** Until the node is ready and whenever something changed about it, changes are reported this soon. */
@@ -24,6 +27,8 @@ export interface RegistrationOptions {
   readonly labels: Readonly<Record<string, string | null>>;
   readonly taints: readonly Taint[];
   readonly facts: () => Promise<NodeFacts>;
+  readonly podRanges: PodRanges;
+  readonly duplicates: DuplicateMachineGuard | undefined;
   /** Someone had deleted the Node, and it is there again. */
   readonly onNew?: () => void;
   readonly events: KubeletEvents;
@@ -38,6 +43,8 @@ export class NodeRegistration {
   #reportedAt = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
+  /** False while the Node may be another machine's. */
+  #isOurs = false;
   readonly #reports = new Mutex();
 
   constructor(options: RegistrationOptions) {
@@ -52,13 +59,15 @@ export class NodeRegistration {
   async start(signal?: AbortSignal): Promise<void> {
     for (;;) {
       try {
-        await this.#register();
+        await this.#register(signal);
+        this.#isOurs = true;
         this.#options.events.node('Normal', 'Starting', 'Starting kubelet.');
         await this.#report();
         this.#tellStart();
         this.#warnOfMissingTaints();
         break;
       } catch (err) {
+        signal?.throwIfAborted();
         // The API may be further away than this process: it will come.
         this.#options.logger.warn({ err, node: this.#options.nodeName }, 'cannot register the node; trying again');
         await sleep(RETRY_MS, undefined, { signal });
@@ -80,6 +89,7 @@ export class NodeRegistration {
   }
 
   #isReady(): boolean {
+    if (this.#options.podRanges.problem !== undefined) return false;
     return this.#node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
   }
 
@@ -97,10 +107,14 @@ export class NodeRegistration {
   }
 
   #run(): Promise<void> {
+    if (!this.#isOurs) return Promise.resolve();
     return this.#reports.run(() =>
       this.#report()
         .catch((err: unknown) => {
-          if (!this.#stopped) this.#options.logger.warn({ err }, "cannot write the node's status");
+          if (err instanceof DuplicateMachineError) {
+            this.#isOurs = false;
+            reportUncaught(this.#options.logger, { err, origin: 'unhandled rejection' });
+          } else if (!this.#stopped) this.#options.logger.warn({ err }, "cannot write the node's status");
         })
         .then(() => this.#schedule()),
     );
@@ -117,11 +131,12 @@ export class NodeRegistration {
     };
   }
 
-  async #register(): Promise<void> {
-    const { client, nodeName, labels, taints, logger } = this.#options;
+  async #register(signal?: AbortSignal): Promise<void> {
+    const { client, nodeName, labels, taints, podRanges, duplicates, logger } = this.#options;
     const wanted = { ...labels, ...this.#standardLabels() };
     try {
       const node = await client.get(nodes, { name: nodeName });
+      if (!this.#isOurs) await duplicates?.waitUntilFree(node, signal);
       const missing = Object.entries(wanted).filter(([key, value]) => (node.metadata?.labels?.[key] ?? null) !== value);
       this.#node =
         missing.length === 0
@@ -136,6 +151,7 @@ export class NodeRegistration {
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
+    const previous = podRanges.configured().join();
     const node: Node = {
       apiVersion: 'v1',
       kind: 'Node',
@@ -144,13 +160,17 @@ export class NodeRegistration {
         labels: Object.fromEntries(
           Object.entries(wanted).filter((label): label is [string, string] => label[1] !== null),
         ),
-        annotations: { 'volumes.kubernetes.io/controller-managed-attach-detach': 'true' },
+        annotations: {
+          'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
+          ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),
+        },
       },
       spec: taints.length === 0 ? {} : { taints: [...taints] },
       status: nodeStatus(await this.#options.facts(), {}),
     };
     try {
       this.#node = await client.create(nodes, node);
+      duplicates?.remember(this.#node);
       logger.info({ node: nodeName }, 'registered the node');
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
@@ -159,19 +179,22 @@ export class NodeRegistration {
   }
 
   async #report(): Promise<void> {
-    const { client, nodeName } = this.#options;
+    const { client, nodeName, podRanges, duplicates, events } = this.#options;
     const facts = await this.#options.facts();
     try {
       // As it is now: others write conditions too, such as Unknown while no sign of life got through.
-      const node = await client.get(nodes, { name: nodeName });
+      const read = await client.get(nodes, { name: nodeName });
+      const node = (await duplicates?.check(read)) ?? read;
+      const rangeProblem = podRanges.check(node);
       const old = node.status ?? {};
-      const next = nodeStatus(facts, old);
+      const next = nodeStatus({ ...facts, problem: facts.problem ?? rangeProblem }, old);
       this.#node = node;
       if (!differs(old, next) && performance.now() - this.#reportedAt < REPORT_MS) return;
       this.#node = await client.patch(nodes, { name: nodeName }, patchOf(old, next), {
         type: 'strategic',
         subresource: 'status',
       });
+      duplicates?.remember(this.#node);
       this.#reportedAt = performance.now();
       this.#tell(old, next);
     } catch (error) {
@@ -179,6 +202,10 @@ export class NodeRegistration {
       // Someone deleted the Node: a kubelet that lives registers again.
       await this.#register();
       this.#options.onNew?.();
+      const advice = `to remove it for good, run: balsactl node remove ${nodeName}`;
+      events.node('Warning', 'RegisteredAgain', `The Node was deleted while balsad runs on it; ${advice}`);
+      // It has no pod CIDR yet.
+      if (this.#node !== undefined) podRanges.check(this.#node);
     }
   }
 

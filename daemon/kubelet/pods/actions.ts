@@ -171,9 +171,15 @@ function planNewSandbox(pod: Pod, runtime: PodRuntime, attempt: number): PodActi
 }
 
 /** Compares a pod's spec with what the runtime has of it. Pure: the order of work is in `sync-pod.ts`. */
-export function computeActions(pod: Pod, runtime: PodRuntime, results: ProbeResults): PodActions {
+export function computeActions(
+  pod: Pod,
+  runtime: PodRuntime,
+  results: ProbeResults,
+  hasLostAddress = false,
+): PodActions {
   const { changed, attempt } = sandboxChange(pod, runtime);
   if (changed) return planNewSandbox(pod, runtime, attempt);
+  if (hasLostAddress && pod.spec.hostNetwork !== true) return planNewSandbox(pod, runtime, attempt + 1);
   const restartAllAfter = [...(pod.spec.initContainers ?? []), ...pod.spec.containers].find((container) => {
     const current = newestContainer(runtime, container.name);
     return current !== undefined && isExited(current) && restartsAll(container, current.status.exitCode);

@@ -313,7 +313,12 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
   const wasResizing = state.resizing;
   await resizeContainers(context, state);
   if (wasResizing) await reportStatus(context, state, false);
-  const actions = computeActions(pod, state.runtime, context.probes);
+  const actions = computeActions(
+    pod,
+    state.runtime,
+    context.probes,
+    context.podRanges.excludes(sandboxIps(state.runtime)),
+  );
   if (actions.restartAllAfter !== undefined) return restartAll(context, state, actions.restartAllAfter);
   await mkdir(podDirectory(context.paths, uid), { recursive: true, mode: 0o750 });
   if (!hasWork(actions)) {

@@ -1,0 +1,40 @@
+import { podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+import { parsePrefix, prefixContains } from '../../lib/ip.ts';
+
+/** Compares the ranges from which this host gives pods their addresses with the Node's. They differ after the Node was deleted. */
+export class PodRanges {
+  /** Empty while there is no configuration, and with a pod network that is not Balsa's. */
+  readonly configured: () => readonly string[];
+  readonly #onChange: () => void;
+  #agreed: readonly string[] = [];
+  /** Why a new pod would get an address that other nodes cannot reach. */
+  problem: string | undefined;
+
+  constructor(configured: () => readonly string[], onChange: () => void) {
+    this.configured = configured;
+    this.#onChange = onChange;
+  }
+
+  /** Updates `problem`, and returns it. */
+  check(node: Node): string | undefined {
+    const [configured, assigned] = [this.configured(), podCidrsOf(node)];
+    if (configured.some((cidr) => !assigned.includes(cidr))) {
+      this.problem = `the pod network is set up for ${configured.join()}, but the Node has ${assigned.join() || 'no pod CIDR yet'}`;
+    } else if (this.problem !== undefined || configured.join() !== this.#agreed.join()) {
+      this.problem = undefined;
+      this.#agreed = configured;
+      this.#onChange();
+    }
+    return this.problem;
+  }
+
+  /** Whether one of a pod's addresses lies outside the node's range of its IP family. */
+  excludes(ips: readonly string[]): boolean {
+    return this.#agreed.some((cidr) => {
+      const prefix = parsePrefix(cidr);
+      const ip = ips.find((one) => one.includes(':') === cidr.includes(':'));
+      return prefix !== undefined && ip !== undefined && !prefixContains(prefix, ip);
+    });
+  }
+}
