@@ -1,4 +1,6 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { RequestObserver } from '../client/measured-client.ts';
+import { VolumeMetrics } from './volumes/volume-metrics.ts';
 
 /** The kubelet's own metrics, under the names that Kubernetes' dashboards and alerts ask for. */
 export interface KubeletMetrics {
@@ -6,6 +8,10 @@ export interface KubeletMetrics {
   readonly registry: Registry;
   /** Notes one call to the runtime; `operation` is the method's name in CRI. */
   runtimeCalled(operation: string, seconds: number, failed: boolean): void;
+  readonly apiCalled: RequestObserver;
+  readonly volumes: VolumeMetrics;
+  /** By `operation_type`: update, which also creates, and destroy. */
+  readonly cgroupDuration: Histogram;
   /** By `operation_type`: create, sync, kill. */
   readonly podWorkerDuration: Histogram;
   readonly podStartDuration: Histogram;
@@ -32,6 +38,26 @@ function operationType(method: string): string {
     .toLowerCase();
 }
 
+function restClientMetrics(registers: Registry[]): RequestObserver {
+  const requests = new Counter({
+    name: 'rest_client_requests_total',
+    help: 'Requests to the API, without watches.',
+    labelNames: ['code', 'method'],
+    registers,
+  });
+  const durations = new Histogram({
+    name: 'rest_client_request_duration_seconds',
+    help: 'Seconds that requests to the API take.',
+    labelNames: ['verb'],
+    buckets: [...latencies, 30, 60],
+    registers,
+  });
+  return (method, code, seconds) => {
+    requests.inc({ code, method });
+    durations.observe({ verb: method }, seconds);
+  };
+}
+
 export function createKubeletMetrics(): KubeletMetrics {
   const registry = new Registry();
   const registers = [registry];
@@ -54,8 +80,11 @@ export function createKubeletMetrics(): KubeletMetrics {
       const type = { operation_type: operationType(method) };
       calls.inc(type);
       durations.observe(type, seconds);
-      if (failed) errors.inc(type);
+      errors.inc(type, Number(failed));
     },
+    apiCalled: restClientMetrics(registers),
+    volumes: new VolumeMetrics(registers),
+    cgroupDuration: histogram('cgroup_manager_duration_seconds', 'Seconds to change a cgroup.', operation),
     podWorkerDuration: histogram('pod_worker_duration_seconds', 'Duration in seconds of one step of a pod.', operation),
     podStartDuration: histogram(
       'pod_start_duration_seconds',

@@ -1,5 +1,6 @@
 import type { Taint } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { measuredClient } from '../client/measured-client.ts';
 import { defaultKubeletSettings, type KubeletSettings } from '../config/kubelet-settings.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
@@ -9,6 +10,7 @@ import { type KubeletEnv, type KubeletParts, kubeletComponents } from './compone
 import type { KubeletContext } from './context.ts';
 import type { KubeletHost } from './host.ts';
 import type { ImageDirectoryOptions } from './images/image-directory.ts';
+import { createKubeletMetrics } from './kubelet-metrics.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
 import type { ServingOptions } from './server/server.ts';
 import type { Simulation } from './simulation.ts';
@@ -79,8 +81,10 @@ export interface Kubelet {
  */
 export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   const { nodeName, logger } = options;
+  const metrics = createKubeletMetrics();
+  const client = measuredClient(options.client, metrics.apiCalled);
   const parts = new ComponentManager<KubeletParts, KubeletEnv>(kubeletComponents, {
-    env: { options, settings: options.settings ?? defaultKubeletSettings() },
+    env: { options: { ...options, client }, metrics, settings: options.settings ?? defaultKubeletSettings() },
     logger,
     logField: 'part',
     onUncaught: 'escalate',

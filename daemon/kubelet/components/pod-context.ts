@@ -137,13 +137,20 @@ export function createPodParts(
       new PreparedClaims(join(paths.root, 'prepared-claims.json'), logger),
     ),
     cdiProblem: () => cdiProblem(runtime, socket),
-    volumes: createVolumeManager(paths, recordingLocalPaths(sources, options.dataDir), events, ownNode, [
-      ...volumePlugins,
-      traitsOf(version.runtimeName).imageVolumes === 'kubelet'
-        ? createImageVolumes({ images: imageManager, runtime, socket })
-        : createRuntimeImageVolumes({ images: imageManager, runtime, runtimeName: version.runtimeName }),
-      storage.volumes,
-    ]),
+    volumes: createVolumeManager(
+      paths,
+      recordingLocalPaths(sources, options.dataDir),
+      events,
+      ownNode,
+      [
+        ...volumePlugins,
+        traitsOf(version.runtimeName).imageVolumes === 'kubelet'
+          ? createImageVolumes({ images: imageManager, runtime, socket })
+          : createRuntimeImageVolumes({ images: imageManager, runtime, runtimeName: version.runtimeName }),
+        storage.volumes,
+      ],
+      metrics.volumes,
+    ),
     images: imageManager,
     importedImages,
     probes,

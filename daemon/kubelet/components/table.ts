@@ -11,6 +11,7 @@ import { createKubeletEvents } from '../events.ts';
 import { Housekeeping } from '../housekeeping.ts';
 import { watchImageDirectory } from '../images/image-directory.ts';
 import type { KubeletOptions } from '../kubelet.ts';
+import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import { GracefulShutdown } from '../node/graceful-shutdown.ts';
 import type { KubeletServer } from '../server/server.ts';
 import { startKubeletServer } from '../server/server.ts';
@@ -26,6 +27,7 @@ const flushTimeoutMs = 1000;
 export interface KubeletEnv {
   readonly options: KubeletOptions;
   readonly settings: KubeletSettings;
+  readonly metrics: KubeletMetrics;
 }
 
 /** What rows give to the rows below. */

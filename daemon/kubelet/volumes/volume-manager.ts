@@ -24,6 +24,7 @@ import {
   type VolumeUsage,
 } from './plugin.ts';
 import { groupOf } from './volume-groups.ts';
+import { VolumeMetrics } from './volume-metrics.ts';
 import { measureVolume } from './volume-usage.ts';
 
 /** Every kind of volume there is but those of storage drivers, which come and go. */
@@ -65,6 +66,7 @@ export function createVolumeManager(
   events: Pick<KubeletEvents, 'pod'>,
   node: OwnNode,
   plugins: readonly VolumePlugin[] = volumePlugins,
+  metrics: VolumeMetrics = new VolumeMetrics(),
 ): VolumeManager {
   /** The volumes that have a `measure`, by the pod's uid and their name in the pod. */
   const measurable = new Map<string, Map<string, { claim: VolumeUsage['claim']; mounted: MountedVolume }>>();
@@ -88,7 +90,7 @@ export function createVolumeManager(
       if (claim && persistent && !mountedPods.has(uidOf(pod)))
         await checkFirstMount(node, pod, { claim, persistent }, warn);
       const request = { pod, volume, claim, persistent, directory, sources, facts, paths, warn, signal };
-      const mounted = await plugin.setUp(request);
+      const mounted = await metrics.mount(plugin.name, uidOf(pod), volume.name, () => plugin.setUp(request));
       if (mounted.measure !== undefined) {
         const reference = claim && { name: claim.metadata.name ?? '', namespace: claim.metadata.namespace ?? '' };
         const own = measurable.get(uidOf(pod)) ?? new Map();
@@ -135,6 +137,7 @@ export function createVolumeManager(
     },
     async tearDown(uid) {
       measurable.delete(uid);
+      metrics.removePod(uid);
       mountedPods.delete(uid);
       // First: they keep the volumes busy.
       await unmountBelow(subPathsDirectory(paths, uid));
@@ -147,7 +150,10 @@ export function createVolumeManager(
         try {
           const earlierFailures = failures.length;
           for (const name of await namesIn(join(root, kind)))
-            await plugin?.tearDown(join(root, kind, name)).catch((error: unknown) => failures.push(error));
+            if (plugin !== undefined)
+              await metrics
+                .unmount(plugin.name, () => plugin.tearDown(join(root, kind, name)))
+                .catch((error: unknown) => failures.push(error));
           if (failures.length === earlierFailures) await removeTree(join(root, kind));
         } catch (error) {
           failures.push(error);

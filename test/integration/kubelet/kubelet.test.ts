@@ -216,6 +216,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(usage, /^container_network_receive_bytes_total\{[^}]*interface="eth0"/m);
     const { body: own } = await lab.fetch('/metrics');
     t.match(own, /^kubelet_runtime_operations_total\{operation_type="run_podsandbox"\} [1-9]/m);
+    t.match(own, /^rest_client_requests_total\{code="200",method="PATCH"\} [1-9]/m);
+    t.match(own, /^rest_client_request_duration_seconds_count\{verb="GET"\} [1-9]/m);
+    t.match(own, /^kubelet_cgroup_manager_duration_seconds_count\{operation_type="update"\} [1-9]/m);
     t.match(own, /^kubelet_pod_start_duration_seconds_count [1-9]/m);
     await lab.delete('crasher');
     await lab.delete('shell', 1);
