@@ -8,8 +8,10 @@ const name = 'kube-dns';
 const proxyNameLabel = 'service.kubernetes.io/service-proxy-name';
 const proxyName = 'balsa-dns';
 
+export const metricsPort = 9153;
 export const dnsServiceName = { namespace, name };
-export const isOwnDnsService = ({ metadata }: Service): boolean => metadata.labels?.[proxyNameLabel] === proxyName;
+export const isOwnDnsService = ({ metadata }: Pick<Service, 'metadata'>): boolean =>
+  metadata.labels?.[proxyNameLabel] === proxyName;
 
 /**
  * The Service that users expect. Every node answers its address itself, so the service proxies are told to leave it alone.
@@ -36,7 +38,7 @@ function dnsService(clusterIp: string): Service {
       ports: [
         { name: 'dns', port: 53, protocol: 'UDP', targetPort: 53 },
         { name: 'dns-tcp', port: 53, protocol: 'TCP', targetPort: 53 },
-        { name: 'metrics', port: 9153, protocol: 'TCP', targetPort: 9153 },
+        { name: 'metrics', port: metricsPort, protocol: 'TCP', targetPort: metricsPort },
       ],
     },
   };

@@ -9,8 +9,9 @@ import { nativeProgram } from '../lib/native-addon.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { addServiceAddress, keepServiceAddress } from '../netlink/service-address.ts';
 import { followCustomConfig } from './custom-config.ts';
-import { ensureDnsService } from './dns-service.ts';
+import { ensureDnsService, metricsPort } from './dns-service.ts';
 import { hostResolvers } from './host-resolvers.ts';
+import { MetricsListener, type PodNetworkRanges } from './metrics-listener.ts';
 import { dnsDirectory, Responder } from './responder.ts';
 import { ZoneDirectory } from './zone-directory.ts';
 import { apexFile, isValidName, rulesFile, upstreamsFile } from './zone-format.ts';
@@ -28,6 +29,8 @@ export interface DnsOptions {
   readonly resolvConf?: string | undefined;
   /** False: the address is there, and no Service is to be made. */
   readonly provideService?: boolean;
+  /** Absent: the metrics are served only at the DNS address. */
+  readonly podRanges?: PodNetworkRanges;
   /** Default: the `balsa-dns` of this build. */
   readonly program?: string;
   readonly logger: Logger;
@@ -45,8 +48,6 @@ export interface Dns {
   stop(): Promise<void>;
 }
 
-/** The DNS Service names this port. */
-const metricsPort = 9153;
 const responderCheckMs = 5000;
 const resyncMs = 600_000;
 
@@ -72,6 +73,9 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const resolvers =
     options.upstreams === undefined ? hostResolvers([listen.host], options.resolvConf) : () => options.upstreams ?? [];
   const metrics = (): Promise<string> => responder.metrics();
+  const registry = { contentType: Registry.PROMETHEUS_CONTENT_TYPE, metrics };
+  const podListener =
+    options.podRanges && new MetricsListener(options.podRanges, { port: metricsPort, registry, logger });
   let metricsServer: { close(): void } | undefined;
   /** Undefined until the API has been read: the rules of an earlier balsad stay. */
   let rules: Buffer | undefined;
@@ -98,7 +102,6 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
       }
       if (provideService && metricsServer === undefined) {
         await addServiceAddress(listen.host);
-        const registry = { contentType: Registry.PROMETHEUS_CONTENT_TYPE, metrics };
         metricsServer = await serveMetrics({ host: listen.host, port: metricsPort, registry, logger });
       }
       try {
@@ -115,6 +118,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
         // The cluster's names do not depend on the host's resolv.conf.
         await responder.ensure();
       }
+      await podListener?.sync();
     },
     logger,
   });
@@ -154,6 +158,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
       await informers.stop();
       responder.release();
       metricsServer?.close();
+      await podListener?.stop();
     },
   };
 }

@@ -20,7 +20,7 @@ export interface KubeletOptions {
   /** Acts as `system:node:<nodeName>`. */
   readonly client: ApiClient;
   /** Reads the ConfigMaps, Secrets, claims, volumes and tokens of pods. Default: `client`. */
-  readonly podObjects?: Pick<ApiClient, 'get' | 'createSubresource'> | undefined;
+  readonly podObjects?: ((client: ApiClient) => Pick<ApiClient, 'get' | 'createSubresource'>) | undefined;
   /** See `KubeletContext`. */
   readonly isolate?: KubeletContext['isolate'];
   /** The ranges from which Balsa's pod network gives out addresses on this host. */

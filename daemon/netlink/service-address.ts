@@ -1,3 +1,4 @@
+import { parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { watchKernel } from './kernel-watch.ts';
@@ -48,6 +49,15 @@ export async function removeServiceAddress(address: string, netlink: Netlink = l
   const found = (await netlink.addresses()).find((one) => one.index === link?.index && one.address === address);
   if (found !== undefined)
     await netlink.addressDelete({ index: found.index, address, prefixLength: found.prefixLength });
+}
+
+/** Removes those addresses from the link of Services that lie in one of the ranges. */
+export async function removeServiceAddressesIn(cidrs: readonly string[], except?: string): Promise<void> {
+  const netlink = loadNetlink();
+  const ranges = cidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
+  for (const address of new Set((await netlink.addresses()).map((one) => one.address)))
+    if (address !== except && ranges.some((range) => prefixContains(range, address)))
+      await removeServiceAddress(address, netlink);
 }
 
 export async function removeServiceLink(netlink: Netlink = loadNetlink()): Promise<void> {

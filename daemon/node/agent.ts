@@ -99,11 +99,10 @@ export function startNodeKubelet(
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
   const policies = context.later('network-policy');
   const { access, checkpoint } = needs;
-  const podObjects = checkpoint && fallbackClient(access.clients.kubelet, checkpoint);
   return startKubelet({
     ...kubeletOptions(needs, context),
     serving: access.serving,
-    podObjects,
+    podObjects: checkpoint && ((client) => fallbackClient(client, checkpoint)),
     podCidrs: () => configuredPodCidrs(context.config.dataDir),
     isolate: isDisabled(context.config, 'network-policy') ? undefined : (pod, ips) => policies().isolate(pod, ips),
   });
@@ -171,6 +170,7 @@ export function startClusterDns({ access }: Needs, { config, logger }: Context):
     client: access.clients.coredns,
     runDir: config.runDir,
     listen: { host: config.clusterDns, port: 53 },
+    podRanges: { cluster: config.podCidr.split(','), node: () => configuredPodCidrs(config.dataDir) },
     clusterDomain: config.clusterDomain,
     resolvConf: config.resolvConf || undefined,
     logger,

@@ -247,6 +247,12 @@ export const nodeComponents = {
     start: deleteObjectsOfDisabledParts,
   }),
   'dns-config': on('leader', { part: 'dns', needs: ['leader'], start: leader.startDnsConfigCheck }),
+  'dns-metrics': on('leader', {
+    part: 'dns',
+    when: (config) => !isDisabled(config, 'network'),
+    needs: ['leader', 'informers'],
+    start: leader.startDnsMetricsTargets,
+  }),
   'node-load-balancer': on('leader', {
     when: agent.balancesOnNodes,
     needs: ['api', 'leader', 'informers'],

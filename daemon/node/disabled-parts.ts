@@ -6,7 +6,14 @@ import { type GatewayClass, gatewayControllerName } from '../apimachinery/gatewa
 import { className, controllerName } from '../apimachinery/ingress-class.ts';
 import { localPathProvisioner } from '../apimachinery/local-path.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
-import { apiservices, configmaps, ingressclasses, services, storageclasses } from '../apimachinery/types/resources.ts';
+import {
+  apiservices,
+  configmaps,
+  endpoints,
+  ingressclasses,
+  services,
+  storageclasses,
+} from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled, type Part, partNames } from '../config/parts.ts';
@@ -20,7 +27,7 @@ import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
 import { withdrawNodeAddresses } from '../loadbalancer/node-balancer-controller.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
-import { removeServiceAddress } from '../netlink/service-address.ts';
+import { removeServiceAddress, removeServiceAddressesIn } from '../netlink/service-address.ts';
 import { applySysctls, forwardingSysctls } from '../netlink/sysctls.ts';
 import { ownCniConfigPath } from '../network/cni-config.ts';
 import { provideCniPlugins } from '../network/external-cni.ts';
@@ -34,9 +41,10 @@ import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 
 const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<unknown>>> = {
-  async dns({ runDir, clusterDns }) {
+  async dns({ runDir, clusterDns, podCidr }) {
     await stopResponder(runDir);
     await removeServiceAddress(clusterDns);
+    await removeServiceAddressesIn(podCidr.split(','));
   },
   async proxy({ runDir }, logger) {
     // kube-proxy's iptables chains have the same names as ours.
@@ -46,6 +54,7 @@ const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<u
   async network({ dataDir, podCidr, cniBinDir, externalCniBinDir }, logger) {
     if (existsSync(keyFileOf(dataDir))) logger.warn('--disable network ends the encryption of pod traffic by Balsa');
     await removePodNetwork(loadNetlink());
+    await removeServiceAddressesIn(podCidr.split(','));
     removeWireguardFiles(dataDir);
     await rm(ownCniConfigPath(dataDir), { force: true });
     applySysctls(forwardingSysctls(podCidr.split(',')));
@@ -96,6 +105,12 @@ const inCluster: Partial<Record<Part, Removal>> = {
     await own(gatewayResource<GatewayClass>('GatewayClass'), { name: className }, isOurs)(client, logger);
   },
   dns: own(services, dnsServiceName, isOwnDnsService),
+  // Their addresses are in Balsa's pod network.
+  network: own(
+    endpoints,
+    dnsServiceName,
+    ({ metadata, subsets }) => isOwnDnsService({ metadata }) && subsets?.[0]?.ports?.length === 1,
+  ),
   'load-balancer': withdrawNodeAddresses,
   'local-path': own(storageclasses, { name: 'local-path' }, ({ provisioner }) => provisioner === localPathProvisioner),
   metrics: own(apiservices, { name: 'v1beta1.metrics.k8s.io' }, ({ spec }) => spec?.service === undefined),

@@ -13,6 +13,7 @@ import { isDisabled } from '../config/parts.ts';
 import { startControllers } from '../controllers/controllers.ts';
 import { discoveryOf } from '../controllers/served-resources.ts';
 import { startCustomConfigCheck } from '../dns/custom-config.ts';
+import { publishMetricsTargets } from '../dns/metrics-targets.ts';
 import { startGatewayStatus } from '../gateway/gateway-status.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
 import { backgroundWork } from '../lib/background-work.ts';
@@ -209,4 +210,11 @@ export function startNodeLoadBalancer(
 export function startDnsConfigCheck({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {
   const client = leader.clientFor(administrator);
   return startCustomConfigCheck({ client, domain: config.clusterDomain, address: config.clusterDns, logger });
+}
+
+export function startDnsMetricsTargets(
+  { leader, informers }: NodeNeeds<'leader' | 'informers'>,
+  { logger }: NodeContext,
+): Stoppable {
+  return publishMetricsTargets(leader.clientFor(administrator), informers, logger);
 }

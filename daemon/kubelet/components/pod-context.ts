@@ -60,7 +60,8 @@ export function createPodParts(
   }: KubeletNeeds<'runtime' | 'events'>,
   { options, settings, later, onStop, signal }: KubeletComponentContext,
 ): PodParts {
-  const { client, podObjects = client, nodeName, host, logger } = options;
+  const { client, nodeName, host, logger } = options;
+  const podObjects = options.podObjects?.(client) ?? client;
   const [node, podSources] = [later('node'), later('pod-sources')];
   const paths = {
     root: join(options.dataDir, 'kubelet'),
