@@ -132,6 +132,10 @@ async function ensureTunnel(
   }
   const cidr = podCidrs.find((candidate) => !candidate.includes(':'));
   if (cidr !== undefined) {
+    // The address of an earlier range would stay the source of this host's packets.
+    for (const { index, address, prefixLength } of await netlink.addresses())
+      if (index === link.index && !address.includes(':') && address !== networkAddress(cidr))
+        await netlink.addressDelete({ index, address, prefixLength });
     await netlink.addressReplace({ index: link.index, address: networkAddress(cidr), prefixLength: 32 });
   }
   if ((link.flags & 1) === 0) await netlink.linkSet({ index: link.index, up: true });

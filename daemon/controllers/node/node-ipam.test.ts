@@ -21,6 +21,13 @@ t.test('hands out blocks in turn, skips those taken, reuses those freed', async 
   t.throws(() => new CidrSet('10.0.0.0', 24), RangeError);
 });
 
+t.test('a preferred block is given only if it is a free block of this network', async (t) => {
+  const set = new CidrSet('10.244.0.0/16', 24);
+  t.equal(set.allocate(['fd00::/24', '10.244.7.0/24']), '10.244.7.0/24');
+  for (const [i, text] of ['10.244.7.0/24', '10.244.8.0/23', '10.9.0.0/24', '10.245.0.0/24', '', 'x/24'].entries())
+    t.equal(set.allocate([text]), `10.244.${i}.0/24`, text);
+});
+
 t.test('property: no block is given out twice, and all are given out', async () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 6 }), fc.array(fc.integer({ min: 0, max: 63 })), (extra, taken) => {

@@ -24,14 +24,16 @@ export interface DuplicateMachineOptions {
 }
 
 /** The Node is another machine's. The kubelet has to restart, and waits at its start. */
-export class DuplicateMachineError extends Error {}
+export class DuplicateMachineError extends Error {
+  override readonly name = 'DuplicateMachineError';
+}
 
 /** A machine recognizes by this text that it is the duplicate. */
 const subject = (address: string): string => `the machine at ${address} `;
 const messageAbout = (address: string): string =>
   `${subject(address)}has the name and keys of a running node, as a clone does: run balsad --clean --keep-volumes there, and join it with a --node-name of its own`;
 
-const heartbeatOf = (node: Node): string | undefined =>
+const heartbeatOf = (node: Node): string | null | undefined =>
   node.status?.conditions?.find(({ type }) => type === 'Ready')?.lastHeartbeatTime;
 
 /** Keeps two machines with one identity from sharing a Node: the first keeps it, and a condition names the second. */
@@ -39,7 +41,7 @@ export class DuplicateMachineGuard {
   readonly #options: DuplicateMachineOptions;
   /** The Node as it last was with this machine's address. */
   #own: Node | undefined;
-  #duplicate: { readonly heartbeat: string | undefined; readonly seenAt: number } | undefined;
+  #duplicate: { readonly heartbeat: string | null | undefined; readonly seenAt: number } | undefined;
 
   constructor(options: DuplicateMachineOptions) {
     this.#options = options;
@@ -116,7 +118,7 @@ export class DuplicateMachineGuard {
     return this.#patch({ status: 'True', reason: 'SameNameAndKeys', message }, since);
   }
 
-  #patch(text: Omit<NodeCondition, 'type'>, since?: string): Promise<Node> {
+  #patch(text: Omit<NodeCondition, 'type'>, since?: string | null): Promise<Node> {
     const { client, nodeName: name, now } = this.#options;
     const time = formatTime(new Date(now()));
     const conditions = [
