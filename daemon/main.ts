@@ -20,6 +20,8 @@ import { addCleanOptions, clean } from './node/clean.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
 import { releaseIdleMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
+import { writeRunRecord } from './node/run-record.ts';
+import { stopAll } from './node/stop-all.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;
@@ -42,6 +44,13 @@ const command = addCleanOptions(addConfigOptions(new Command('balsad'), warn))
       '--move-to-etcd <file>',
       "save this stopped server's store as a snapshot for an external etcd, move the store aside, then exit",
     ).conflicts(['clean', 'clusterReset']),
+  )
+  .addOption(
+    new Option('--stop-all', "stop this node's balsad, pods, DNS and Ingress, keep all data, then exit").conflicts([
+      'clean',
+      'clusterReset',
+      'moveToEtcd',
+    ]),
   )
   .description('Runs one node of a Balsa cluster in the foreground.')
   .version(buildVersion)
@@ -98,15 +107,22 @@ async function run(): Promise<void> {
   command.parse();
   given = givenOptions(flags, process.env);
   let config = resolveConfig(given);
-  requirePrivileges(config, (['leave', 'clean'] as const).find((name) => flags[name] === true) ?? 'start');
+  requirePrivileges(config, (['leave', 'clean', 'stopAll'] as const).find((name) => flags[name] === true) ?? 'start');
   if (flags['leave'] === true) {
     if (flags['clusterReset'] === true) throw new ConfigError('leave cannot be used with --cluster-reset');
+    if (flags['stopAll'] === true) throw new ConfigError('leave cannot be used with --stop-all');
     if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
     for (const warning of warnings) warnOnStderr(warning);
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
     process.stdout.write(
       `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state and leaves its volumes\n`,
     );
+    return;
+  }
+  if (flags['stopAll'] === true) {
+    for (const warning of warnings) warnOnStderr(warning);
+    await stopAll(config, createLogger(undefined, config.logLevel));
+    process.stdout.write('The node and its pods are stopped. Start balsad to run them again.\n');
     return;
   }
   const release = claimRunDir(config.runDir);
@@ -132,6 +148,7 @@ async function run(): Promise<void> {
     release();
     return;
   }
+  writeRunRecord(config, logger);
   // Before the start: a node may wait for hours to become Ready, and run its pods from the checkpoint meanwhile.
   let node: RunningNode | undefined;
   let stopping = false;

@@ -101,6 +101,7 @@ These flags have no key in the file, and only \`--config\` has a variable:
 | flag | what it does |
 |---|---|
 | \`--config\` | reads options from this YAML file; also \`BALSA_CONFIG\`. No file is read by default |
+| \`--stop-all\` | [stops this node](../guide/installation.md#stop-a-node-and-its-pods) with its pods, keeps all data, and exits |
 | \`--clean\` | stops this node's pods, removes everything that \`balsad\` created, **including volumes**, and exits |
 | \`--keep-volumes\` | with \`--clean\`: keeps the data of local-path volumes |
 | \`--yes\` | with \`--clean\`: does not ask before deleting volumes |

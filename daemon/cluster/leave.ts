@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type ChannelCredentials, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
@@ -12,11 +11,9 @@ import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
 import { markRemoved } from './left-cluster.ts';
 import { readCa, readPair } from './pki/pki.ts';
-import { holderOf } from './run-dir.ts';
+import { stopDaemon } from './run-dir.ts';
 
 const drainSeconds = 120;
-/** A daemon that stops in order takes some seconds, and gives up by itself after thirty. */
-const stopWithinMs = 45_000;
 
 /** Other servers than this node, by their addresses. */
 async function otherServers(
@@ -33,14 +30,6 @@ async function otherServers(
   } finally {
     client.close();
   }
-}
-
-async function stopDaemon(runDir: string): Promise<void> {
-  const pid = holderOf(runDir);
-  if (pid === undefined) return;
-  process.kill(pid, 'SIGTERM');
-  for (const end = performance.now() + stopWithinMs; holderOf(runDir) === pid; await delay(100))
-    if (performance.now() > end) throw new Error(`balsad (process ${pid}) does not stop`);
 }
 
 /** Has another server remove this node. False when that one is down, and so has done nothing. */

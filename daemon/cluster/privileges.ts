@@ -24,7 +24,7 @@ function isWritable(directory: string): boolean {
 }
 
 /** Throws when this user is not root and the command needs root. Writes nothing. A server that runs no pods needs none. */
-export function requirePrivileges(config: Config, command: 'start' | 'clean' | 'leave'): void {
+export function requirePrivileges(config: Config, command: 'start' | 'clean' | 'leave' | 'stopAll'): void {
   if (isPrivileged()) return;
   const { dataDir, runDir } = config;
   const asRoot = 'run balsad as root (sudo)';
@@ -35,6 +35,7 @@ export function requirePrivileges(config: Config, command: 'start' | 'clean' | '
       throw new Error(`a node that runs pods needs root: ${asRoot}, or run the control plane alone with --role server`);
   }
   if (command === 'clean') throw new Error(`--clean needs root to remove pods, mounts and network rules: ${asRoot}`);
+  if (command === 'stopAll') throw new Error(`--stop-all needs root to stop pods: ${asRoot}`);
   for (const [flag, directory] of [
     ['--data-dir', dataDir],
     ['--run-dir', runDir],

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 
 function isRunning(pid: number): boolean {
   try {
@@ -38,4 +39,15 @@ export function claimRunDir(runDir: string): () => void {
     );
   writeFileSync(file, String(process.pid));
   return () => rmSync(file, { force: true });
+}
+
+/** A daemon that stops in order takes some seconds, and gives up by itself after thirty. */
+const stopWithinMs = 45_000;
+
+export async function stopDaemon(runDir: string): Promise<void> {
+  const pid = holderOf(runDir);
+  if (pid === undefined) return;
+  process.kill(pid, 'SIGTERM');
+  for (const end = performance.now() + stopWithinMs; holderOf(runDir) === pid; await delay(100))
+    if (performance.now() > end) throw new Error(`balsad (process ${pid}) does not stop`);
 }

@@ -33,7 +33,7 @@ export interface Containerd {
    * Ends containerd. Containers live on under their shims when `keepContainers` is set (the default) and are found again by
    * the next start; otherwise every pod is stopped and removed first. With `keepContainers` on a full disk it is left running.
    */
-  stop(options?: { keepContainers?: boolean }): Promise<void>;
+  stop(options?: { keepContainers?: boolean; evenOnFullDisk?: boolean }): Promise<void>;
 }
 
 const MAX_SOCKET_PATH = 107;
@@ -164,12 +164,12 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   return {
     endpoint: `unix://${socket}`,
     socket,
-    async stop({ keepContainers = true } = {}) {
+    async stop({ keepContainers = true, evenOnFullDisk = false } = {}) {
       const { pid } = supervisor;
       stopShimChecks();
       supervisor.release();
       if (pid === undefined) return;
-      if (keepContainers && existsSync(directory) && isNearlyFull(directory)) {
+      if (keepContainers && !evenOnFullDisk && existsSync(directory) && isNearlyFull(directory)) {
         logger.warn({ pid }, 'the disk is full: containerd is left running, and the next start adopts it');
         return;
       }

@@ -6,7 +6,7 @@ import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import type { Config } from '../config/config.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
-import { removeAllPods, startContainerd } from '../kubelet/containerd.ts';
+import { type Containerd, removeAllPods, startContainerd } from '../kubelet/containerd.ts';
 import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
 import { isBelow, isMountPoint, unmountBelow } from '../kubelet/mount-table.ts';
@@ -89,6 +89,31 @@ export async function removeState(
   if (!existsSync(root)) await rm(directory, { force: true });
 }
 
+/** Starts or adopts the containerd of a stopped node, to reach its pods. */
+export function resumeContainerd(config: Config, logger: Logger): Promise<Containerd> {
+  const { dataDir, runDir } = config;
+  // The command need not repeat `--disable network`.
+  const isExternal = !existsSync(ownCniConfigPath(dataDir)) && existsSync(config.externalCniConfDir);
+  return startContainerd({
+    dataDir,
+    runDir,
+    pauseImage,
+    ...cniDirectoriesOf(config, isExternal),
+    logger: logger.child({ component: 'containerd' }),
+  });
+}
+
+/** Removes the rules, interfaces and addresses that outlive balsad, and ends HAProxy and the DNS responder. */
+export async function removeDataPlane(config: Config, logger: Logger): Promise<void> {
+  const { dataDir, runDir } = config;
+  logger.info('removing rules and interfaces');
+  await removeProxyRules(logger);
+  await removeNetwork(logger);
+  await removeAnnouncedAddresses(config.loadBalancerPool, [config.nodeIp]);
+  await stopHaproxy(dataDir, runDir);
+  await stopResponder(runDir);
+}
+
 /**
  * Undoes everything balsad did to this host: stops and removes its pods, ends its containerd, takes its rules, interfaces and
  * mounts away and deletes its state. Refuses a directory that holds no state of ours, so that a slip of the pen costs nothing.
@@ -105,24 +130,11 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   await confirmVolumes(volumes, flags['yes'] === true);
   if (existsSync(join(dataDir, 'containerd'))) {
     logger.info('stopping pods');
-    // The command need not repeat `--disable network`.
-    const isExternal = !existsSync(ownCniConfigPath(dataDir)) && existsSync(config.externalCniConfDir);
-    const containerd = await startContainerd({
-      dataDir,
-      runDir,
-      pauseImage,
-      ...cniDirectoriesOf(config, isExternal),
-      logger: logger.child({ component: 'containerd' }),
-    });
+    const containerd = await resumeContainerd(config, logger);
     await containerd.stop({ keepContainers: false });
   }
   if (config.containerRuntimeEndpoint !== '') await removeAllPods(config.containerRuntimeEndpoint);
-  logger.info('removing rules and interfaces');
-  await removeProxyRules(logger);
-  await removeNetwork(logger);
-  await removeAnnouncedAddresses(config.loadBalancerPool, [config.nodeIp]);
-  await stopHaproxy(dataDir, runDir);
-  await stopResponder(runDir);
+  await removeDataPlane(config, logger);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
   if (hasMarker(dataDir)) logger.info('the data in the external etcd stays as it is');
   logger.info({ dataDir, runDir }, 'removing');

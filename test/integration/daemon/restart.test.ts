@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import t from 'tap';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -123,6 +123,44 @@ await t.test('containerd dies: it is started again, pods are still there', async
   t.same((await runningContainers()).map(({ id }) => id).sort(), before);
   await node.kubectl(['scale', 'deployment/survivor', '--replicas=4']);
   await node.kubectl(['rollout', 'status', 'deployment/survivor', '--timeout=90s']);
+});
+
+await t.test('a deleted Node gets its range back, and the DNS metrics are served there', async (t) => {
+  const range = () => node.kubectl(['get', 'node', node.name, '-o', 'jsonpath={.spec.podCIDR}']);
+  const before = await range();
+  await node.kubectl(['delete', 'node', node.name, '--wait=false']);
+  t.equal(await eventually('the Node has a range', async () => (await range()) || false), before);
+  await eventually('a pod scrapes the endpoint', async () => {
+    const ip = await node.kubectl(['-n', 'kube-system', 'get', 'endpoints', 'kube-dns', '-o', 'jsonpath={..ip}']);
+    return (
+      ip !== '' &&
+      /^coredns_/m.test(
+        await node.kubectl(['exec', 'deployment/survivor', '--', 'wget', '-qO-', `http://${ip}:9153/metrics`]),
+      )
+    );
+  });
+});
+
+await t.test('--stop-all leaves nothing running, and a start brings the pods back', async (t) => {
+  const stopAll = (dataDir: string, runDir: string) =>
+    node.namespace.exec([
+      process.execPath,
+      'dist/balsad.js',
+      '--stop-all',
+      `--data-dir=${dataDir}`,
+      `--run-dir=${runDir}`,
+    ]);
+  await t.rejects(stopAll(`${node.directory}/other`, node.runDir), /nothing was stopped/);
+  const before = await podNames();
+  await node.balsad('--stop-all');
+  await eventually('no process is left', async () => node.ownProcesses().length === 0);
+  t.notMatch(readFileSync('/proc/self/mountinfo', 'utf8'), new RegExp(`${node.runDir}/|${node.dataDir}/kubelet[-/]`));
+  t.notMatch(await node.namespace.exec(['nft', 'list', 'tables']), 'balsa');
+  await node.start();
+  await eventually('each pod has restarted once', async () =>
+    /^(\S+ +1\/1 +Running +1 .*\n){4}$/.test(await node.kubectl(['get', 'pods', '--no-headers'])),
+  );
+  t.same(await podNames(), before);
 });
 
 await t.test('--clean removes everything', async (t) => {

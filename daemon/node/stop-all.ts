@@ -1,0 +1,67 @@
+import { existsSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { claimRunDir, holderOf, stopDaemon } from '../cluster/run-dir.ts';
+import type { Config } from '../config/config.ts';
+import { connectRuntime } from '../kubelet/cri.ts';
+import { unmountBelow } from '../kubelet/mount-table.ts';
+import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
+import { endShim, findShims } from '../kubelet/stray-shims.ts';
+import type { Logger } from '../lib/logger.ts';
+import { runProgram } from '../lib/run-program.ts';
+import { removeDataPlane, resumeContainerd } from './clean.ts';
+import { findRunRecord, ownNetworkNamespace } from './run-record.ts';
+
+const unit = 'balsad.service';
+
+/** systemd would restart a daemon that got only a signal. */
+async function stopUnitOf(pid: number | undefined): Promise<void> {
+  if (pid === undefined || !existsSync('/run/systemd/system')) return;
+  const { stdout } = await runProgram('systemctl', ['show', '--property=MainPID', '--value', unit]);
+  if (Number(stdout) === pid) await runProgram('systemctl', ['stop', unit], { timeoutMs: 120_000 });
+}
+
+/** Returns what failed. */
+async function stopPods(config: Config, logger: Logger): Promise<string[]> {
+  const isOwn = config.containerRuntimeEndpoint === '';
+  const containerd = isOwn ? await resumeContainerd(config, logger) : undefined;
+  const runtime = connectRuntime(containerd?.endpoint ?? config.containerRuntimeEndpoint);
+  try {
+    return await stopAllPods(runtime, config.nodeName, logger);
+  } finally {
+    runtime.close();
+    await containerd?.stop({ evenOnFullDisk: true });
+    if (containerd !== undefined) findShims(containerd.socket).forEach(endShim);
+  }
+}
+
+/** `--stop-all`: leaves the node with this data directory as a reboot would, with nothing running and all data in place. */
+export async function stopAll(given: Config, logger: Logger): Promise<void> {
+  const record = await findRunRecord(given);
+  if (record === undefined)
+    throw new Error(
+      `--stop-all: ${given.runDir} has no record of a node with the data directory ${given.dataDir}, so nothing was stopped. Give the node's --data-dir and --run-dir; this version of balsad must have started there since the boot`,
+    );
+  if (record.networkNamespace !== ownNetworkNamespace())
+    throw new Error(
+      `--stop-all: the node ran in another network namespace, ${record.networkNamespace}: run this command there`,
+    );
+  const config = { ...given, ...record.options };
+  await stopUnitOf(holderOf(config.runDir));
+  await stopDaemon(config.runDir);
+  const root = await realpath(config.dataDir);
+  // A server that runs no pods has no rules either; those of the host are another node's.
+  if (!['kubelet', 'containerd'].some((name) => existsSync(join(root, name)))) return;
+  const release = claimRunDir(config.runDir);
+  try {
+    logger.info('stopping pods');
+    const failures = await stopPods(config, logger);
+    for (const name of ['kubelet/pods', 'kubelet/plugins'])
+      await unmountBelow(join(root, name), (point) => point === join(root, name));
+    await unmountBelow(join(root, 'kubelet-memory'));
+    await removeDataPlane(config, logger);
+    if (failures.length > 0) throw new Error(`--stop-all: these did not stop in order:\n${failures.join('\n')}`);
+  } finally {
+    release();
+  }
+}
