@@ -1,5 +1,7 @@
 import { readdir, rm } from 'node:fs/promises';
-import { refuseMountsBelow } from './mount-table.ts';
+import type { Files } from '../lib/isolated-files/isolated-files.ts';
+import { runProgram } from '../lib/run-program.ts';
+import { isBelow, mountSuffixes, refuseMountsBelow } from './mount-table.ts';
 
 /** For `catch`: a file that is not there returns `fallback`; any other error is thrown again. */
 export const ifMissing =
@@ -12,8 +14,41 @@ export const ifMissing =
 /** The names in a directory; none when it does not exist. */
 export const namesIn = (directory: string): Promise<string[]> => readdir(directory).catch(ifMissing([]));
 
+/** The paths of a directory's entries, as bytes: users' file names need not be UTF-8. */
+export async function entriesOf(directory: Buffer, files: Pick<Files, 'readdir'> = { readdir }): Promise<Buffer[]> {
+  const names = await files.readdir(directory, 'latin1').catch(ifMissing([]));
+  return names.map((name) => Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')]));
+}
+
 /** Removes a directory with all in it. Rejects, and removes nothing, while anything is mounted on or below it. */
 export async function removeTree(directory: string): Promise<void> {
   await refuseMountsBelow(directory);
-  await rm(directory, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true }).catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENAMETOOLONG') throw error;
+    await removeWithRm(directory);
+  });
+}
+
+/** Empties a directory, except for what is mounted in it. */
+export async function emptyDirectory(directory: string): Promise<void> {
+  const [mounts = []] = await mountSuffixes([directory]);
+  const paths = mounts.length > 0 ? pathsAroundMounts(directory, mounts) : entriesOf(Buffer.from(directory));
+  for (const path of await paths) await rm(path, { recursive: true, force: true });
+}
+
+/** The largest trees in `directory` that hold none of `mounts`, which are suffixes of its path. Touches no mount point. */
+export async function pathsAroundMounts(directory: string, mounts: readonly string[]): Promise<Buffer[]> {
+  const points = mounts.map((suffix) => Buffer.from(directory + suffix).toString('latin1'));
+  const around = async (path: Buffer): Promise<Buffer[]> => {
+    const text = path.toString('latin1');
+    if (points.includes(text)) return [];
+    if (!points.some((point) => isBelow(point, text))) return [path];
+    return (await Promise.all((await entriesOf(path)).map(around))).flat();
+  };
+  return around(Buffer.from(directory));
+}
+
+/** Unlike Node's, this `rm` can be abandoned, and reaches deeper than PATH_MAX. The caller has checked for mounts. */
+export async function removeWithRm(directory: string, signal?: AbortSignal): Promise<void> {
+  await runProgram('rm', ['-rf', '--', directory], { signal });
 }

@@ -17,6 +17,16 @@ import type { PodWorkers } from './pods/pod-workers.ts';
 import { traitsOf } from './runtime-traits.ts';
 import { LocalPathVolumes } from './volumes/local-path-reclaim.ts';
 
+/** How long a run of an overlapping chore holds up the next one, and any run the stop. */
+const choreWaitMs = 3000;
+
+function waitBriefly(task: Promise<unknown>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, choreWaitMs);
+    task.finally(() => clearTimeout(timer)).then(() => resolve(), reject);
+  });
+}
+
 interface Chore {
   readonly name: string;
   readonly everyMs: number;
@@ -24,6 +34,8 @@ interface Chore {
   readonly offline?: true;
   /** It also runs on a simulated node. */
   readonly simulated?: true;
+  /** A run may wait for a hung volume. The next one then starts beside it, and passes over what is in flight. */
+  readonly overlaps?: true;
   readonly run: () => Promise<void>;
 }
 
@@ -54,6 +66,7 @@ export class Housekeeping {
   readonly #timers: Periodic[] = [];
   /** Pods whose remains could not be removed. */
   readonly #stuck = new Set<string>();
+  readonly #removing = new Set<string>();
   readonly #stopping = new AbortController();
 
   constructor(options: HousekeepingOptions) {
@@ -95,16 +108,17 @@ export class Housekeeping {
       nodeName,
       dataDir,
       isSimulated,
+      signal,
       userOf: (directory) => this.#userOf(directory),
     });
     const chores: readonly Chore[] = [
-      { name: 'pod directories', everyMs: 2000, simulated: true, run: () => this.#removeRemains() },
+      { name: 'pod directories', everyMs: 2000, simulated: true, overlaps: true, run: () => this.#removeRemains() },
       { name: 'orphaned pods', everyMs: 20_000, simulated: true, run: async () => this.#options.adoptOrphans() },
       { name: 'CPU shares', everyMs: 10_000, offline: true, run: () => this.#shareCpu() },
       { name: 'logs', everyMs: 10_000, offline: true, run: () => this.#rotateLogs() },
       { name: 'log links', everyMs: 60_000, offline: true, run: () => removeDeadLogLinks(context.paths) },
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
-      { name: 'local volumes', everyMs: 5000, simulated: true, run: () => localPaths.reclaim() },
+      { name: 'local volumes', everyMs: 5000, simulated: true, overlaps: true, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
@@ -115,13 +129,14 @@ export class Housekeeping {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
-    await Promise.all(this.#timers.map((timer) => timer.stop()));
+    await waitBriefly(Promise.all(this.#timers.map((timer) => timer.stop())));
   }
 
   #repeat(chore: Chore): void {
     const { logger } = this.#options.context;
     const failed = (err: unknown): void => logger.warn({ err, chore: chore.name }, 'housekeeping failed');
-    this.#timers.push(every(chore.everyMs, { logger }, () => chore.run().catch(failed)));
+    const run = (): Promise<void> => chore.run().catch(failed);
+    this.#timers.push(every(chore.everyMs, { logger }, chore.overlaps ? () => waitBriefly(run()) : run));
   }
 
   #userOf(directory: string): string | undefined {
@@ -149,7 +164,10 @@ export class Housekeeping {
     const unfinished = workers.all.filter(({ phase }) => phase === 'syncing' || phase === 'terminating');
     await context.devices.keepOnly(new Set(unfinished.map(({ uid }) => uid)));
     for (const uid of await namesIn(podsDirectory(context.paths))) {
-      if (known(uid)) continue;
+      // The workers of a stopped kubelet do not know the next one's pods.
+      if (this.#stopping.signal.aborted) return;
+      if (known(uid) || this.#removing.has(uid)) continue;
+      this.#removing.add(uid);
       try {
         await context.volumes.tearDown(uid);
         await context.claims.release(uid);
@@ -163,6 +181,8 @@ export class Housekeeping {
           'cannot clean up a deleted pod; retrying',
         );
         this.#stuck.add(uid);
+      } finally {
+        this.#removing.delete(uid);
       }
     }
   }

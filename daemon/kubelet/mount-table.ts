@@ -1,5 +1,6 @@
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import type { Files } from '../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../lib/run-program.ts';
 
 interface MountPoint {
@@ -39,10 +40,13 @@ async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]>
 export const isBelow = (path: string, directory: string): boolean =>
   path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 
+/** Pass isolated files for a path whose parent may be on a share. */
+type Resolver = Pick<Files, 'realpath'>;
+
 /** The path as the mount table has it; undefined when its parent does not exist. */
-async function tablePath(path: string): Promise<string | undefined> {
+async function tablePath(path: string, files: Resolver = { realpath }): Promise<string | undefined> {
   // The last part is left alone: asking what is mounted there could take forever.
-  const parent = await realpath(dirname(path)).catch((error: NodeJS.ErrnoException) => {
+  const parent = await files.realpath(dirname(path)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
   });
@@ -71,16 +75,25 @@ export const upperDirectoryOf = async (suffix: string): Promise<string | undefin
   (await mountPoints()).find(({ path }) => path.endsWith(suffix))?.upperDirectory;
 
 /** The mount points on and below a directory, outermost first. */
-export async function mountsBelow(directory: string): Promise<string[]> {
-  const real = await tablePath(directory);
+export async function mountsBelow(directory: string, files?: Resolver): Promise<string[]> {
+  const real = await tablePath(directory, files);
   if (real === undefined) return [];
   const paths = (await mountPoints()).map(({ path }) => path).filter((path) => isBelow(path, real));
   return paths.sort((a, b) => a.length - b.length);
 }
 
+/** For each directory, the mount points on and below it, as suffixes of its path. Reads the table once. */
+export async function mountSuffixes(directories: readonly string[]): Promise<string[][]> {
+  const points = (await mountPoints()).map(({ path }) => path);
+  const reals = await Promise.all(directories.map((directory) => tablePath(directory).catch(() => directory)));
+  return reals.map((real) =>
+    real === undefined ? [] : points.filter((point) => isBelow(point, real)).map((point) => point.slice(real.length)),
+  );
+}
+
 /** Throws when something is mounted in a directory that is about to be removed: what is there is not ours to delete. */
-export async function refuseMountsBelow(directory: string): Promise<void> {
-  const [mounted] = await mountsBelow(directory);
+export async function refuseMountsBelow(directory: string, files?: Resolver): Promise<void> {
+  const [mounted] = await mountsBelow(directory, files);
   if (mounted !== undefined) throw new Error(`not removing ${directory}: ${mounted} is still mounted`);
 }
 

@@ -1,5 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { runningTimeout } from './running-timeout.ts';
 
 /** As long as upstream's kubelet waits for a volume or for the container runtime. */
@@ -7,6 +8,8 @@ const defaultTimeoutMs = 120_000;
 const defaultMaxOutputBytes = 16 << 20;
 /** How long output is read after the exit, if a process that the program left behind keeps the pipes open. */
 const drainTimeoutMs = 1000;
+/** A killed program that takes longer to exit counts as stuck. */
+const dyingTimeoutMs = 2000;
 const maxQuotedStderrLength = 4096;
 
 export interface ProgramOptions {
@@ -77,16 +80,33 @@ function systemFailure(code: string | undefined, options: ProgramOptions): Failu
 const exitFailure = (exitCode: number | null, signal: string | null): Failure =>
   exitCode === null ? { reason: `killed by ${signal}` } : { exitCode, reason: `exit status ${exitCode}` };
 
+/** The exits of killed programs that are still there, by `runKey`. */
+const dying = new Map<string, Promise<void>>();
+const runKey = (command: readonly string[], { input = '' }: ProgramOptions): string => [...command, input].join('\0');
+
 /** Kills the process group of a child that still runs. Does not wait: a process that is stuck in the kernel outlasts SIGKILL. */
-function abandon(child: ChildProcessWithoutNullStreams): void {
+function abandon(child: ChildProcessWithoutNullStreams, options: ProgramOptions): void {
   for (const pipe of child.stdio) pipe?.destroy();
   child.unref();
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {
     process.kill(-child.pid, 'SIGKILL');
+    const command = runKey(child.spawnargs, options);
+    dying.set(
+      command,
+      new Promise((resolve) => child.once('exit', resolve)).then(() => void dying.delete(command)),
+    );
   } catch {
     // A set-user-ID program is not ours to kill. The caller still learns why it was abandoned.
   }
+}
+
+/** Without this, each retry on a hung file system would leave one more process that cannot be killed. */
+async function refuseWhileStuck(command: readonly string[], options: ProgramOptions): Promise<void> {
+  const exit = dying.get(runKey(command, options));
+  if (exit === undefined || !(await Promise.race([exit, sleep(dyingTimeoutMs, true)]))) return;
+  const reason = 'an earlier run is stuck in the kernel; check for a file system or device that is not responding';
+  throw new ProgramError(command, { code: 'ETIMEDOUT', reason });
 }
 
 async function start(program: string, args: readonly string[], options: ProgramOptions) {
@@ -111,9 +131,10 @@ export async function runProgram(
 ): Promise<ProgramOutput> {
   const { signal, timeoutMs = defaultTimeoutMs, maxOutputBytes = defaultMaxOutputBytes } = options;
   signal?.throwIfAborted();
+  if (dying.size > 0) await refuseWhileStuck([program, ...args], options);
   const child = await start(program, args, options);
   const chunks = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
-  const cleanUps = [() => abandon(child)];
+  const cleanUps = [() => abandon(child, options)];
   const failure = await new Promise<Failure | undefined>((resolve, reject) => {
     signal?.throwIfAborted();
     const abort = (): void => reject(signal?.reason);

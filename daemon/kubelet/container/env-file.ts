@@ -1,6 +1,6 @@
-import { readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileKeySelector } from '../../apimachinery/types/core-v1.ts';
+import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 
 /**
  * The variables of a file that a container wrote for others: `NAME='value'`, where a value may go over several lines, between
@@ -36,10 +36,13 @@ export async function envFileValue(
     throw new Error(`cannot find the volume ${JSON.stringify(volumeName)} referenced by FileKeyRef`);
   let variables: ReadonlyMap<string, string>;
   try {
-    const file = await realpath(join(root, path));
+    const files = isolatedFiles(root);
+    const file = await files.realpath(join(root, path));
     // A container may have written a link to anything.
-    if (!file.startsWith(`${await realpath(root)}/`)) throw new Error(`${path} leads out of the volume`);
-    variables = parseEnvFile(await readFile(file, 'utf8'));
+    if (!file.startsWith(`${await files.realpath(root)}/`)) throw new Error(`${path} leads out of the volume`);
+    // Reading a FIFO would never end.
+    if (!hasType(await files.stat(file), 'S_IFREG')) throw new Error(`${path} is not a regular file`);
+    variables = parseEnvFile(await files.readFile(file, 'utf8'));
   } catch (cause) {
     throw new Error("couldn't parse env file", { cause });
   }

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { Device, Mount, MountPropagation, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod, VolumeMount } from '../../apimachinery/types/core-v1.ts';
+import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ifMissing } from '../files.ts';
 import type { KubeletHost } from '../host.ts';
 import { containerDirectory, hostsFilePath, type KubeletPaths, podDirectory, subPathsDirectory } from '../paths.ts';
@@ -108,7 +109,7 @@ export async function containerDevices({ container, volumes }: MountOptions): Pr
         );
       return Device.fromPartial({
         containerPath: devicePath,
-        hostPath: await realpath(volume.path),
+        hostPath: await isolatedFiles(volume.path).realpath(volume.path),
         permissions: volume.readOnly ? 'r' : 'mrw',
       });
     }),

@@ -13,7 +13,7 @@ import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
 const TIMEOUT_MS = 120_000;
 /** Who asks for statistics is waiting for more than those of one volume. */
-const STATS_TIMEOUT_MS = 10_000;
+const STATS_TIMEOUT_MS = 5000;
 
 export { Capability };
 

@@ -1,4 +1,4 @@
-import { mkdir, rm, rmdir } from 'node:fs/promises';
+import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type NodeGetVolumeStatsResponse, VolumeUsage_Unit as Unit } from '../../../proto/generated/csi/v1/csi.ts';
 import { attachedVolumeName, volumeAttachmentName } from '../../apimachinery/attached-volume.ts';
@@ -8,12 +8,13 @@ import { nodes, persistentvolumeclaims, volumeattachments } from '../../apimachi
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { isResponding } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import { removeTree } from '../files.ts';
+import { namesIn, removeTree } from '../files.ts';
 import { hasSeLinuxLabels, isMountPoint, refuseMountsBelow } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { applyFsGroup } from '../volumes/ownership.ts';
@@ -26,11 +27,13 @@ import {
   type VolumeSources,
   type VolumeUsage,
 } from '../volumes/plugin.ts';
+import { statsTimeoutMs } from '../volumes/volume-usage.ts';
 import { Capability, type CsiDriver } from './csi-driver.ts';
 import type { CsiDrivers } from './csi-drivers.ts';
 import { type CsiSource, capabilityOf, checkLifecycleMode, sourceOf, withSeLinuxContext } from './csi-source.ts';
 import { podAttributes, tokenAttributes } from './pod-attributes.ts';
 import {
+  fsGroupMarker,
   type KeptVolume,
   pluginName,
   podVolumes,
@@ -115,7 +118,8 @@ export class CsiVolumes implements VolumePlugin {
     };
     return this.#locks.run(keyOf(data), async () => {
       await writeVolumeData(directory, data);
-      if (refresh || this.#begun.has(directory) || !(await isMountPoint(path))) {
+      const isUnfinished = this.#begun.has(directory) || (await namesIn(directory)).includes(fsGroupMarker);
+      if (refresh || isUnfinished || !(await isMountPoint(path))) {
         this.#begun.add(directory);
         await this.#mount(request, source, path, object);
         this.#begun.delete(directory);
@@ -149,6 +153,10 @@ export class CsiVolumes implements VolumePlugin {
     const ownsFiles = fsGroup !== undefined && (await driver.can(Capability.VOLUME_MOUNT_GROUP));
     const tokens = await tokenAttributes(request, object);
     const inSecrets = object?.spec.serviceAccountTokenInSecrets === true;
+    const marker = join(request.directory, fsGroupMarker);
+    const appliesGroup =
+      fsGroup !== undefined && !ownsFiles && !this.#published.has(request.directory) && takesFsGroup(source, object);
+    if (appliesGroup) await writeFile(marker, '');
     await driver.publish({
       volumeId: source.handle,
       publishContext: context,
@@ -163,8 +171,8 @@ export class CsiVolumes implements VolumePlugin {
         ...(inSecrets ? {} : tokens),
       },
     });
-    if (!ownsFiles && !this.#published.has(request.directory) && takesFsGroup(source, object))
-      await applyFsGroup(pod, path, false);
+    if (appliesGroup) await applyFsGroup(pod, path, false, request);
+    await rm(marker, { force: true });
   }
 
   /** Mounts the volume for the node, if the driver has such a step; returns where. */
@@ -234,6 +242,8 @@ export class CsiVolumes implements VolumePlugin {
       [...this.#published.values()].map(async ({ source, path, user }) => {
         const driver = this.#options.drivers.get(source.driver);
         if (!(await driver.can(Capability.GET_VOLUME_STATS))) return [];
+        // Each call on a hung volume would cost the driver a thread.
+        if (!(await isResponding(path, { timeoutMs: statsTimeoutMs }))) return [];
         return [{ ...user, ...usageOf(await driver.stats(source.handle, path)) }];
       }),
     );
@@ -301,15 +311,19 @@ export class CsiVolumes implements VolumePlugin {
   /** Takes volumes off the node that none of its pods has any more, so that they can be detached. */
   async releaseUnused(): Promise<void> {
     const { paths, logger } = this.#options;
-    for (const volume of await stagedVolumes(paths)) {
+    const isUsed = async (key: string) => (await podVolumes(paths)).some(({ data }) => keyOf(data) === key);
+    const releases = (await stagedVolumes(paths)).map(async (volume) => {
       const key = keyOf(volume.data);
+      // A volume in use may hold its lock for as long as its server is down.
+      if (await isUsed(key)) return;
       const release = async (): Promise<void> => {
-        if (!(await podVolumes(paths)).some(({ data }) => keyOf(data) === key)) await this.#unstage(volume);
+        if (!(await isUsed(key))) await this.#unstage(volume);
       };
       await this.#locks.run(key, release).catch((err: unknown) => {
         logger.warn({ err, volume: key }, 'cannot release a CSI volume; will retry');
       });
-    }
+    });
+    await Promise.all(releases);
   }
 
   async #unstage({ directory, data }: KeptVolume): Promise<void> {

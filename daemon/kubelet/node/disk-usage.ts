@@ -1,8 +1,10 @@
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
+import { pathsAroundMounts } from '../files.ts';
+import { mountSuffixes } from '../mount-table.ts';
 
 export type DiskUnit = 'bytes' | 'inodes';
 
-/** A mount of a server that is down, in an emptyDir, would hold up eviction for good. */
+/** A disk that does not answer would hold up eviction for good. */
 const timeoutMs = 60_000;
 
 interface DiskUsage {
@@ -12,18 +14,28 @@ interface DiskUsage {
   readonly problem: string | undefined;
 }
 
-/** Runs `du`. What is mounted below a path is not counted, and a file with several links is counted once. */
+/** Runs `du`. What is mounted on or below a path is not counted, and a file with several links is counted once. */
 export async function measureDirectories(paths: readonly string[], unit: DiskUnit): Promise<DiskUsage> {
   if (paths.length === 0) return { sizes: new Map(), problem: undefined };
-  const args = ['-sx0', unit === 'bytes' ? '--block-size=1' : '--inodes', '--', ...paths];
-  const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs };
+  // Even with -x, du asks each mount point for its device, and waits for a share that hangs.
+  const mounts = await mountSuffixes(paths);
+  const parts = await Promise.all(paths.map((path, index) => pathsAroundMounts(path, mounts[index] ?? [])));
+  const owners = new Map(paths.flatMap((path, index) => (parts[index] ?? []).map((part) => [part.toString(), path])));
+  const input = Buffer.concat(parts.flat().flatMap((part) => [part, Buffer.of(0)]));
+  const args = ['-sx0', unit === 'bytes' ? '--block-size=1' : '--inodes', '--files0-from=-'];
+  const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs, input };
   const { stdout, stderr } = await runProgram('du', args, options).catch((error: ProgramError) => {
     // du also fails for files that vanish while it reads.
     if (error.exitCode !== undefined && error.stderr !== '') return error;
     throw new Error(`cannot measure disk usage: du: ${error.reason}`);
   });
+  const sizes = new Map<string, number>();
+  for (const [, size, part = ''] of stdout.matchAll(/(\d+)\t([^\0]*)\0/g)) {
+    const path = owners.get(part) ?? part;
+    sizes.set(path, (sizes.get(path) ?? 0) + Number(size));
+  }
   return {
-    sizes: new Map([...stdout.matchAll(/(\d+)\t([^\0]*)\0/g)].map(([, size, path = '']) => [path, Number(size)])),
+    sizes,
     problem: stderr.split('\n').find((line) => line !== '' && !line.endsWith('No such file or directory')),
   };
 }

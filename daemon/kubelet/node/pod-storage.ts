@@ -1,10 +1,9 @@
 import { truncate } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { ifMissing, namesIn, removeTree } from '../files.ts';
+import { emptyDirectory, ifMissing } from '../files.ts';
 import { upperDirectoryOf } from '../mount-table.ts';
 import { type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
 import type { PodState } from '../pods/pod-state.ts';
@@ -65,10 +64,7 @@ export class PodStorage {
       const layer = await this.#layerDirectory(status.id);
       if (layer !== undefined) directories.push(layer);
     }
-    const removals = directories.map(async (directory) => {
-      for (const name of await namesIn(directory)) await removeTree(join(directory, name));
-    });
-    await Promise.all(removals);
+    await Promise.all(directories.map(emptyDirectory));
   }
 
   /** Undefined unless the layer is the upper directory of an overlay mount. */

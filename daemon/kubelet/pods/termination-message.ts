@@ -25,7 +25,8 @@ async function readEnd(path: string, bytes: number): Promise<string> {
  */
 export async function readTerminationMessage({ status }: RuntimeContainer): Promise<string> {
   const path = status.annotations[annotations.terminationMessagePath] ?? '';
-  const file = status.mounts.find(({ containerPath }) => path !== '' && containerPath === path)?.hostPath;
+  // The kubelet's own file comes last, and hides a volume that is mounted at the same path.
+  const file = status.mounts.findLast(({ containerPath }) => path !== '' && containerPath === path)?.hostPath;
   let message = '';
   if (file !== undefined) {
     try {

@@ -1,9 +1,10 @@
-import { chmod, mkdir, stat } from 'node:fs/promises';
+import fs from 'node:fs/promises';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { type Files, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { podRequirements } from '../container/resources.ts';
 import { namesIn, removeTree } from '../files.ts';
-import { isMountPoint, unmountBelow } from '../mount-table.ts';
+import { isMountPoint, mountsBelow, unmountBelow } from '../mount-table.ts';
 import { mount } from './mount.ts';
 import { applyFsGroup } from './ownership.ts';
 import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
@@ -53,11 +54,13 @@ export const emptyDir: VolumePlugin = {
       measure: medium === '' ? 'node-disk' : 'file-system',
     };
     if (prepared.has(directory)) return mounted;
-    await mkdir(directory, { recursive: true });
+    // After a restart of the kubelet, a container may have mounted a share here.
+    const files: Files = (await mountsBelow(directory)).length > 0 ? isolatedFiles(directory) : fs;
+    await files.mkdir(directory, { recursive: true });
     if (medium !== '' && !(await isMountPoint(directory))) await mountMedium(request, medium);
-    await chmod(directory, medium === 'Memory' ? 0o1777 : 0o777);
-    const { gid } = await stat(directory);
-    if (gid !== pod.spec?.securityContext?.fsGroup) await applyFsGroup(pod, directory, false);
+    await files.chmod(directory, medium === 'Memory' ? 0o1777 : 0o777);
+    const { gid } = await files.stat(directory);
+    if (gid !== pod.spec?.securityContext?.fsGroup) await applyFsGroup(pod, directory, false, { files });
     prepared.add(directory);
     return mounted;
   },

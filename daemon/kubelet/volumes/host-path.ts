@@ -1,39 +1,32 @@
-import type { Stats } from 'node:fs';
-import { mkdir, open, stat } from 'node:fs/promises';
+import { type FileType, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { fromCustomary } from '../customary-root.ts';
+import { ifMissing } from '../files.ts';
 import type { VolumePlugin } from './plugin.ts';
 
 interface TypeRule {
-  readonly accepts: (stat: Stats) => boolean;
+  readonly type: FileType;
   readonly what: string;
 }
 
 const rules: Readonly<Record<string, TypeRule>> = {
-  Directory: { accepts: (s) => s.isDirectory(), what: 'a directory' },
-  File: { accepts: (s) => s.isFile(), what: 'a file' },
-  Socket: { accepts: (s) => s.isSocket(), what: 'a socket file' },
-  CharDevice: { accepts: (s) => s.isCharacterDevice(), what: 'a character device' },
-  BlockDevice: { accepts: (s) => s.isBlockDevice(), what: 'a block device' },
+  Directory: { type: 'S_IFDIR', what: 'a directory' },
+  File: { type: 'S_IFREG', what: 'a file' },
+  Socket: { type: 'S_IFSOCK', what: 'a socket file' },
+  CharDevice: { type: 'S_IFCHR', what: 'a character device' },
+  BlockDevice: { type: 'S_IFBLK', what: 'a block device' },
 };
-
-async function existing(path: string): Promise<Stats | undefined> {
-  try {
-    return await stat(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
-}
 
 /** Creates what the `...OrCreate` types allow, and rejects unless `path` is of the type asked for. */
 export async function checkHostPath(path: string, type: string): Promise<void> {
   if (type === '') return;
-  if (type === 'DirectoryOrCreate' && (await existing(path)) === undefined) await mkdir(path, { recursive: true });
-  if (type === 'FileOrCreate' && (await existing(path)) === undefined) await (await open(path, 'a', 0o644)).close();
+  const files = isolatedFiles(path);
+  const existing = () => files.stat(path).catch(ifMissing(undefined));
+  if (type === 'DirectoryOrCreate' && (await existing()) === undefined) await files.mkdir(path, { recursive: true });
+  if (type === 'FileOrCreate' && (await existing()) === undefined) await files.appendFile(path, '', { mode: 0o644 });
   const rule = rules[type.replace('OrCreate', '')];
   if (rule === undefined) throw new Error(`${type} is an invalid volume type`);
-  const found = await existing(path);
-  if (found === undefined || !rule.accepts(found))
+  const found = await existing();
+  if (found === undefined || !hasType(found, rule.type))
     throw new Error(`hostPath type check failed: ${path} is not ${rule.what}`);
 }
 

@@ -1,6 +1,7 @@
-import { chmod, lstat, mkdir, opendir, readFile, rename, rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, readFile, rename, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
+import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing, namesIn } from '../files.ts';
 
@@ -12,7 +13,10 @@ const recordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/loc
 /** The same format. The first release deletes what is recorded here once the volume is absent, so it is kept empty. */
 const oldRecordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/local-volumes');
 
-export const exists = (path: string): Promise<boolean> => lstat(path).then(() => true, ifMissing(false));
+export const exists = (path: string, root: string = path): Promise<boolean> =>
+  isolatedFiles(root)
+    .lstat(path)
+    .then(() => true, ifMissing(false));
 
 /** Moves the first release's records to the others. */
 export async function migrateRecords(dataDir: string): Promise<void> {
@@ -33,15 +37,11 @@ export async function recordDirectory(dataDir: string, { volume, path }: LocalPa
  * for all. The mode of one that holds data is its users' business.
  */
 export async function makeDirectory({ path }: LocalPath): Promise<void> {
-  await mkdir(path, { recursive: true });
-  const { uid, mode } = await stat(path);
+  const files = isolatedFiles(path);
+  await files.mkdir(path, { recursive: true });
+  const { uid, mode } = await files.stat(path);
   const isAsMade = uid === process.getuid?.() && (mode & 0o7022) === 0;
-  if (isAsMade && (await isEmpty(path))) await chmod(path, 0o777);
-}
-
-async function isEmpty(path: string): Promise<boolean> {
-  const directory = await opendir(path);
-  return (await directory.read().finally(() => directory.close())) === null;
+  if (isAsMade && (await files.readdir(path, 'latin1')).length === 0) await files.chmod(path, 0o777);
 }
 
 export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
@@ -50,11 +50,15 @@ export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
 /** The directories of local-path volumes that exist on this host, sorted: those in the default place and those recorded. */
 export async function volumeDirectories(dataDir: string): Promise<string[]> {
   const parent = defaultVolumesDirectory(dataDir);
-  const paths = new Set((await namesIn(parent)).map((name) => join(parent, name)));
+  // The default place may be a mount or a link too. A node without it starts no process.
+  const names = !(await namesIn(dataDir)).includes(basename(parent))
+    ? []
+    : await isolatedFiles(parent).readdir(parent, 'latin1').catch(ifMissing([])).catch(ifHung([]));
+  const paths = new Set(names.map((name) => join(parent, Buffer.from(name, 'latin1').toString())));
   for (const records of [recordsDirectory(dataDir), oldRecordsDirectory(dataDir)])
     for (const name of await namesIn(records))
       paths.add(await readFile(join(records, name), 'utf8').catch(ifMissing('')));
-  const found: string[] = [];
-  for (const path of paths) if (parseDirectoryName(path) !== undefined && (await exists(path))) found.push(path);
-  return found.sort();
+  const named = [...paths].filter((path) => parseDirectoryName(path) !== undefined);
+  const found = await Promise.all(named.map((path) => exists(path, dirname(path)).catch(ifHung(true))));
+  return named.filter((_, index) => found[index]).sort();
 }

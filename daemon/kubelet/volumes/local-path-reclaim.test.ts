@@ -10,7 +10,6 @@ import {
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { LocalPathVolumes } from './local-path-reclaim.ts';
 
 function setUp(t: Test) {
@@ -116,7 +115,12 @@ t.test('a disk error is reported on its volume, spares the others, and is retrie
   const { volumes, ordered, statusOf } = setUp(t);
   const paths = [await ordered('pvc-1'), await ordered('pvc-2')];
   await t.test('while it lasts', async (t) => {
-    beforeFileCall(t, fs.promises, 'rm', failWith('EIO', 'pvc-1'));
+    const { PATH } = process.env;
+    const rm = `#!/bin/sh\ncase "$*" in *pvc-1*) echo EIO >&2; exit 1;; esac\nexec /bin/rm "$@"`;
+    const programs = t.testdir({ rm });
+    fs.chmodSync(join(programs, 'rm'), 0o755);
+    process.env['PATH'] = `${programs}:${PATH}`;
+    t.teardown(() => void Object.assign(process.env, { PATH }));
     await volumes.reclaim();
     t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /EIO/ });
     t.strictSame(paths.map(existsSync), [true, false]);

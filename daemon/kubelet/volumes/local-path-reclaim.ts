@@ -11,8 +11,10 @@ import {
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { removeTree } from '../files.ts';
+import { ifMissing, removeWithRm } from '../files.ts';
+import { refuseMountsBelow } from '../mount-table.ts';
 import { migrateRecords, recordDirectory, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import type { VolumeSources } from './plugin.ts';
 
@@ -27,6 +29,7 @@ export interface LocalPathOptions {
   readonly nodeName: string;
   readonly dataDir: string;
   readonly logger: Logger;
+  readonly signal?: AbortSignal;
   /** A simulated node makes no directories, so what is at a volume's path is not its to remove. */
   readonly isSimulated?: boolean;
   /** The name of a pod of this node that has the directory, or a part of it, as a volume. */
@@ -47,6 +50,7 @@ export const recordingLocalPaths = (sources: VolumeSources, dataDir: string): Vo
 /** The node's part in local-path volumes: removes the directories that it is ordered to, and reports those without a volume. */
 export class LocalPathVolumes {
   readonly #options: LocalPathOptions;
+  readonly #reclaiming = new Set<string>();
   /** Those that have been logged. */
   #orphans: readonly string[] = [];
 
@@ -54,10 +58,14 @@ export class LocalPathVolumes {
     this.#options = options;
   }
 
-  /** The Node says which volumes to look at; only a volume itself orders anything. */
+  /** The Node says which volumes to look at; only a volume itself orders anything. Calls may overlap. */
   async reclaim(): Promise<void> {
     const names = (await this.#nodeAnnotation(orderedVolumesAnnotation))?.split(',') ?? [];
-    for (const name of names) await this.#reclaim(name);
+    for (const name of names) {
+      if (this.#reclaiming.has(name) || this.#options.signal?.aborted) continue;
+      this.#reclaiming.add(name);
+      await this.#reclaim(name).finally(() => this.#reclaiming.delete(name));
+    }
   }
 
   async #nodeAnnotation(key: string): Promise<string | undefined> {
@@ -82,7 +90,7 @@ export class LocalPathVolumes {
         () => ({ reason: directoryRemoved, message: null }),
         (error: Error) => ({ reason: 'VolumeFailedDelete', message: error.message }),
       );
-      if (status.message === volume.status?.message) return;
+      if (this.#options.signal?.aborted || status.message === volume.status?.message) return;
       if (status.message !== null) logger.warn({ volume: name, cause: status.message }, 'cannot remove a volume');
       const patch = { metadata: { resourceVersion: volume.metadata.resourceVersion }, status };
       await client.patch(persistentvolumes, { name }, patch, { type: 'merge', subresource: 'status' });
@@ -95,11 +103,15 @@ export class LocalPathVolumes {
   }
 
   async #remove({ volume, path }: LocalPath): Promise<void> {
-    const { dataDir, logger, userOf } = this.#options;
+    const { dataDir, logger, signal, userOf } = this.#options;
     const pod = userOf(path);
     if (pod !== undefined) throw new Error(`not removing ${path}: the pod ${pod} uses it`);
     if (this.#options.isSimulated) return;
-    await removeTree(path);
+    const files = isolatedFiles(path, { signal });
+    await refuseMountsBelow(path, files);
+    // Starts no process on a share that hangs.
+    await files.statfs(path).catch(ifMissing(undefined));
+    await removeWithRm(path, signal);
     await removeRecord(dataDir, volume);
     logger.info({ volume, path }, 'removed the directory of a deleted volume');
   }

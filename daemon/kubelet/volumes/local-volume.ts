@@ -1,6 +1,7 @@
-import { mkdir, stat } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { localPathOf } from '../../apimachinery/local-path.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { isMountPoint, unmountBelow } from '../mount-table.ts';
 import { checkHostPath } from './host-path.ts';
 import { exists, makeDirectory } from './local-path-directories.ts';
@@ -43,10 +44,14 @@ async function mountDevice({ persistent, directory }: VolumeRequest, device: str
  * Once for each pod, which an empty directory of the pod's records. Later the modes are the workload's: PostgreSQL does not
  * start on a directory that its group may write.
  */
-async function applyFsGroupOnce({ pod, directory }: VolumeRequest, path: string, readOnly: boolean): Promise<void> {
+async function applyFsGroupOnce(
+  { pod, directory, signal, warn }: VolumeRequest,
+  path: string,
+  readOnly: boolean,
+): Promise<void> {
   const record = path === `${directory}/mount` ? `${directory}/owned` : directory;
   if (await exists(record)) return;
-  await applyFsGroup(pod, path, readOnly);
+  await applyFsGroup(pod, path, readOnly, { signal, warn });
   await mkdir(record, { recursive: true, mode: 0o750 });
 }
 
@@ -67,11 +72,11 @@ export const localVolume: VolumePlugin = {
     if (provisioned !== undefined) await makeDirectory(provisioned);
     if (hostPath !== undefined) {
       await checkHostPath(source, hostPath.type ?? '');
-      if ((hostPath.type ?? '') === '') await mkdir(source, { recursive: true });
+      if ((hostPath.type ?? '') === '') await isolatedFiles(source).mkdir(source, { recursive: true });
       const path = await bindDirectory(request, source);
       return { path, readOnly, relabel: provisioned !== undefined, measure: 'file-system' };
     }
-    const isDevice = (await exists(source)) && (await stat(source)).isBlockDevice();
+    const isDevice = (await exists(source)) && hasType(await isolatedFiles(source).stat(source), 'S_IFBLK');
     if (!isDevice) await checkHostPath(source, 'Directory');
     const isWritable = !mountOptionsOf(persistent).includes('ro');
     // Before the bind mount, whose target would pass for the record.

@@ -2,8 +2,9 @@ import { localPathOf } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodeMatchesVolume } from '../../apimachinery/volume-match.ts';
+import { isolatedFiles, NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
 import type { ClaimedVolume } from './claimed-volume.ts';
-import { VolumeError, type VolumeRequest } from './plugin.ts';
+import { type MountedVolume, VolumeError, type VolumeRequest } from './plugin.ts';
 
 export interface OwnNode {
   readonly name: string;
@@ -42,4 +43,18 @@ export async function checkFirstMount(
     throw new VolumeError(
       `MountVolume.NodeAffinity check failed for volume "${keyOf(persistent)}" : no matching NodeSelectorTerms`,
     );
+}
+
+/** Rejects if a volume's file system hangs. Each attempt to start a container on it would cost the runtime a thread. */
+export async function checkResponding(
+  { volume, persistent, signal }: VolumeRequest,
+  { path }: MountedVolume,
+): Promise<void> {
+  if ((persistent ?? volume.hostPath ?? volume.nfs ?? volume.csi) === undefined) return;
+  await isolatedFiles(path, { signal })
+    .stat(path)
+    .catch((error: unknown) => {
+      // Any other error is an answer: the runtime makes a missing path, and reports one that it cannot use.
+      if (error instanceof NotRespondingError || signal?.aborted) throw error;
+    });
 }

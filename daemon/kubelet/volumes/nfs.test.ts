@@ -32,7 +32,7 @@ const request = (claimReadOnly: boolean): VolumeRequest =>
 
 t.test('mounts with the options of the volume, read-only where the pod says so', async (t) => {
   mountThat(`echo "$@" > ${root}/args`);
-  t.same(await nfs.setUp(request(false)), { path: join(root, 'volume'), readOnly: false, measure: 'network' });
+  t.same(await nfs.setUp(request(false)), { path: join(root, 'volume'), readOnly: false, measure: 'file-system' });
   t.equal(readFileSync(join(root, 'args'), 'utf8'), `-t nfs -o hard,nfsvers=4.1 files.test:/export ${root}/volume\n`);
   t.match(await nfs.setUp(request(true)), { readOnly: true });
   t.match(readFileSync(join(root, 'args'), 'utf8'), '-o ro,hard,nfsvers=4.1 ');

@@ -21,7 +21,7 @@ export const nfs: VolumePlugin = {
         signal,
       );
     }
-    return { path: directory, readOnly: isReadOnly, measure: 'network' };
+    return { path: directory, readOnly: isReadOnly, measure: 'file-system' };
   },
   async tearDown(directory) {
     if (await isMountPoint(directory)) await runProgram('umount', [directory]);

@@ -1,4 +1,4 @@
-import { chmod, chown, mkdir, readdir } from 'node:fs/promises';
+import files, { chmod, chown, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { DownwardAPIVolumeFile, KeyToPath } from '../../apimachinery/types/core-v1.ts';
@@ -95,11 +95,11 @@ export async function writeVolume(request: VolumeRequest, options: WriteOptions)
   if ((await readdir(path)).length === 0) {
     // Containers mount it read-only, whatever its mode says.
     await chmod(path, secret ? 0o1777 : 0o777);
-    await applyFsGroup(pod, path, false);
+    await applyFsGroup(pod, path, false, { files });
   }
   await writePayload(path, payload, async (version) => {
     if (user !== undefined) for (const name of user.files) await chown(join(version, name), user.uid, -1);
-    await applyFsGroup(pod, version, true);
+    await applyFsGroup(pod, version, true, { files });
   });
   return { path, readOnly: true, relabel: true, measure: secret ? 'node-memory' : 'node-disk' };
 }

@@ -64,8 +64,8 @@ export interface MountedVolume {
   readonly mountOptions?: readonly string[];
   /** The kernel cannot idmap it. */
   readonly isOverlay?: boolean;
-  /** How to tell how full it is: by a local or a `network` file system of its own, or as a directory on the node's disk or in memory. */
-  readonly measure?: 'file-system' | 'network' | 'node-disk' | 'node-memory';
+  /** How to tell how full it is: by a file system of its own, or as a directory on the node's disk or in memory. */
+  readonly measure?: 'file-system' | 'node-disk' | 'node-memory';
   /** The runtime mounts this image instead of `path`. */
   readonly image?: string;
 }

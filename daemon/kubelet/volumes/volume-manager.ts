@@ -13,7 +13,7 @@ import { emptyDir } from './empty-dir.ts';
 import { hostPath } from './host-path.ts';
 import { localVolume } from './local-volume.ts';
 import { mountOptionsOf } from './mount.ts';
-import { checkFirstMount, type OwnNode } from './mount-checks.ts';
+import { checkFirstMount, checkResponding, type OwnNode } from './mount-checks.ts';
 import { nfs } from './nfs.ts';
 import {
   type MountedVolume,
@@ -91,6 +91,7 @@ export function createVolumeManager(
         await checkFirstMount(node, pod, { claim, persistent }, warn);
       const request = { pod, volume, claim, persistent, directory, sources, facts, paths, warn, signal };
       const mounted = await metrics.mount(plugin.name, uidOf(pod), volume.name, () => plugin.setUp(request));
+      await checkResponding(request, mounted);
       if (mounted.measure !== undefined) {
         const reference = claim && { name: claim.metadata.name ?? '', namespace: claim.metadata.namespace ?? '' };
         const own = measurable.get(uidOf(pod)) ?? new Map();

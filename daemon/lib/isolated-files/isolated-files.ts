@@ -1,0 +1,115 @@
+import { constants, type MakeDirectoryOptions, type StatsFs, type WriteFileOptions } from 'node:fs';
+import { type CallOptions, CallQueue, NotRespondingError } from './call-queue.ts';
+
+export { NotRespondingError };
+
+/** For `catch`: a file system that does not respond returns `fallback`; any other error is thrown again. */
+export const ifHung =
+  <T>(fallback: T) =>
+  (error: unknown): T => {
+    if (error instanceof NotRespondingError) return fallback;
+    throw error;
+  };
+
+type Path = string | Buffer;
+
+export interface FileStatus {
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly size: number;
+}
+
+export type FileType = 'S_IFDIR' | 'S_IFREG' | 'S_IFLNK' | 'S_IFSOCK' | 'S_IFCHR' | 'S_IFBLK';
+
+export const hasType = ({ mode }: FileStatus, type: FileType): boolean => (mode & constants.S_IFMT) === constants[type];
+
+export interface OpenFile {
+  /** Leads to the open file itself, whatever has been renamed or replaced since. */
+  readonly path: string;
+  close(): Promise<void>;
+}
+
+/** These work as in `node:fs/promises`, which also satisfies the type. */
+export interface Files {
+  stat(path: Path): Promise<FileStatus>;
+  lstat(path: Path): Promise<FileStatus>;
+  statfs(path: Path): Promise<StatsFs>;
+  realpath(path: string): Promise<string>;
+  readlink(path: string): Promise<string>;
+  /** Latin-1 keeps the bytes of any name. */
+  readdir(path: Path, encoding: 'latin1'): Promise<string[]>;
+  readFile(path: Path, encoding: 'utf8'): Promise<string>;
+  appendFile(path: Path, text: string, options: WriteFileOptions): Promise<void>;
+  mkdir(path: Path, options?: MakeDirectoryOptions): Promise<unknown>;
+  chmod(path: Path, mode: number): Promise<void>;
+  chown(path: Path, uid: number, gid: number): Promise<void>;
+  lchown(path: Path, uid: number, gid: number): Promise<void>;
+}
+
+export interface IsolatedFiles extends Files {
+  open(path: string, flags: number): Promise<OpenFile>;
+}
+
+async function open(queue: CallQueue, options: CallOptions, path: string, flags: number): Promise<OpenFile> {
+  const release = queue.hold();
+  let opening: Promise<number> | undefined;
+  // Linux frees the descriptor even if close fails, and a failed open has none.
+  const close = (): Promise<void> =>
+    Promise.resolve(opening?.then((fd) => queue.send('close', [fd]))).then(release, release);
+  try {
+    const fd = await queue.wait(options, () => {
+      opening = queue.send<number>('open', [path, flags]);
+      return opening;
+    });
+    return {
+      path: `/proc/${queue.process.pid}/fd/${fd}`,
+      close() {
+        const closing = close();
+        return queue.wait(options, () => closing);
+      },
+    };
+  } catch (error) {
+    // An abandoned open may still succeed.
+    void close();
+    throw error;
+  }
+}
+
+/**
+ * File system calls on and below `root`, which may be on a share that hangs. They run in a child process, because a thread that is
+ * stuck in the kernel cannot be taken back and keeps its process from exiting. All calls for one root share one thread there.
+ * A call that times out rejects with NotRespondingError, and may still take effect when the file system returns.
+ */
+export function isolatedFiles(root: string, options: CallOptions = {}): IsolatedFiles {
+  const call =
+    (name: keyof Files) =>
+    async <T>(...args: unknown[]): Promise<T> => {
+      const queue = CallQueue.of(root);
+      return queue.wait(options, () => queue.send<T>(name, args));
+    };
+  return {
+    stat: call('stat'),
+    lstat: call('lstat'),
+    statfs: call('statfs'),
+    realpath: call('realpath'),
+    readlink: call('readlink'),
+    readdir: call('readdir'),
+    readFile: call('readFile'),
+    appendFile: call('appendFile'),
+    mkdir: call('mkdir'),
+    chmod: call('chmod'),
+    chown: call('chown'),
+    lchown: call('lchown'),
+    open: async (path, flags) => open(CallQueue.of(root), options, path, flags),
+  };
+}
+
+/** Whether a path's file system answers, if only with an error. It asks for statistics, which no client caches. */
+export const isResponding = (path: string, options?: CallOptions): Promise<boolean> =>
+  isolatedFiles(path, options)
+    .statfs(path)
+    .then(
+      () => true,
+      (error: unknown) => !(error instanceof NotRespondingError),
+    );
