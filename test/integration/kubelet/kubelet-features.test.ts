@@ -169,7 +169,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       const statusOf = async (name: string) => (await get('pod', name)).status.containerStatuses[0];
       await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
       t.match(await statusOf('recursive'), { volumeMounts: [{ recursiveReadOnly: 'Enabled' }] });
-      t.match((await statusOf('strict')).user, { linux: { uid: 0, gid: 0, supplementalGroups: [7] } });
+      // containerd's ensureAdditionalGids puts the primary group first, under any policy.
+      t.same((await statusOf('strict')).user, { linux: { uid: 0, gid: 0, supplementalGroups: [0, 7] } });
       const script = 'touch /mapped/file; cat /proc/self/uid_map; stat -c %u /mapped/file; ls /image/bin/sh';
       t.match(await sh('mapped', script), /^ +0 +[1-9]\d+ +65536\n0\n/);
       const { spec } = await get('pv', (await get('pvc', 'mapped')).spec.volumeName);
