@@ -130,7 +130,7 @@ export function addInstall(program: Command): void {
       const packaged = !fromArchive && spawnSync('dpkg', ['-S', '/usr/bin/balsad'], { stdio: 'ignore' }).status === 0;
       if (packaged)
         return tell(flags, 'balsad is stopped; the program is a package: apt-get remove balsa', { removed: false });
-      if (fromArchive) removeArchive();
+      if (fromArchive) removeArchive('/');
       else removeFiles('/');
       if (isService) systemctl('daemon-reload');
       tell(flags, `balsad is ${isService ? 'stopped and ' : ''}removed`, { removed: true });

@@ -46,7 +46,7 @@ async function* received(client: ControlClient, withoutKeys: boolean): AsyncGene
 }
 
 /** The file is there when it is whole, and not before. */
-async function save(client: ControlClient, path: string, withoutKeys: boolean): Promise<void> {
+export async function save(client: ControlClient, path: string, withoutKeys: boolean): Promise<void> {
   if (path === '-') {
     if (process.stdout.isTTY) throw new Error('standard output is a terminal: name a file, or pipe this somewhere');
     // Standard output is not ours to close.

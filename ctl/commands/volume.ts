@@ -68,7 +68,7 @@ async function volumeRows(client: ControlClient, volumes: readonly PersistentVol
 }
 
 /** Gives the directory a Released volume with the policy Delete: the controller and the node do the rest. */
-async function orderRemoval(client: ControlClient, row: VolumeRow, volumes: readonly PersistentVolume[]) {
+export async function orderRemoval(client: ControlClient, row: VolumeRow, volumes: readonly PersistentVolume[]) {
   const { volume: name, path } = row;
   const claims = await list<PersistentVolumeClaim>(client, { resource: 'persistentvolumeclaims', allNamespaces: true });
   const claim = claims.find(({ spec }) => spec.volumeName === name)?.metadata;
@@ -98,7 +98,7 @@ async function orderRemoval(client: ControlClient, row: VolumeRow, volumes: read
     if (error !== '') throw new Error(error);
 }
 
-async function waitForRemoval(client: ControlClient, { volume: name, node }: VolumeRow, seconds: number) {
+export async function waitForRemoval(client: ControlClient, { volume: name, node }: VolumeRow, seconds: number) {
   const deadline = performance.now() + seconds * 1000;
   for (;;) {
     const request = { resource: 'persistentvolumes', fieldSelector: `metadata.name=${name}` };

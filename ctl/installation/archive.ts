@@ -35,8 +35,8 @@ const entryAt = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 const isOurLink = (path: string): boolean =>
   entryAt(path)?.isSymbolicLink() === true && readlinkSync(path).startsWith(`${current}/`);
 
-const isOurUnit = (): boolean =>
-  entryAt(unitFile)?.isFile() === true && readFileSync(unitFile, 'utf8').includes(archiveCommand('balsad'));
+const isOurUnit = (path = unitFile): boolean =>
+  entryAt(path)?.isFile() === true && readFileSync(path, 'utf8').includes(archiveCommand('balsad'));
 
 function isWritable(directory: string): boolean {
   try {
@@ -82,22 +82,27 @@ export function linkArchive(): void {
   replaceFile(serviceOptionsFile, readFileSync(join(current, 'share/default')), 0o644, { directoryMode: 0o755 });
 }
 
-function removeReleases(keep?: string): void {
-  for (const name of readdirSync(home))
-    if (name !== keep && /^release-\w{6}$/.test(name)) rmSync(join(home, name), { recursive: true });
+function removeReleases(directory: string, keep?: string): void {
+  for (const name of readdirSync(directory))
+    if (name !== keep && /^release-\w{6}$/.test(name)) rmSync(join(directory, name), { recursive: true });
 }
 
 /** Call it once balsad runs from the current release: an older daemon still loads files from its own. */
-export const removeOldReleases = (): void => removeReleases(readlinkSync(current));
+export const removeOldReleases = (): void => removeReleases(home, readlinkSync(current));
 
 /** Removes what `install.sh` and `linkArchive` made, except the options. Other files in /opt/balsa stay. */
-export function removeArchive(): void {
-  if (isOurUnit()) rmSync(unitFile);
-  for (const directory of commandDirectories)
-    for (const path of [...commands, 'kubectl'].map((name) => join(directory, name))) if (isOurLink(path)) rmSync(path);
-  for (const link of ['nodejs', 'current']) rmSync(join(home, link), { force: true });
-  removeReleases();
+export function removeArchive(root: string): void {
+  const [installed, inUse, unit] = [join(root, home), join(root, current), join(root, unitFile)];
+  // A second attempt needs the unit, balsactl and its release, so those go last.
+  if (entryAt(inUse)?.isSymbolicLink()) removeReleases(installed, readlinkSync(inUse));
+  for (const name of ['kubectl', ...commands])
+    for (const path of commandDirectories.map((directory) => join(root, directory, name)))
+      if (isOurLink(path)) rmSync(path);
+  if (isOurUnit(unit)) rmSync(unit);
+  for (const link of ['nodejs', 'current']) rmSync(join(installed, link), { force: true });
+  removeReleases(installed);
   // A link or a mount point is the administrator's.
-  if (readdirSync(home).length === 0 && lstatSync(home).dev === lstatSync('/opt/').dev && lstatSync(home).isDirectory())
-    rmdirSync(home);
+  const entry = lstatSync(installed);
+  if (readdirSync(installed).length === 0 && entry.dev === lstatSync(join(root, 'opt/')).dev && entry.isDirectory())
+    rmdirSync(installed);
 }

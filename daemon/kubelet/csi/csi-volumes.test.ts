@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { csidrivers, csinodes, nodes, persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
@@ -51,7 +51,7 @@ async function started(t: Test, spec: object | undefined, seLinux = false) {
       sources,
       ...request,
     } as never);
-  return { client, setUp };
+  return { client, setUp, volumes, driver: drivers.get('disk'), directory: join(paths.root, 'volume') };
 }
 
 const inline = (csi: object = {}) => ({ volume: { name: 'v', csi: { driver: 'disk', ...csi } } });
@@ -137,4 +137,31 @@ t.test('the attach limit follows the driver with nodeAllocatableUpdatePeriodSeco
   t.equal(await limit(), 1);
   maxVolumesPerNode = 5n;
   await eventually('the new limit is published', async () => (await limit()) === 5);
+});
+
+const timesOut = () => Promise.reject(new Error('deadline exceeded'));
+
+t.test('a volume whose teardown failed is staged and published again', async (t) => {
+  const { setUp, volumes, driver, directory } = await started(t, {});
+  Object.assign(driver, { unpublish: timesOut, unstage: timesOut });
+  await setUp(bound());
+  await t.rejects(volumes.tearDown(directory), /deadline exceeded/);
+  await volumes.releaseUnused();
+  await setUp(bound());
+  t.same(
+    calls.map(({ method }) => method),
+    ['stage', 'publish', 'stage', 'publish'],
+  );
+});
+
+t.test('teardown deletes no file that the driver left, and names a damaged record', async (t) => {
+  const { setUp, volumes, driver, directory } = await started(t, {});
+  Object.assign(driver, { unpublish: async () => {} });
+  const [data, volumeData] = [join((await setUp(bound())).path, 'data'), join(directory, 'vol_data.json')];
+  writeFileSync(data, 'kept');
+  await t.rejects(volumes.tearDown(directory), { code: 'ENOTEMPTY' });
+  t.ok(existsSync(volumeData), 'it can be tried again');
+  writeFileSync(volumeData, '');
+  await t.rejects(volumes.tearDown(directory), { message: `${volumeData} is damaged` });
+  t.ok(existsSync(data));
 });

@@ -289,6 +289,8 @@ export class CsiVolumes implements VolumePlugin {
     await this.#locks.run(keyOf(data), async () => {
       const path = join(directory, 'mount');
       const { drivers } = this.#options;
+      // Forgotten first: a teardown that fails may have unmounted it all the same.
+      this.#published.delete(directory);
       // A driver that never came has mounted nothing.
       if (drivers.has(data.driverName) || (await isMountPoint(path)))
         await this.#driver('Unmounter.TearDownAt failed to get CSI client', data.driverName).unpublish(
@@ -299,7 +301,6 @@ export class CsiVolumes implements VolumePlugin {
       await rm(path, { force: true, recursive: false }).catch(() => rmdir(path));
       await removeVolumeData(directory);
       await rmdir(directory);
-      this.#published.delete(directory);
       this.#begun.delete(directory);
     });
     // The pod need not wait for what only the node still has.
@@ -328,12 +329,13 @@ export class CsiVolumes implements VolumePlugin {
 
   async #unstage({ directory, data }: KeptVolume): Promise<void> {
     const path = join(directory, 'globalmount');
+    // Forgotten first: after a failure below, the next pod could otherwise be given the empty directory.
+    this.#staged.delete(path);
     await this.#driver('attacher.UnmountDevice failed to create newCsiDriverClient', data.driverName).unstage(
       data.volumeHandle,
       path,
     );
     await removeTree(directory);
-    this.#staged.delete(path);
   }
 
   /** Volumes that must not be detached from this node now, as its status lists them. */

@@ -52,6 +52,10 @@ export async function readVolumeData(directory: string): Promise<VolumeData | un
     return JSON.parse(await readFile(join(directory, fileName), 'utf8')) as VolumeData;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (error instanceof SyntaxError)
+      throw new Error(`${join(directory, fileName)} is damaged: unmount the volume beside it, then remove the file`, {
+        cause: error,
+      });
     throw error;
   }
 }
