@@ -64,6 +64,8 @@ export function startSnapshotSchedule(options: {
   let again = false;
   let working: Promise<void> | undefined;
   let failure = '';
+  /** Stays until the next snapshot, as the polls in between do not prune. */
+  let pruneFailure = '';
   let uploadFailure: string | undefined;
   const uploads = usesS3(config)
     ? new SnapshotUploads({ store, config, now, signal: stopping.signal, logger })
@@ -84,7 +86,10 @@ export function startSnapshotSchedule(options: {
 
   async function takeIfDue(client: ApiClient, configMap: ConfigMap | undefined): Promise<void> {
     const schedule = scheduleOf(configMap);
-    if (schedule.everySeconds === 0) return;
+    if (schedule.everySeconds === 0) {
+      pruneFailure = '';
+      return;
+    }
     const directory = directoryOf(schedule);
     const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime() ?? Number.NEGATIVE_INFINITY;
     const age = now().getTime() - newest;
@@ -96,7 +101,11 @@ export function startSnapshotSchedule(options: {
     const path = scheduledPath(directory, now());
     await writeSnapshot({ path, draft }, bytes, stopping.signal);
     logger.info({ path }, 'snapshot taken');
-    await prune(client, directory);
+    pruneFailure = '';
+    await prune(client, directory).catch((error: unknown) => {
+      pruneFailure = errorMessage(error);
+      throw error;
+    });
   }
 
   async function takeAndUpload(): Promise<void> {
@@ -124,7 +133,7 @@ export function startSnapshotSchedule(options: {
     }
     working = takeAndUpload()
       .then(() => {
-        failure = '';
+        failure = pruneFailure;
       })
       // Tried again at the next poll: a full disk may have room by then.
       .catch((error: unknown) => {
