@@ -6,9 +6,9 @@ import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import { controllerRows } from '../controllers/controller-table.ts';
-import { startControllers } from '../controllers/controllers.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
+import { startInProcessCluster } from '../node/testing/in-process-cluster.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { overlayStore } from '../store/overlay-store.ts';
@@ -137,18 +137,12 @@ t.test('a key that comes back is used without a restart', async (t) => {
 
 t.test('damage under a running server deletes nothing', async (t) => {
   const store = new MemoryStore();
-  const { http, client, stop } = await serve(store);
-  const informers = createSharedInformers(client, logger);
   const rows = controllerRows.filter(({ name }) => /garbage.?collector|^namespace/.test(name) && !/pod/.test(name));
-  const known = informers.informer(secrets).lister;
-  const options = { clientFor: () => client, informers, logger, rootCa: '', clusterPodCidr: '', rows };
-  const controllers = await startControllers(options);
-  t.teardown(() =>
-    controllers
-      .stop()
-      .then(() => informers.stop())
-      .then(stop),
-  );
+  const cluster = await startInProcessCluster({ server: { store, logLevel: 'silent' }, controllers: { rows } });
+  const [http, client] = [new TestingHttp(cluster), cluster.api.clientFor(admin)];
+  t.teardown(() => http.close().then(cluster.stop));
+  const known = cluster.informers.informer(secrets).lister;
+  await cluster.informers.start();
   const damage = (key: string) => store.put({ key: Buffer.from(`/registry/${key}`), value: Buffer.from('{"meta}') });
   const inApp = '/api/v1/namespaces/app';
   const owned = (name: string, kind: string, owner: { name?: string; uid?: string }) => ({

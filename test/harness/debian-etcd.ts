@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { killMember, spawnMember } from './etcd-member.ts';
 import { freePorts } from './free-ports.ts';
 import { debianEtcdDirectory } from './test-etcd.ts';
 
@@ -29,21 +28,7 @@ async function startMember(
   all: readonly Place[],
   dataDir: string,
 ): Promise<DebianEtcd> {
-  const etcd = spawn(
-    'etcd',
-    [
-      `--name=${name}`,
-      `--data-dir=${dataDir}`,
-      `--listen-client-urls=http://${endpoint}`,
-      `--advertise-client-urls=http://${endpoint}`,
-      `--listen-peer-urls=http://${peer}`,
-      `--initial-advertise-peer-urls=http://${peer}`,
-      `--initial-cluster=${all.map((each) => `${each.name}=http://${each.peer}`).join()}`,
-      '--unsafe-no-fsync',
-      '--log-level=error',
-    ],
-    { stdio: 'ignore' },
-  );
+  const etcd = spawnMember('etcd', [], { name, peer, dataDir, clientUrl: `http://${endpoint}`, cluster: all });
   for (;;) {
     if (etcd.exitCode !== null) throw new Error(`etcd ended with ${etcd.exitCode}`);
     try {
@@ -57,8 +42,7 @@ async function startMember(
   return {
     endpoint,
     async stop() {
-      etcd.kill('SIGKILL');
-      if (etcd.exitCode === null && etcd.signalCode === null) await once(etcd, 'exit');
+      await killMember(etcd);
       rmSync(dataDir, { recursive: true });
     },
   };

@@ -1,5 +1,4 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +6,7 @@ import { promisify } from 'node:util';
 import { writePair } from '../../daemon/cluster/pki/pki.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { unpackPackages } from '../../scripts/lib/debian.ts';
+import { type EtcdMember, killMember, memberFlags, spawnMember } from './etcd-member.ts';
 
 /** `BALSA_TEST_STORE=etcd` gives every test cluster an external etcd. */
 export const onEtcd = process.env['BALSA_TEST_STORE'] === 'etcd';
@@ -54,15 +54,10 @@ export class TestEtcd {
   start(): void {
     this.#processes = this.#members.map((i) => {
       const flags = [
-        ...this.#memberFlags(i),
-        `--listen-peer-urls=${peerUrl(i)}`,
-        `--listen-client-urls=${this.endpoints[i]}`,
-        `--advertise-client-urls=${this.endpoints[i]}`,
         ...this.#tlsFlags('trusted-ca-file', 'cert-file', 'key-file'),
         `--client-cert-auth=${this.#scheme === 'https'}`,
-        '--unsafe-no-fsync',
       ];
-      return spawn('nsenter', this.#inside('etcd', flags), { stdio: 'ignore' });
+      return spawnMember('nsenter', this.#inside('etcd', flags), this.#member(i));
     });
   }
 
@@ -72,7 +67,7 @@ export class TestEtcd {
 
   /** Kills all members, and deletes their data. */
   async wipe(): Promise<void> {
-    for (const child of this.#processes.splice(0)) if (child.kill('SIGKILL')) await once(child, 'exit');
+    for (const child of this.#processes.splice(0)) await killMember(child);
     for (const i of this.#members) rmSync(join(this.directory, `m${i}`), { recursive: true, force: true });
   }
 
@@ -80,7 +75,8 @@ export class TestEtcd {
   async restore(snapshot: string): Promise<void> {
     await this.wipe();
     const tool = existsSync(join(this.#programs, 'etcdutl')) ? 'etcdutl' : 'etcdctl';
-    for (const i of this.#members) await this.#run(tool, ['snapshot', 'restore', snapshot, ...this.#memberFlags(i)]);
+    for (const i of this.#members)
+      await this.#run(tool, ['snapshot', 'restore', snapshot, ...memberFlags(this.#member(i))]);
   }
 
   /** Asks the last member. */
@@ -94,13 +90,9 @@ export class TestEtcd {
     rmSync(this.directory, { recursive: true });
   }
 
-  #memberFlags(i: number): string[] {
-    return [
-      `--name=m${i}`,
-      `--data-dir=${join(this.directory, `m${i}`)}`,
-      `--initial-advertise-peer-urls=${peerUrl(i)}`,
-      `--initial-cluster=${this.#members.map((each) => `m${each}=${peerUrl(each)}`)}`,
-    ];
+  #member(i: number): EtcdMember {
+    const cluster = this.#members.map((each) => ({ name: `m${each}`, peer: `127.0.0.1:${2380 + 10 * each}` }));
+    return { ...cluster[i]!, cluster, clientUrl: this.endpoints[i]!, dataDir: join(this.directory, `m${i}`) };
   }
 
   #tlsFlags(...names: [ca: string, cert: string, key: string]): string[] {
@@ -116,5 +108,3 @@ export class TestEtcd {
     return (await promisify(execFile)('nsenter', this.#inside(program, args), { maxBuffer: 64 << 20 })).stdout;
   }
 }
-
-const peerUrl = (member: number): string => `http://127.0.0.1:${2380 + 10 * member}`;

@@ -2,12 +2,8 @@ import t from 'tap';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { customresourcedefinitions, namespaces } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
-import { startControllers } from '../../controllers/controllers.ts';
-import { discoveryOf } from '../../controllers/served-resources.ts';
-import { createLogger } from '../../lib/logger.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 
 const boxes: Resource = {
   group: 'example.com',
@@ -33,9 +29,11 @@ async function seen<T extends KubernetesObject>(
 }
 
 t.test('the garbage collector and the namespace controller see custom resources', async (t) => {
-  const server = await startTestingServer();
-  const { api } = server;
-  const logger = createLogger('test', 'error');
+  const rows = controllerRows.filter(({ identity }) =>
+    ['generic-garbage-collector', 'namespace-controller'].includes(identity),
+  );
+  const { api, stop } = await startInProcessCluster({ controllers: { rows } });
+  t.teardown(stop);
   const admin = api.clientFor({ name: 'admin', groups: ['system:masters'] });
   await admin.create(customresourcedefinitions, {
     metadata: { name: 'boxes.example.com' },
@@ -56,28 +54,6 @@ t.test('the garbage collector and the namespace controller see custom resources'
   await seen(admin, customresourcedefinitions, (_, { status }) =>
     (status?.conditions ?? []).some(({ type, status: value }) => type === 'Established' && value === 'True'),
   );
-  const manager = { name: 'system:kube-controller-manager', groups: ['system:authenticated'] };
-  const informers = createSharedInformers(api.clientFor(manager), logger);
-  const controllers = await startControllers({
-    clientFor: (name) =>
-      api.clientFor({
-        name: `system:serviceaccount:kube-system:${name}`,
-        groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
-      }),
-    informers,
-    logger,
-    rootCa: server.ca,
-    clusterPodCidr: '10.244.0.0/16',
-    ...discoveryOf(api),
-    rows: controllerRows.filter(({ identity }) =>
-      ['generic-garbage-collector', 'namespace-controller'].includes(identity),
-    ),
-  });
-  t.teardown(async () => {
-    await controllers.stop();
-    await informers.stop();
-    await server.stop();
-  });
 
   await admin.create(namespaces, { metadata: { name: 'doomed' }, spec: {} });
   const owner = await admin.create(boxes, { metadata: { name: 'owner', namespace: 'doomed' } });

@@ -14,6 +14,7 @@ import { startScheduler } from '../../scheduler/scheduler.ts';
 import { serviceAccount, systemUser } from '../identities.ts';
 
 export interface InProcessOptions {
+  readonly server?: Parameters<typeof startTestingServer>[0];
   /** What differs from a server's controllers; `rows` chooses among them. */
   readonly controllers?: Partial<ControllersOptions>;
   readonly scheduler?: boolean;
@@ -41,7 +42,7 @@ const testLogger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'silen
 export async function startInProcessCluster(options: InProcessOptions): Promise<InProcessCluster> {
   const { logger = testLogger } = options;
   const directory = mkdtempSync(join(tmpdir(), 'balsa-in-process-'));
-  const server = await startTestingServer();
+  const server = await startTestingServer(options.server);
   const { api } = server;
   const informers = createSharedInformers(api.clientFor(systemUser('kube-controller-manager')), logger);
   const parts: Stoppable[] = [informers];

@@ -1,0 +1,39 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+
+export interface EtcdPeer {
+  readonly name: string;
+  /** `host:port` for the other members. */
+  readonly peer: string;
+}
+
+export interface EtcdMember extends EtcdPeer {
+  readonly clientUrl: string;
+  readonly dataDir: string;
+  readonly cluster: readonly EtcdPeer[];
+}
+
+/** What both etcd and a restore of its snapshot take. */
+export const memberFlags = ({ name, peer, dataDir, cluster }: EtcdMember): string[] => [
+  `--name=${name}`,
+  `--data-dir=${dataDir}`,
+  `--initial-advertise-peer-urls=http://${peer}`,
+  `--initial-cluster=${cluster.map((each) => `${each.name}=http://${each.peer}`)}`,
+];
+
+/** `program` and `args` run etcd; the member's flags follow them. */
+export function spawnMember(program: string, args: readonly string[], member: EtcdMember): ChildProcess {
+  const flags = [
+    ...memberFlags(member),
+    `--listen-peer-urls=http://${member.peer}`,
+    `--listen-client-urls=${member.clientUrl}`,
+    `--advertise-client-urls=${member.clientUrl}`,
+    '--unsafe-no-fsync',
+    '--log-level=error',
+  ];
+  return spawn(program, [...args, ...flags], { stdio: 'ignore' });
+}
+
+export async function killMember(child: ChildProcess): Promise<void> {
+  if (child.kill('SIGKILL')) await once(child, 'exit');
+}
