@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { KubeconfigContext } from '../../client/kubeconfig.ts';
 import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
+import { keepAliveOptions } from '../../transport/http/stale-connection.ts';
 import { NoAnswerError, requestJson } from './https-json.ts';
 
 const maxCached = 4096;
@@ -27,7 +28,7 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
     const { ca, cert, key } = target;
     this.#agent = new ProxyAgent({
       ca,
-      keepAlive: true,
+      ...keepAliveOptions,
       ...(cert === undefined || key === undefined ? {} : { cert, key }),
     });
   }

@@ -9,6 +9,7 @@ import { metrics } from '../../lib/metrics/metrics.ts';
 import { every } from '../../lib/periodic.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
+import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
@@ -63,7 +64,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   const http1 = guardListeners(
     logger,
     createHttp1Server({
-      keepAliveTimeout: 180_000,
+      keepAliveTimeout: serverKeepAliveMs,
       headersTimeout: 60_000,
       requestTimeout: 0,
       maxHeaderSize: maxHttp1HeaderBytes,

@@ -1,5 +1,5 @@
 import { type ClientRequest, type IncomingMessage, STATUS_CODES } from 'node:http';
-import type { Agent } from 'node:https';
+import { Agent } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { hostPort } from '../../lib/host-port.ts';
@@ -76,8 +76,15 @@ function framing({ method, headers, http1 }: Exchange): Record<string, string> |
 
 function open(upstream: Upstream, method: string, headers: Record<string, string | string[]>): ClientRequest {
   const options = { host: upstream.host, port: upstream.port, path: upstream.path, method, headers };
-  const tls = upstream.agent === undefined ? { rejectUnauthorized: false } : { agent: upstream.agent };
-  return openRequest(upstream.protocol, upstream.protocol === 'https' ? { ...options, ...tls } : options);
+  const { protocol, agent } = upstream;
+  // An upgrade cannot be sent again and uses up its connection, so it takes no kept one, which may be stale.
+  const isUpgrade = headers['upgrade'] !== undefined;
+  if (protocol === 'http' || agent === undefined)
+    return openRequest(protocol, { ...options, rejectUnauthorized: false, agent: isUpgrade ? false : undefined });
+  return openRequest(protocol, {
+    ...options,
+    agent: isUpgrade ? new Agent({ ...agent.options, keepAlive: false }) : agent,
+  });
 }
 
 /** What is read of a refusal's text. */

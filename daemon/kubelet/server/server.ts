@@ -8,6 +8,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
+import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
 import type { KubeletContext } from '../context.ts';
@@ -222,9 +223,10 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   followRenewals(server, serving.renewals, tlsContext);
   server.on('upgrade', (request, socket, head) => inBackground(logger, upgrade(request, socket, head)));
   server.requestTimeout = 0;
+  server.keepAliveTimeout = serverKeepAliveMs;
   const sockets = new Set<Duplex>();
   server.on('secureConnection', (socket) => {
-    sockets.add(socket);
+    sockets.add(guardListeners(logger, socket));
     socket.on('close', () => sockets.delete(socket));
   });
   await new Promise<void>((resolve, reject) => {

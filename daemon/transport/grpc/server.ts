@@ -3,6 +3,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { Readable, Writable } from 'node:stream';
 import { createServer as createTlsServer, type SecureContextOptions, TLSSocket } from 'node:tls';
 import type { Logger } from '../../lib/logger.ts';
+import { guardListeners } from '../../lib/uncaught-errors.ts';
+import { serverKeepAliveMs } from '../http/stale-connection.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { preface } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
@@ -107,9 +109,12 @@ const okTrailers = encodeHeaders({ 'grpc-status': '0' });
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const { tls, host, port, logger } = options;
   const connections = new Set<{ close(): void }>();
-  const plainServer = createHttpServer(options.plain ?? answerNotFound);
+  const plainServer = guardListeners(
+    logger,
+    createHttpServer({ keepAliveTimeout: serverKeepAliveMs }, options.plain ?? answerNotFound),
+  );
   const serveHttp2 = (socket: Socket) => {
-    const connection = new Http2Connection(socket, {
+    const connection = new Http2Connection(guardListeners(logger, socket), {
       side: 'server',
       ...windows,
       onStream: (stream, headers) => serve(stream, headers, socket, options),

@@ -6,6 +6,7 @@ import type { Service } from '../../../apimachinery/types/core-v1.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
 import { requestText, targetOf } from '../../../transport/http/client.ts';
 import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
+import { keepAliveOptions } from '../../../transport/http/stale-connection.ts';
 import { goNetworkError } from '../../http/network-error.ts';
 import type { Registry } from '../../registry/registry.ts';
 
@@ -104,7 +105,7 @@ export class WebhookClient {
     let agent = this.#agents.get(key);
     if (agent === undefined) {
       const ca = caBundle === undefined ? {} : { ca: Buffer.from(caBundle, 'base64').toString() };
-      agent = new (isExternal ? ProxyAgent : Agent)({ ...ca, keepAlive: true });
+      agent = new (isExternal ? ProxyAgent : Agent)({ ...ca, ...keepAliveOptions });
       this.#agents.set(key, agent);
     }
     return agent;
