@@ -6,6 +6,7 @@ import type { Logger } from '../lib/logger.ts';
 import { commandLineOf } from '../lib/processes.ts';
 import { processesOf, type Service, stopService } from '../lib/supervisor/service.ts';
 import { Supervisor } from '../lib/supervisor/supervisor.ts';
+import { guardListeners } from '../lib/uncaught-errors.ts';
 
 export interface ResponderOptions {
   readonly program: string;
@@ -111,7 +112,7 @@ export class Responder {
     const socket = connect(join(this.#directory, 'control.sock')).setEncoding('utf8');
     socket.setTimeout(replyTimeoutMs, () => socket.destroy(new Error('the DNS responder does not answer')));
     socket.write(request);
-    return socket;
+    return guardListeners(this.#options.logger, socket);
   }
 
   /** Returns the id of the responder that answers, if one does. */

@@ -10,6 +10,7 @@ import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
+import { guardListeners } from '../lib/uncaught-errors.ts';
 import { type ClientSource, serveApiCalls } from './api-calls.ts';
 import { CallTimeoutError, Channel } from './channel.ts';
 import { type Fault, locate, PluginError } from './fault.ts';
@@ -79,6 +80,7 @@ export class PluginProcess {
     child.on('error', (error) => this.#end({ message: `cannot start its process: ${error.message}`, location: '' }));
     this.#socket = (child.stdio?.[3] ?? undefined) as Duplex | undefined;
     if (this.#socket === undefined) throw new Error('cannot start its process: too many open files or processes');
+    for (const emitter of [child, ...child.stdio]) if (emitter) guardListeners(options.logger, emitter);
     const methods: HostMethods = {
       ...serveApiCalls(options.clientFor, () => this.#channel, this.#ending.signal),
       alive: ({ allocator }) => {

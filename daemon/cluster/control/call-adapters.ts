@@ -10,6 +10,7 @@ import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
@@ -100,7 +101,7 @@ export function callAdapters(
     <In, Out>(handle: (caller: RestCaller, request: In, signal: AbortSignal) => AsyncIterable<Out>) =>
     async (call: ServerWritableStream<In, Out>): Promise<void> => {
       const ended = new AbortController();
-      call.on('cancelled', () => ended.abort());
+      guardListeners(logger, call).on('cancelled', () => ended.abort());
       try {
         for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal))
           await writeReply(call, reply);
@@ -115,7 +116,7 @@ export function callAdapters(
     <In, Out>(handle: (caller: RestCaller, call: ServerDuplexStream<In, Out>) => Promise<void>) =>
     (call: ServerDuplexStream<In, Out>): void => {
       // What a client that has gone still sends, or no longer takes, is nobody's failure.
-      call.on('error', () => {});
+      guardListeners(logger, call).on('error', () => {});
       Promise.resolve()
         .then(() => handle(callers.as(callerOf(call)), call))
         .then(

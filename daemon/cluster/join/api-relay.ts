@@ -56,7 +56,7 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
     for (const server of inTurn(servers, readiness)) {
       let upstream: Socket;
       try {
-        upstream = await reach(server);
+        upstream = guardListeners(logger, await reach(server));
       } catch (error) {
         logger.debug({ server, err: error }, 'server cannot be reached');
         continue;
@@ -78,7 +78,7 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
   const listener = guardListeners(
     logger,
     createServer({ pauseOnConnect: true, noDelay: true }, (client) => {
-      clients.add(client);
+      clients.add(guardListeners(logger, client));
       client.once('close', () => clients.delete(client));
       inBackground(logger, pass(client));
     }),

@@ -161,7 +161,7 @@ export class DeviceManager {
         onChange();
       },
     };
-    const plugin = new DevicePlugin(resourceName, socket, options, handlers, graceMs);
+    const plugin = new DevicePlugin(resourceName, socket, options, { ...handlers, logger }, graceMs);
     this.#plugins.set(resourceName, plugin);
     logger.info({ resource: resourceName, endpoint }, 'a device plug-in has registered');
   }

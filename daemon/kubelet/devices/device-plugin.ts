@@ -1,5 +1,4 @@
 import { type ClientReadableStream, credentials } from '@grpc/grpc-js';
-
 import {
   type ContainerAllocateResponse,
   type Device,
@@ -8,6 +7,8 @@ import {
   type ListAndWatchResponse,
   DevicePluginService as Plugin,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { guarded, guardListeners } from '../../lib/uncaught-errors.ts';
 import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
 const CALL_MS = 30_000;
@@ -35,14 +36,14 @@ export class DevicePlugin {
     resource: string,
     endpoint: string,
     options: DevicePluginOptions,
-    handlers: { onChange: () => void; onEnd: () => void },
+    handlers: { onChange: () => void; onEnd: () => void; logger: Logger },
     graceMs: number,
   ) {
     this.resource = resource;
     this.#options = options;
     this.#calls = connectUnary(endpoint);
     this.#client = new DevicePluginClient(endpoint, credentials.createInsecure());
-    this.#stream = this.#client.listAndWatch({});
+    this.#stream = guardListeners(handlers.logger, this.#client.listAndWatch({}));
     this.#stream.on('data', ({ devices }: ListAndWatchResponse) => {
       this.#devices = new Map(devices.map((device) => [device.ID, device]));
       handlers.onChange();
@@ -55,10 +56,13 @@ export class DevicePlugin {
       this.#devices = new Map([...this.#devices].map(([id, device]) => [id, { ...device, health: 'Unhealthy' }]));
       handlers.onEnd();
       // The resource stays, with none of it: so the scheduler knows that it is not one of the cluster's own.
-      this.#forget = setTimeout(() => {
-        this.#devices = new Map();
-        handlers.onChange();
-      }, graceMs).unref();
+      this.#forget = setTimeout(
+        guarded(handlers.logger, () => {
+          this.#devices = new Map();
+          handlers.onChange();
+        }),
+        graceMs,
+      ).unref();
     };
     this.#stream.on('error', end);
     this.#stream.on('end', end);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { guarded } from '../../lib/uncaught-errors.ts';
+import { guarded, guardListeners } from '../../lib/uncaught-errors.ts';
 import { type ManifestReader, readManifest } from './manifest.ts';
 
 /** The directory is looked at this often even when the kernel tells of no change; it may not even be there yet. */
@@ -124,7 +124,7 @@ export class ManifestDirectory {
       return;
     }
     this.#watcher = watcher;
-    watcher.on('error', (error) => {
+    guardListeners(this.#options.logger, watcher).on('error', (error) => {
       this.#options.logger.debug({ err: error }, 'the watch of the static pod directory failed');
       watcher.close();
       this.#watcher = undefined;

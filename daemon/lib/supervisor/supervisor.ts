@@ -9,6 +9,7 @@ import { commandLineOf } from '../processes.ts';
 import { replaceFile } from '../replace-file.ts';
 import { isMissingProgram } from '../run-program.ts';
 import { runningTimeout } from '../running-timeout.ts';
+import { guardListeners } from '../uncaught-errors.ts';
 import { logMode, logSize, logTail, rotateLog } from './log-file.ts';
 import { type RestartPolicy, RestartTimer } from './restart-timer.ts';
 import { recordedPid, type Service, stopService } from './service.ts';
@@ -101,7 +102,9 @@ export class Supervisor {
       const reason = isMissingProgram(cause) ? 'is not installed (or not on PATH)' : `did not start: ${cause.message}`;
       throw new Error(`${name} ${reason}`, { cause });
     }
-    child.on('exit', () => this.#checkExit()).unref();
+    guardListeners(this.#options.logger, child)
+      .on('exit', () => this.#checkExit())
+      .unref();
     // The previous process may end as soon as the new one serves.
     this.#current = undefined;
     const kill = (): void => void child.kill('SIGKILL');

@@ -6,7 +6,7 @@ import type {
   WatchRequest as WireRequest,
 } from '../../../proto/generated/etcd/messages.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
+import { guarded, guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { keyValueFromWire } from '../etcd-messages.ts';
 import type { WatchEvent, Watcher, WatchHandler, WatchRequest } from '../store.ts';
 import { StoreError } from '../store.ts';
@@ -106,7 +106,7 @@ export class ExternalWatches {
     } finally {
       this.#isOpening = false;
     }
-    this.#stream = stream;
+    this.#stream = guardListeners(this.#logger, stream);
     stream.on('data', (response: WatchResponse) => {
       if (this.#stream === stream) this.#receive(response);
     });
