@@ -20,6 +20,7 @@ import { addCleanOptions, clean } from './node/clean.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
 import { releaseIdleMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
+import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll } from './node/stop-all.ts';
 
@@ -103,6 +104,7 @@ async function move(config: Config, file: string, logger: Logger): Promise<void>
 }
 
 async function run(): Promise<void> {
+  resetEnvironment();
   warnOfReplacedFlags(command, warn);
   command.parse();
   given = givenOptions(flags, process.env);
@@ -128,6 +130,8 @@ async function run(): Promise<void> {
   const release = claimRunDir(config.runDir);
   const logger = createLogger(undefined, config.logLevel);
   for (const warning of warnings) logger.warn(warning);
+  // Under systemd, the limits are the administrator's choice.
+  if (process.env['NOTIFY_SOCKET'] === undefined) await raiseLimits(logger);
   const manager = connectServiceManager(process.env, logger);
   if (flags['clean'] === true) {
     await clean(config, logger, flags);
@@ -149,6 +153,8 @@ async function run(): Promise<void> {
     return;
   }
   writeRunRecord(config, logger);
+  // Every path is absolute by now. The shell's directory may be removed or unmounted later.
+  process.chdir('/');
   // Before the start: a node may wait for hours to become Ready, and run its pods from the checkpoint meanwhile.
   let node: RunningNode | undefined;
   let stopping = false;
