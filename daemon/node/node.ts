@@ -15,9 +15,9 @@ import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
-import { makeDurableDirectory } from '../lib/replace-file.ts';
 import { version } from '../lib/version.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
+import { makePrivateDataDirectory } from './data-directory.ts';
 import { OfflineMode } from './offline.ts';
 import { adminKubeconfigPath } from './server-api.ts';
 
@@ -58,7 +58,7 @@ export async function startNode(
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   collectProcessMetrics(metrics);
-  makeDurableDirectory(configured.dataDir, 0o700);
+  makePrivateDataDirectory(configured.dataDir, logger);
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);

@@ -17,7 +17,7 @@ export async function mountMemory(paths: KubeletPaths): Promise<void> {
   await mkdir(directory, { recursive: true });
   const mount = (options: string) => runProgram('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', directory]);
   // Kernels before 6.4 do not know how to keep it out of swap.
-  await mount('mode=0755,noswap').catch(() => mount('mode=0755'));
+  await mount('mode=0700,noswap').catch(() => mount('mode=0700'));
 }
 
 /** Makes a volume's directory in memory, with a link to it where volumes are looked for. Resolves to where it is. */

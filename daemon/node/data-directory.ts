@@ -1,0 +1,57 @@
+import { chmodSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Logger } from '../lib/logger.ts';
+import { makeDurableDirectory } from '../lib/replace-file.ts';
+
+/** What balsad makes in a data directory: see docs/reference/data-directory.md. */
+export const ownEntries =
+  /^(store|history|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|kubelet-memory|logs|checkpoint|plugin-versions|containerd|cni|ingress|audit(-[\dT.-]+)?\.log|(format|cluster|external-etcd|restored-options)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
+/** Directories that the host's other programs keep their files in. */
+export const sharedDirectories = [
+  '/',
+  '/run',
+  '/tmp',
+  '/var',
+  '/var/lib',
+  '/var/tmp',
+  '/etc',
+  '/home',
+  '/root',
+  '/opt',
+  '/srv',
+];
+
+/** Users and mkfs put these into a directory that is balsad's alone. */
+const expectedEntries = ['manifests', 'images', 'lost+found'];
+/** These hold pods' files, whose modes are the pods' choice. */
+const podDirectories = ['kubelet', 'local-path', 'logs'];
+
+/**
+ * Makes the data directory, or closes an existing one to the host's other users. Where other programs have directories in it, as
+ * at the top of a shared disk, only balsad's own are closed.
+ */
+export function makePrivateDataDirectory(dataDir: string, logger: Logger): void {
+  const close = (directory: string): void => {
+    try {
+      makeDurableDirectory(directory, 0o700);
+      const { mode } = statSync(directory);
+      if ((mode & 0o077) !== 0) chmodSync(directory, mode & 0o7700);
+    } catch (err) {
+      logger.warn({ err }, `other users of this host may reach Secrets and volumes: run chmod 700 ${directory}`);
+    }
+  };
+  makeDurableDirectory(dataDir, 0o700);
+  if ((statSync(dataDir).mode & 0o077) === 0) return;
+  const names = readdirSync(dataDir, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !expectedEntries.includes(entry.name))
+    .map(({ name }) => name);
+  const ours = names.filter((name) => ownEntries.test(name));
+  if (ours.length === names.length && !sharedDirectories.includes(realpathSync(dataDir))) {
+    close(dataDir);
+    return;
+  }
+  logger.warn(
+    `${dataDir} holds other directories too, so only balsad's own are closed to other users: prefer a --data-dir of its own`,
+  );
+  for (const name of new Set([...ours, ...podDirectories])) close(join(dataDir, name));
+}
