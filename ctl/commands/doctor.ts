@@ -12,6 +12,7 @@ interface DoctorFlags {
   readonly dataDir: string;
   readonly runDir: string;
   readonly cniBinDir?: string;
+  readonly snapshotter: string;
   readonly podCidr?: string;
   readonly serviceCidr?: string;
   readonly role: string;
@@ -48,6 +49,7 @@ export function addDoctor(program: Command): void {
     .option('--data-dir <directory>', "balsad's --data-dir", '/var/lib/balsa')
     .option('--run-dir <directory>', "balsad's --run-dir", '/run/balsa')
     .option('--cni-bin-dir <directory>', "balsad's --cni-bin-dir (default: as for balsad)")
+    .option('--snapshotter <name>', "balsad's --snapshotter", 'overlayfs')
     .option('--pod-cidr <cidrs>', "balsad's --pod-cidr (default: that of the running node, else balsad's)", cidrs)
     .option('--service-cidr <cidrs>', "balsad's --service-cidr (default: as for --pod-cidr)", cidrs)
     .addOption(jsonOption())

@@ -3,10 +3,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
+import { readMembership, withMembership } from '../../daemon/cluster/join/membership-file.ts';
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
 import { environmentName } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { environmentWarnings } from '../../daemon/config/sources.ts';
+import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import {
   archiveCommand,
@@ -61,6 +63,20 @@ function restart(): void {
   }
 }
 
+/** Throws if the node could not become Ready, which the start of the service would wait for without end. */
+async function requireUsableHost(optionsFile: string): Promise<void> {
+  const given = loadConfig({}, readOptions(optionsFile));
+  const config = withMembership(given, readMembership(given.dataDir));
+  if (!config.role.includes('agent')) return;
+  // As the unit would. The checks report a failure.
+  spawnSync('systemctl', ['start', 'dbus.socket'], { stdio: 'ignore' });
+  const problems = await hostChecker(config)();
+  if (problems.length > 0)
+    throw new Error(
+      `no pod can start on this host:\n  ${problems.join('\n  ')}\nbalsad is installed, and starts at the next boot or with balsactl install`,
+    );
+}
+
 const ownPath = fileURLToPath(import.meta.url);
 
 /** Puts in place what this kind of installation still lacks: nothing for a package, all for a source tree. */
@@ -84,7 +100,7 @@ export function addInstall(program: Command): void {
     .option('--root <directory>', 'put the files below this directory, as for an image; starts nothing', '/')
     .option('--no-start', 'install without starting the service')
     .addOption(jsonOption())
-    .action((flags: OutputFlags & Record<string, unknown> & { root: string; start: boolean }) => {
+    .action(async (flags: OutputFlags & Record<string, unknown> & { root: string; start: boolean }) => {
       requireRoot();
       const options = join(flags.root, serviceOptionsFile);
       // An image is for another network than this shell's.
@@ -100,6 +116,7 @@ export function addInstall(program: Command): void {
       if (flags.root !== '/' || !flags.start) return;
       systemctl('daemon-reload');
       systemctl('enable', unit);
+      await requireUsableHost(options);
       restart();
       // It has served.
       if (flags['token'] !== undefined) writeOptions(options, { [environmentName('token')]: undefined });

@@ -1,7 +1,8 @@
 import t from 'tap';
+import { systemdBusProblem } from '../../daemon/kubelet/node/host-probes.ts';
 import { printFindings } from '../commands/doctor.ts';
 import { checks, examine } from './checks.ts';
-import { type HostFacts, pluginNames, programNames, systemdBusProblem } from './host-facts.ts';
+import { type HostFacts, pluginNames, programNames } from './host-facts.ts';
 
 const ca = { file: 'ca.crt', validFrom: new Date('2026-01-01'), validTo: new Date('2036-01-01'), isOwn: true };
 const healthy: HostFacts = {

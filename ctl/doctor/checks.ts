@@ -1,5 +1,6 @@
 import { cniPluginNames } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, kebab } from '../../daemon/config/options.ts';
+import { cgroupProblem, remedies } from '../../daemon/kubelet/node/host-checks.ts';
 import { isPlausibleTime, setClockAdvice } from '../../daemon/lib/plausible-clock.ts';
 import { formatBytes } from '../output/columns.ts';
 import type { HostFacts } from './host-facts.ts';
@@ -56,27 +57,20 @@ function programCheck(program: string, packageName: string, without: 'failure' |
 }
 
 function judgeCgroups({ cgroups }: HostFacts): Judgement {
-  if (cgroups.version === undefined)
-    return failure('not mounted', 'mount cgroup2 on /sys/fs/cgroup: systemd does so at boot');
-  const missing = ['cpu', 'memory', 'pids'].filter((name) => !cgroups.controllers.has(name));
-  const found = `version ${cgroups.version}`;
-  return missing.length === 0
-    ? ok(found)
-    : failure(
-        `${found} without ${missing.join(', ')}`,
-        missing.includes('memory')
-          ? 'boot with cgroup_enable=memory on the kernel command line'
-          : 'enable these controllers in the kernel',
-      );
+  const problem = cgroupProblem(cgroups);
+  return problem === undefined ? ok(`version ${cgroups.version}`) : failure(problem.found, problem.advice);
+}
+
+function judgeOverlay(facts: HostFacts): Judgement {
+  const { snapshotter = 'overlayfs' } = facts;
+  if (snapshotter !== 'overlayfs') return ok(`not needed with the snapshotter ${snapshotter}`);
+  return kernelCheck('overlay', 'overlayfs on the data directory', 'failure', remedies.overlay).judge(facts);
 }
 
 function judgeSystemdBus({ systemdBus }: HostFacts): Judgement {
   if (systemdBus === undefined) return ok('not needed: balsad manages cgroups without systemd here');
   if (systemdBus.problem === undefined) return ok('systemd answers');
-  return failure(
-    `systemd does not answer, so pods get no cgroups: ${systemdBus.problem}`,
-    'install dbus with your package manager, then: systemctl start dbus',
-  );
+  return failure(`systemd does not answer, so pods get no cgroups: ${systemdBus.problem}`, remedies.systemdBus);
 }
 
 function judgePorts(facts: HostFacts): Judgement {
@@ -170,8 +164,8 @@ export const checks: readonly Check[] = [
   },
   { name: 'cgroups', judge: judgeCgroups },
   { name: 'D-Bus', judge: judgeSystemdBus },
-  kernelCheck('overlay', 'overlayfs on the data directory', 'failure', 'load it: modprobe overlay; or move --data-dir'),
-  kernelCheck('veth', 'making veth pairs', 'failure', 'load it: modprobe veth'),
+  { name: 'overlay', judge: judgeOverlay },
+  kernelCheck('veth', 'making veth pairs', 'failure', remedies.veth),
   kernelCheck('nftables', 'making tables', 'failure', 'load it: modprobe nf_tables; install nftables'),
   kernelCheck(
     'bridge',
@@ -216,8 +210,7 @@ export const checks: readonly Check[] = [
     judge: (facts) => {
       const missing = cniPluginNames.filter((name) => !facts.cniPlugins.has(name));
       if (missing.length === 0) return ok(`in ${facts.cniBinDir}`);
-      const advice = 'install the CNI plugins with your package manager, or say where they are: --cni-bin-dir';
-      return failure(`${missing.join(', ')} not in ${facts.cniBinDir}`, advice);
+      return failure(`${missing.join(', ')} not in ${facts.cniBinDir}`, remedies.cniPlugins);
     },
   },
   {

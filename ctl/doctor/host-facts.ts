@@ -11,17 +11,25 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { hostname, totalmem } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
 import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
+import {
+  type CgroupFacts,
+  cgroupFacts,
+  existingDirectory,
+  overlayProblem,
+  type ProbeResult,
+  probeNetwork,
+  systemdBusProblem,
+  vethProblem,
+} from '../../daemon/kubelet/node/host-probes.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { loadAddon } from '../../daemon/lib/native-addon.ts';
+import { isInstalled } from '../../daemon/lib/program-path.ts';
 import { runProgram } from '../../daemon/lib/run-program.ts';
 import { gatherNodeFacts, type NodeFacts } from './node-facts.ts';
-
-/** What a probe of the kernel came to: undefined when it worked, else what the kernel or the tool said. */
-export type ProbeResult = string | undefined;
 
 export interface PortFact {
   /** Such as `apiPort`: the option that moves it. */
@@ -40,9 +48,11 @@ export interface HostFacts {
   readonly memoryBytes: number;
   /** By making one in namespaces of its own, thrown away at once: `nftables`, `veth`, `bridge`, `vxlan`, `overlay`. */
   readonly probes: Readonly<Record<string, ProbeResult>>;
-  readonly cgroups: { readonly version: 1 | 2 | undefined; readonly controllers: ReadonlySet<string> };
+  readonly cgroups: CgroupFacts;
   /** Whether systemd answers on D-Bus. Undefined where it does not manage the cgroups, and balsad does not ask it. */
   readonly systemdBus: { readonly problem: ProbeResult } | undefined;
+  /** Default: overlayfs. */
+  readonly snapshotter?: string | undefined;
   readonly hasDefaultRoute: boolean;
   readonly now: Date;
   readonly clockSynchronized: boolean | undefined;
@@ -66,6 +76,7 @@ export interface DoctorTarget {
   readonly runDir: string;
   /** Absent: as balsad chooses it. */
   readonly cniBinDir?: string | undefined;
+  readonly snapshotter?: string | undefined;
   readonly server: boolean;
 }
 
@@ -84,42 +95,9 @@ const serverPorts = new Set(['apiPort', 'storeClientPort', 'storePeerPort', 'con
 
 const kernelProbes: Readonly<Record<string, readonly string[]>> = {
   nftables: ['nft', 'add', 'table', 'inet', 'balsa-doctor'],
-  veth: ['ip', 'link', 'add', 'doctor0', 'type', 'veth', 'peer', 'name', 'doctor1'],
   bridge: ['ip', 'link', 'add', 'doctor0', 'type', 'bridge'],
   vxlan: ['ip', 'link', 'add', 'doctor0', 'type', 'vxlan', 'id', '1', 'dstport', '8472'],
 };
-
-/** An overlay on the file system that containers will be on: not every one of them can be its upper layer. */
-const overlayProbe = (directory: string): readonly string[] => {
-  const script =
-    'd=$(mktemp -d "$1/.balsa-doctor-XXXXXX") && cd "$d" && mkdir lower upper work merged' +
-    ' && mount -t overlay overlay -o lowerdir=lower,upperdir=upper,workdir=work merged' +
-    '; code=$?; umount merged 2>/dev/null; cd / && rm -rf "$d"; exit $code';
-  return ['sh', '-c', script, 'sh', directory];
-};
-
-async function problemOf(program: string, args: readonly string[]): Promise<ProbeResult> {
-  try {
-    await runProgram(program, args, { timeoutMs: 10_000 });
-    return undefined;
-  } catch (error) {
-    const { stderr, message } = error as { stderr?: string; message: string };
-    return (stderr?.trim() || message).split('\n')[0] ?? 'failed';
-  }
-}
-
-const probe = (command: readonly string[]): Promise<ProbeResult> =>
-  problemOf('unshare', ['--net', '--mount', ...command]);
-
-/** Reaches systemd as the kubelet does for the slices of pods: with busctl, over the system bus. */
-export const systemdBusProblem = (): Promise<ProbeResult> =>
-  problemOf('busctl', [
-    'call',
-    'org.freedesktop.systemd1',
-    '/org/freedesktop/systemd1',
-    'org.freedesktop.DBus.Peer',
-    'Ping',
-  ]);
 
 function readText(path: string): string {
   try {
@@ -129,26 +107,12 @@ function readText(path: string): string {
   }
 }
 
-function cgroupFacts(): HostFacts['cgroups'] {
-  const unified = readText('/sys/fs/cgroup/cgroup.controllers');
-  if (unified !== '') return { version: 2, controllers: new Set(unified.trim().split(' ')) };
-  const mounts = readText('/proc/self/mountinfo')
-    .split('\n')
-    .filter((line) => line.includes(' - cgroup '));
-  const controllers = new Set(mounts.flatMap((line) => (line.split(' ').at(-1) ?? '').split(',')));
-  return { version: mounts.length > 0 ? 1 : undefined, controllers };
-}
-
 function listenProblem(port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
     server.listen(port, '0.0.0.0', () => server.close(() => resolve(undefined)));
   });
-}
-
-function existingDirectory(path: string): string {
-  return existsSync(path) ? path : existingDirectory(dirname(path));
 }
 
 /** Milliseconds of each of `count` appends of 4 KiB with fdatasync, as the store's log makes them; ascending. */
@@ -174,8 +138,6 @@ function measureSync(directory: string, count: number): readonly number[] | unde
     rmSync(file, { force: true });
   }
 }
-
-const systemPath = [...(process.env['PATH'] ?? '').split(':'), '/usr/local/sbin', '/usr/sbin', '/sbin'];
 
 async function clockSynchronized(): Promise<boolean | undefined> {
   try {
@@ -207,9 +169,7 @@ function isBalsadRunning(runDir: string): boolean {
 export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> {
   const dataDirectory = existingDirectory(target.dataDir);
   const probes = await Promise.all(
-    Object.entries({ ...kernelProbes, overlay: overlayProbe(dataDirectory) }).map(
-      async ([name, command]) => [name, await probe(command)] as const,
-    ),
+    Object.entries(kernelProbes).map(async ([name, command]) => [name, await probeNetwork(command)] as const),
   );
   const rows = optionRows.filter((row) => row.kind === 'port' && (target.server || !serverPorts.has(row.name)));
   const ports = await Promise.all(
@@ -226,7 +186,8 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
     kernel: readText('/proc/sys/kernel/osrelease').trim(),
     hostname: hostname(),
     memoryBytes: totalmem(),
-    probes: Object.fromEntries(probes),
+    probes: { ...Object.fromEntries(probes), veth: await vethProblem(), overlay: await overlayProblem(target.dataDir) },
+    snapshotter: target.snapshotter,
     cgroups: cgroupFacts(),
     systemdBus: usesSystemdCgroups() ? { problem: await systemdBusProblem() } : undefined,
     hasDefaultRoute: /^\S+\t00000000\t/m.test(readText('/proc/net/route')),
@@ -238,7 +199,7 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
     syncMs: measureSync(dataDirectory, 100),
     balsadRuns: isBalsadRunning(target.runDir),
     ports,
-    programs: new Set(programNames.filter((name) => systemPath.some((directory) => existsSync(join(directory, name))))),
+    programs: new Set(programNames.filter(isInstalled)),
     storeAddon: storeAddonProblem(),
     cniBinDir,
     cniPlugins: new Set(pluginNames.filter((name) => existsSync(join(cniBinDir, name)))),

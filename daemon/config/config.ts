@@ -78,6 +78,9 @@ function validate(config: Config): Config {
     throw new ConfigError(`--node-name: ${JSON.stringify(config.nodeName)} is not a DNS-1123 subdomain`);
   for (const check of [nodeLabelsOf, nodeTaintsOf, nodeExternalIpsOf]) check(config);
   if (config.role.length === 0) throw new ConfigError('--role: at least one of server, agent');
+  for (const name of ['snapshotter', 'defaultRuntime'] as const)
+    if (!/^\w[\w.-]*$/.test(config[name]))
+      throw new ConfigError(`--${kebab(name)}: ${JSON.stringify(config[name])} is not a name`);
   if (config.certificateLifetime < 10_000)
     throw new ConfigError('--certificate-lifetime: certificates must last at least ten seconds');
   const contested = config.enableAdmissionPlugins.find((name) => config.disableAdmissionPlugins.includes(name));

@@ -14,6 +14,11 @@ const dependencies: readonly Dependency[] = [
   { options: /^externalCni/, needs: '--disable network', isMet: (config) => isDisabled(config, 'network') },
   { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
+  {
+    options: /^(snapshotter|defaultRuntime)$/,
+    needs: "balsad's own containerd",
+    isMet: (config) => config.containerRuntimeEndpoint === '',
+  },
   { options: /^pluginDir$/, needs: '--role server', isMet: (config) => config.role.includes('server') },
 ];
 

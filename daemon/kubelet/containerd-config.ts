@@ -1,4 +1,5 @@
 import { readFileSync, statfsSync } from 'node:fs';
+import { architecture } from './node/host-facts.ts';
 
 import type { CgroupDriver } from './runtime.ts';
 import type { RuntimeHandler } from './runtime-handlers.ts';
@@ -14,6 +15,8 @@ export interface ContainerdConfig {
   readonly cniConfDir: string;
   readonly cniBinDir: string;
   readonly snapshotter: string;
+  /** Default: runc. */
+  readonly defaultRuntime?: string;
   readonly systemdCgroup: boolean;
   readonly restrictOomScoreAdj: boolean;
   /** Directories of `hosts.toml` files, one folder per registry; the first that has one for a registry counts. */
@@ -61,13 +64,22 @@ function runtimeSection({ name, type, binary }: RuntimeHandler, systemdCgroup: b
   return `${lines.join('\n')}\n`;
 }
 
+/** containerd 2 unpacks an imported image only for the snapshotters that are listed. */
+const unpackSection = (snapshotter: string): string => `
+[[plugins."io.containerd.transfer.v1.local".unpack_config]]
+  platform = "linux/${architecture()}"
+  snapshotter = ${JSON.stringify(snapshotter)}
+`;
+
 /** containerd's configuration file (TOML, version 2: read by 1.5 and later, and migrated by 2.x on the fly). */
 export function renderContainerdConfig(config: ContainerdConfig): string {
   // A JSON string is a TOML basic string.
   const text = (value: string): string => JSON.stringify(value);
   const runtimes = [{ name: 'runc', type: 'io.containerd.runc.v2' }, ...config.runtimeHandlers];
-  return `# Written by balsad at every start.
+  return `# Written by balsad at every start. Put your own settings in config.toml.d/*.toml.
 version = 2
+# Otherwise containerd runs on without CRI when its settings are wrong.
+required_plugins = ["io.containerd.grpc.v1.cri"]
 root = ${text(config.root)}
 state = ${text(config.state)}
 oom_score = ${config.restrictOomScoreAdj ? 0 : -999}
@@ -89,7 +101,7 @@ oom_score = ${config.restrictOomScoreAdj ? 0 : -999}
 
   [plugins."io.containerd.grpc.v1.cri".containerd]
     snapshotter = ${text(config.snapshotter)}
-    default_runtime_name = "runc"
+    default_runtime_name = ${text(config.defaultRuntime ?? 'runc')}
 
 ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join('\n')}
   [plugins."io.containerd.grpc.v1.cri".cni]
@@ -107,5 +119,5 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
 # containerd 2 would take the NRI socket in /run/nri from a containerd of the host.
 [plugins."io.containerd.nri.v1.nri"]
   disable = true
-`;
+${config.snapshotter === 'overlayfs' ? '' : unpackSection(config.snapshotter)}`;
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { environmentOf } from '../lib/processes.ts';
 import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
@@ -8,6 +9,7 @@ import { recordedPid, type Service } from '../lib/supervisor/service.ts';
 import { Supervisor } from '../lib/supervisor/supervisor.ts';
 import { removePodCgroup, removeTiers } from './container/cgroups.ts';
 import { cgroupHost, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
+import { type DropIns, mergeDropIns, startWithDropIns, unknownRuntime } from './containerd-drop-ins.ts';
 import { connectRuntime } from './cri.ts';
 import { installedRuntimeHandlers } from './runtime-handlers.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
@@ -23,12 +25,15 @@ export interface ContainerdOptions {
   readonly logger: Logger;
   readonly binary?: string;
   readonly snapshotter?: string;
+  readonly defaultRuntime?: string;
 }
 
 export interface Containerd {
   /** The CRI socket, as `unix://` URL. */
   readonly endpoint: string;
   readonly socket: string;
+  /** Why the drop-in files are not in effect. */
+  readonly problem: string | undefined;
   /**
    * Ends containerd. Containers live on under their shims when `keepContainers` is set (the default) and are found again by
    * the next start; otherwise every pod is stopped and removed first. With `keepContainers` on a full disk it is left running.
@@ -68,12 +73,22 @@ function isNearlyFull(directory: string): boolean {
 }
 
 /** Returns whether the file has changed. */
-function writeConfig(options: ContainerdOptions, configFile: string, socket: string): boolean {
+async function writeConfig(
+  options: ContainerdOptions,
+  configFile: string,
+  socket: string,
+  dropIns: DropIns,
+): Promise<boolean> {
   const directory = dirname(configFile);
   const state = dirname(socket);
   const registryConfigDir = join(directory, 'certs.d');
   for (const path of [directory, state, registryConfigDir, options.cniConfDir]) mkdirSync(path, { recursive: true });
-  const config = renderContainerdConfig({
+  const { defaultRuntime = 'runc' } = options;
+  const runtimeHandlers = installedRuntimeHandlers(process.env['PATH'] ?? '');
+  const handlers = ['runc', ...runtimeHandlers.map(({ name }) => name)];
+  const hasDropIns = Object.keys(dropIns).length > 0;
+  if (!hasDropIns && !handlers.includes(defaultRuntime)) throw unknownRuntime(defaultRuntime, handlers);
+  const base = renderContainerdConfig({
     root: join(directory, 'root'),
     state: join(state, 'state'),
     socket,
@@ -84,10 +99,13 @@ function writeConfig(options: ContainerdOptions, configFile: string, socket: str
     systemdCgroup: usesSystemdCgroups(),
     restrictOomScoreAdj: lacksCapSysResource(),
     registryConfigDirs: [registryConfigDir, '/etc/containerd/certs.d'],
-    runtimeHandlers: installedRuntimeHandlers(process.env['PATH'] ?? ''),
+    runtimeHandlers,
+    defaultRuntime,
   });
+  const config = hasDropIns ? await mergeDropIns(base, dropIns) : base;
   try {
-    return replaceFile(configFile, config, 0o644);
+    // A drop-in may hold a registry's password.
+    return replaceFile(configFile, config, 0o600);
   } catch (error) {
     // Without containerd nobody could evict the pod that filled the disk.
     if (!isDiskFull(error) || !existsSync(configFile)) throw error;
@@ -118,6 +136,12 @@ async function answers(socket: string): Promise<boolean> {
   }
 }
 
+/** containerd's reason for exiting follows many lines about its plug-ins. */
+function throwLastWords(error: unknown): never {
+  const reason = /(?:^|ends with: )containerd: (.+)/ms.exec(errorMessage(error))?.[1];
+  throw reason === undefined ? error : new Error(`containerd did not start: ${reason}`);
+}
+
 /**
  * Runs a containerd of our own, beside any the host has: own root, state, socket and configuration. One that an earlier
  * `balsad` left behind is adopted when its configuration and proxy are still ours, else replaced (containers live on
@@ -129,7 +153,6 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const state = containerdStateDir(options.dataDir, options.runDir ?? '/run/balsa');
   const socket = join(state, 'containerd.sock');
   const configFile = join(directory, 'config.toml');
-  const hasChanged = writeConfig(options, configFile, socket);
   const service: Service = {
     name: 'containerd',
     matches: (words) => words.at(-2) === '--config' && words.at(-1) === configFile,
@@ -152,18 +175,23 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     logger,
   });
 
-  const earlier = recordedPid(service);
-  const isUsable = earlier !== undefined && !hasChanged && (hasOurPullVariables(earlier) || isNearlyFull(directory));
-  if (!isUsable || !(await supervisor.adopt(earlier, isReady))) {
-    await supervisor.stop();
-    await start();
-  }
+  const startWith = async (dropIns: DropIns): Promise<void> => {
+    const hasChanged = await writeConfig(options, configFile, socket, dropIns);
+    const earlier = recordedPid(service);
+    const isUsable = earlier !== undefined && !hasChanged && (hasOurPullVariables(earlier) || isNearlyFull(directory));
+    if (!isUsable || !(await supervisor.adopt(earlier, isReady))) {
+      await supervisor.stop();
+      await start().catch(throwLastWords);
+    }
+  };
+  const problem = await startWithDropIns(directory, startWith, logger);
   logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
   const stopShimChecks = removeStrayShims(socket, logger);
 
   return {
     endpoint: `unix://${socket}`,
     socket,
+    problem,
     async stop({ keepContainers = true, evenOnFullDisk = false } = {}) {
       const { pid } = supervisor;
       stopShimChecks();

@@ -33,6 +33,8 @@ export interface KubeletOptions {
   /** The kubelet's own state is below `kubelet/` in it, and pods' logs in `logs/pods/`. */
   readonly dataDir: string;
   readonly host: KubeletHost;
+  /** Why no pod can start on this host. The node is NotReady while there is a reason. */
+  readonly hostProblems?: () => Promise<readonly string[]>;
   /** Absent: no HTTPS server. */
   readonly serving?: ServingOptions;
   readonly clusterDns: readonly string[];
@@ -96,7 +98,10 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   logger.info({ node: nodeName, port, pods: workers.all.length }, 'kubelet is running');
   return {
     port,
-    problem: () => (health.runtimeAnswers ? shutdown?.problem : 'the container runtime does not answer'),
+    problem: () =>
+      health.runtimeAnswers
+        ? health.hostProblems.join('; ') || shutdown?.problem
+        : 'the container runtime does not answer',
     failedImports: () => parts.get('image-directory')?.failures('images/') ?? [],
     stop: () => parts.stop(),
   };

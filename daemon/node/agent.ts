@@ -17,6 +17,7 @@ import { linuxHost } from '../kubelet/host.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
 import type { Kubelet, KubeletOptions } from '../kubelet/kubelet.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
+import { hostChecker } from '../kubelet/node/host-checks.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
@@ -53,9 +54,11 @@ export const cniDirectoriesOf = (config: Config, isExternal: boolean): { cniConf
     : { cniConfDir: ownCniConfDir(config.dataDir), cniBinDir: config.cniBinDir };
 
 export function startOwnContainerd(_: unknown, { config, logger }: Context): Promise<Containerd> {
-  const { dataDir, runDir } = config;
+  const { dataDir, runDir, snapshotter, defaultRuntime } = config;
+  // For every call of ctr: imports, image volumes and containers' layers.
+  process.env['CONTAINERD_SNAPSHOTTER'] = snapshotter;
   const cni = cniDirectoriesOf(config, isDisabled(config, 'network'));
-  return startContainerd({ dataDir, runDir, ...cni, pauseImage, logger });
+  return startContainerd({ dataDir, runDir, ...cni, snapshotter, defaultRuntime, pauseImage, logger });
 }
 
 export function kubeletOptions(
@@ -92,15 +95,19 @@ export function kubeletOptions(
   };
 }
 
-export function startNodeKubelet(
+export async function startNodeKubelet(
   needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'checkpoint'>,
   context: Context & Pick<NodeContext, 'later'>,
 ): Promise<Kubelet> {
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
   const policies = context.later('network-policy');
   const { access, checkpoint } = needs;
+  const hostProblems = hostChecker(context.config, { logger: context.logger });
+  // First, so that the log has the remedy even if the same problem fails the start.
+  await hostProblems();
   return startKubelet({
     ...kubeletOptions(needs, context),
+    hostProblems,
     serving: access.serving,
     podObjects: checkpoint && ((client) => fallbackClient(client, checkpoint)),
     podCidrs: () => configuredPodCidrs(context.config.dataDir),

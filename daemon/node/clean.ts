@@ -19,6 +19,7 @@ import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
 import { cniDirectoriesOf } from './agent.ts';
 import { confirmVolumes, planVolumes } from './clean-volumes.ts';
+import { ownEntries, sharedDirectories } from './data-directory.ts';
 
 /** `--clean` and the options that qualify it. */
 export const addCleanOptions = (command: Command): Command =>
@@ -33,23 +34,6 @@ export const addCleanOptions = (command: Command): Command =>
 
 /** What is left of a data directory after `--keep-volumes`, or on a disk of its own. */
 const leftovers = ['local-path', 'lost+found'];
-/** What balsad makes in a data directory: see docs/reference/data-directory.md. */
-const ownEntries =
-  /^(store|history|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|kubelet-memory|logs|checkpoint|plugin-versions|containerd|cni|ingress|audit(-[\dT.-]+)?\.log|(format|cluster|external-etcd|restored-options)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
-/** Directories that the host's other programs keep their files in. */
-const sharedDirectories = [
-  '/',
-  '/run',
-  '/tmp',
-  '/var',
-  '/var/lib',
-  '/var/tmp',
-  '/etc',
-  '/home',
-  '/root',
-  '/opt',
-  '/srv',
-];
 
 const realPathOf = (path: string): Promise<string> => realpath(path).catch(ifMissing(path));
 
@@ -98,6 +82,7 @@ export function resumeContainerd(config: Config, logger: Logger): Promise<Contai
     dataDir,
     runDir,
     pauseImage,
+    snapshotter: config.snapshotter,
     ...cniDirectoriesOf(config, isExternal),
     logger: logger.child({ component: 'containerd' }),
   });

@@ -138,6 +138,7 @@ export const nodeComponents = {
     when: (config) => config.containerRuntimeEndpoint === '',
     mode: 'parallel',
     start: agent.startOwnContainerd,
+    health: (containerd) => containerd?.problem,
   }),
 
   'disabled-parts': on('agent', { when: disablesParts, start: removeDisabledParts }),

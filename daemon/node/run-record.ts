@@ -11,6 +11,7 @@ const recordedOptions = [
   'dataDir',
   'runDir',
   'containerRuntimeEndpoint',
+  'snapshotter',
   'cniBinDir',
   'externalCniBinDir',
   'externalCniConfDir',

@@ -550,7 +550,7 @@ const optionRows: readonly Row[] = [
   options(integration('cluster/cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
   options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),
   options(integration('cluster/cluster-servers'), 'certificateLifetime'),
-  options(integration('cluster/cluster-host'), 'bindAddress tlsMinVersion'),
+  options(integration('cluster/cluster-host'), 'bindAddress tlsMinVersion snapshotter defaultRuntime'),
   options(integration('daemon/defaults'), 'nodeLabel nodeTaint nodeExternalIp resolvConf manifestsDir imagesDir'),
   options(integration('cluster/chaos'), 'apiAddress'),
   options(integration('cluster/cluster-etcd'), 'storeEndpoints'),

@@ -37,6 +37,18 @@ export const kubeletOptions = {
       help: 'socket of an external CRI v1 runtime; if unset, balsad runs its own containerd',
     },
     {
+      name: 'snapshotter',
+      kind: 'string',
+      fallback: 'overlayfs',
+      help: "snapshotter of balsad's containerd; native works on any file system, but copies the image for each container",
+    },
+    {
+      name: 'defaultRuntime',
+      kind: 'string',
+      fallback: 'runc',
+      help: "runtime handler of balsad's containerd for pods without a RuntimeClass, such as crun or nvidia",
+    },
+    {
       name: 'cgroupDriver',
       kind: 'choice',
       fallback: 'auto',

@@ -48,6 +48,7 @@ export function createNodeParts(
     duplicates: options.offline === undefined ? duplicates : undefined,
     onNew: () => storage.renew(),
     facts: async () => {
+      health.hostProblems = (await options.hostProblems?.()) ?? [];
       const problem = await health.check();
       // A runtime that is down has not lost its images.
       if (health.runtimeAnswers) images = await runtime.listImages().catch(() => images);

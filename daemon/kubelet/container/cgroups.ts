@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { removeSlices, setSlice } from '../../lib/systemd/slice.ts';
 import { ifMissing } from '../files.ts';
+import { cgroupFacts, podControllers } from '../node/host-probes.ts';
 import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties } from './cgroup-settings.ts';
 import { uidOf } from './labels.ts';
 import { type QosClass, qosClass } from './qos.ts';
@@ -79,11 +80,14 @@ async function hierarchies(cgroup2: boolean): Promise<string[]> {
 
 /** Level by level: Node's recursive mkdir never ends on a file system that answers ENOENT to every try. */
 async function makeCgroup(root: string, path: string, cgroup2: boolean): Promise<void> {
+  // One controller that the kernel has disabled fails the whole write. The host checks report it.
+  const available = cgroup2 ? cgroupFacts().controllers : new Set();
+  const enable = podControllers.filter((name) => available.has(name)).map((name) => `+${name}`);
   let at = root;
   for (const part of path.split('/').filter((one) => one !== '')) {
     // Of cgroup v2 only what the level above hands on is there. EBUSY: a process is in it, as in a container without systemd.
     if (cgroup2)
-      await ignoring(['ENOENT', 'EROFS', 'EBUSY'], writeFile(join(at, 'cgroup.subtree_control'), '+cpu +memory +pids'));
+      await ignoring(['ENOENT', 'EROFS', 'EBUSY'], writeFile(join(at, 'cgroup.subtree_control'), enable.join(' ')));
     at = join(at, part);
     await ignoring(['EEXIST', 'ENOENT', 'EROFS', 'EPERM'], mkdir(at));
   }

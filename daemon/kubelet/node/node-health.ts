@@ -14,6 +14,7 @@ export class NodeHealth {
   /** Whether the runtime answered when it was last asked. */
   runtimeAnswers = false;
   isShuttingDown = false;
+  hostProblems: readonly string[] = [];
   onNetworkReady: () => void = () => {};
 
   constructor(runtime: ContainerRuntime, listAge: () => number) {
@@ -24,6 +25,7 @@ export class NodeHealth {
   /** Asks the runtime. Resolves to the message of a Ready condition that is False, or to undefined. */
   async check(): Promise<string | undefined> {
     const problems: string[] = this.isShuttingDown ? ['node is shutting down'] : [];
+    problems.push(...this.hostProblems);
     try {
       const conditions = await this.#runtime.status();
       this.runtimeAnswers = true;

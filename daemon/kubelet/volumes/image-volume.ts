@@ -18,8 +18,18 @@ export interface ImageVolumeOptions {
  * snapshot of the image's layers here, named after the volume's directory, and that is mounted.
  */
 export function createImageVolumes({ images, runtime, socket }: ImageVolumeOptions): VolumePlugin {
-  const snapshots = async (...args: string[]): Promise<string> =>
-    (await runProgram('ctr', ['--namespace', 'k8s.io', '--address', socket, 'snapshots', ...args])).stdout;
+  const ctr = async (...args: string[]): Promise<string> =>
+    (await runProgram('ctr', ['--namespace', 'k8s.io', '--address', socket, ...args])).stdout;
+  const snapshots = (...args: string[]): Promise<string> => ctr('snapshots', ...args);
+  const view = (directory: string, layers: string, imageId: string): Promise<string> =>
+    snapshots('view', directory, layers).catch(async (error: Error) => {
+      if (!/does not exist|not found/.test(error.message)) throw error;
+      // The image came under another --snapshotter, and containerd unpacks it again only for a container.
+      const digest = / (sha256:\w+) /.exec(await ctr('images', 'ls', `name==${JSON.stringify(imageId)}`))?.[1];
+      if (digest === undefined) throw error;
+      await snapshots('unpack', digest);
+      return snapshots('view', directory, layers);
+    });
   const removeSnapshot = (directory: string) =>
     snapshots('rm', directory).catch((error: Error) => {
       if (!error.message.includes('does not exist')) throw error;
@@ -44,7 +54,7 @@ export function createImageVolumes({ images, runtime, socket }: ImageVolumeOptio
       if (layers === undefined) throw new Error('the container runtime does not say which layers an image has');
       await mkdir(directory, { recursive: true, mode: 0o750 });
       await removeSnapshot(directory);
-      await snapshots('view', directory, layers);
+      await view(directory, layers, ref);
       // Without it containerd takes the snapshot for garbage; with it the layers outlive the image.
       await snapshots('label', directory, `containerd.io/gc.root=${new Date().toISOString()}`);
       const [, ...args] = (await snapshots('mounts', directory, directory)).trim().split(' ');

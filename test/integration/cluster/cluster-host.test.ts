@@ -1,9 +1,17 @@
-import { chmodSync, readdirSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { builtPrograms, createTestNode, createTestNodesOf, onEtcd, requireRoot } from '../../harness/test-node.ts';
+import { runProgramSync } from '../../../daemon/lib/run-program.ts';
+import {
+  builtPrograms,
+  createTestNode,
+  createTestNodesOf,
+  eventually,
+  onEtcd,
+  requireRoot,
+} from '../../harness/test-node.ts';
 
-/** What a node accepts from its host and its clients: users who are not root, and TLS versions. */
+/** What a node accepts from its host and its clients: users who are not root, odd shells and file systems, and TLS versions. */
 requireRoot();
 t.setTimeout(600_000);
 t.jobs = 1;
@@ -57,4 +65,58 @@ t.test('balsactl works with a server that listens on one address only', async (t
   const node = createTestNode(t);
   await node.start(90_000, ['--role=server', `--bind-address=${node.namespace.address}`]);
   t.match(await node.balsactl('get', 'namespaces'), { code: 0, stdout: /kube-system/ });
+});
+
+t.test('an odd shell, an open data directory on overlayfs, and drop-ins of containerd', async (t) => {
+  const shell =
+    'umask 077; ulimit -S -t 3000; export XDG_RUNTIME_DIR=/gone; PATH=$(echo "$PATH" | sed "s,[^:]*/sbin,.,g"); exec "$@"';
+  const balsad = ['sh', '-c', shell, 'sh', ...builtPrograms.balsad];
+  const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
+  const layers = ['lowerdir', 'upperdir', 'workdir'];
+  for (const name of layers) mkdirSync(join(node.directory, name));
+  const options = layers.map((name) => `${name}=${join(node.directory, name)}`).join(',');
+  runProgramSync('mount', ['-t', 'overlay', '-o', options, 'overlay', node.dataDir]);
+  chmodSync(node.dataDir, 0o755);
+
+  const neverReady = t.rejects(node.start(300_000), /before it was Ready/);
+  const ready = '-o=jsonpath={.status.conditions[?(@.type=="Ready")].message}';
+  await eventually(
+    'the remedy',
+    async () => /overlayfs.*--snapshotter native/.test(await node.kubectl(['get', 'node', node.name, ready])),
+    120_000,
+    1000,
+  );
+  t.equal(statSync(node.dataDir).mode & 0o777, 0o700);
+  t.equal(readlinkSync(`/proc/${node.pid}/cwd`), '/');
+  t.match(readFileSync(`/proc/${node.pid}/status`, 'utf8'), /Umask:\s0022/);
+  await node.stop();
+  await neverReady;
+
+  const dropIns = join(node.dataDir, 'containerd/config.toml.d');
+  const cri = 'plugins."io.containerd.grpc.v1.cri"';
+  const runtime = join(node.directory, 'own-runc');
+  mkdirSync(dropIns);
+  writeFileSync(runtime, '#!/bin/sh\necho "$*" >> "$0.log"\nexec runc "$@"\n', { mode: 0o755 });
+  writeFileSync(
+    join(dropIns, '10-own.toml'),
+    `[${cri}.containerd.runtimes.own]\nruntime_type = "io.containerd.runc.v2"\noptions = { BinaryName = "${runtime}" }\n`,
+  );
+  node.configure('--snapshotter=native', '--default-runtime=own');
+  await node.start();
+  await node.stop();
+
+  writeFileSync(join(dropIns, '20-bad.toml'), `[${cri}]\nstream_idle_timeout = "soon"\n`);
+  await node.start();
+  t.match((await node.balsactl('status')).stdout, /: 20-bad\.toml: .*soon.*last good configuration/s);
+  const image = 'balsa.local/demo:v1';
+  const spec = {
+    volumes: [{ name: 'files', image: { reference: image } }],
+    containers: [{ name: 'web', image, volumeMounts: [{ name: 'files', mountPath: '/files' }] }],
+  };
+  await eventually('the pod is created', () =>
+    node.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'web' }, spec }),
+  );
+  await node.kubectl(['wait', '--for=condition=Ready', 'pod/web', '--timeout=90s']);
+  t.equal(await node.kubectl(['exec', 'web', '--', 'sh', '-c', 'test -d /files/bin && ulimit -t']), 'unlimited\n');
+  t.match(readFileSync(`${runtime}.log`, 'utf8'), / create /, 'the default runtime is that of the good drop-in');
 });

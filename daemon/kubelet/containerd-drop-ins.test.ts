@@ -1,0 +1,60 @@
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'smol-toml';
+import t from 'tap';
+import { createLogger } from '../lib/logger.ts';
+import { type DropIns, mergeDropIns, startWithDropIns } from './containerd-drop-ins.ts';
+
+const cri = 'plugins."io.containerd.grpc.v1.cri"';
+const base = `# Generated
+version = 2
+[${cri}.containerd]
+default_runtime_name = "runc"
+runtimes.runc = { runtime_type = "io.containerd.runc.v2", runtime_path = "/bin/sh", options = { SystemdCgroup = true } }
+`;
+
+t.test('files are merged key by key, and numbers keep their type', async (t) => {
+  const merged = await mergeDropIns(base, {
+    'a.toml': `version = 2\nratio = 1.0\ncount = 1\n[${cri}.containerd.runtimes.own]\nruntime_type = "io.containerd.runc.v2"`,
+    'b.toml': 'count = 2',
+  });
+  t.match(merged, 'ratio = 1.0\ncount = 2\n');
+  const runtime = { options: { SystemdCgroup: true } };
+  t.match(parse(merged), {
+    plugins: { 'io.containerd.grpc.v1.cri': { containerd: { runtimes: { runc: runtime, own: runtime } } } },
+  });
+});
+
+t.test('a bad file is named, and the last good ones run', async (t) => {
+  const directory = t.testdir({ 'config.toml.d': { 'a.toml': '\uFEFFa = 1\r\n', 'a.toml~': '[', '.#a.toml': '[' } });
+  const file = join(directory, 'config.toml.d/b.toml');
+  let running: string[] = [];
+  let refused = /refused/;
+  const start = async (dropIns: DropIns): Promise<void> => {
+    if (refused.test(await mergeDropIns(base, dropIns))) throw new Error('it ended');
+    running = Object.keys(dropIns);
+  };
+  const restart = () => startWithDropIns(directory, start, createLogger('test', 'silent'));
+  t.equal(await restart(), undefined);
+  for (const [content, says] of [
+    ['\npassword = "secret', /d: b\.toml: line 2: (?!.*secret)/s],
+    ['version = 3', /d: b\.toml: version .*version 2/],
+    [`${cri}.containerd.snapshotter = "zfs"`, /d: b\.toml: .*--snapshotter/],
+    [`${cri}.containerd.runtimes.runc.options.BinaryName = "/none"`, /d: b\.toml: .*\/none, which is not installed/],
+    [Buffer.from('\uFEFFa = 1', 'utf16le'), /d: b\.toml: .*utf-8/],
+    ['refused = true', /d: b\.toml: it ended; .*last good/],
+  ] as const) {
+    writeFileSync(file, content);
+    running = [];
+    t.match(await restart(), says);
+    t.same(running, ['a.toml']);
+  }
+  rmSync(file);
+  mkdirSync(file);
+  t.match(await restart(), /b\.toml: not a regular file/);
+  rmSync(file, { recursive: true });
+  refused = /^a = 1/m;
+  t.match(await restart(), /a\.toml: it ended; containerd runs without drop-ins/);
+  refused = /version/;
+  await t.rejects(restart(), { message: /^it ended$/ }, 'no file is blamed for what fails without it');
+});

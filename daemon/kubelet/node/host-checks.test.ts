@@ -1,0 +1,26 @@
+import t from 'tap';
+import { configFromArguments } from '../../config/config.ts';
+import { ManualClock } from '../../lib/testing/manual-clock.ts';
+import { cgroupProblem, hostChecker } from './host-checks.ts';
+
+t.test('a failed check is repeated until it passes', async (t) => {
+  const clock = new ManualClock();
+  const controllers = new Set(['cpu', 'pids']);
+  const run = t.captureFn(() => cgroupProblem({ version: 2, controllers }));
+  const problems = hostChecker(configFromArguments([]), { clock, checks: [{ name: 'cgroups', once: true, run }] });
+  t.match(await problems(), [/^cgroups: version 2 without memory -> .*cgroup_enable=memory/]);
+  await problems();
+  controllers.add('memory');
+  for (const _ of [1, 2]) {
+    clock.advance(5000);
+    t.same(await problems(), []);
+  }
+  t.equal(run.calls.length, 2);
+});
+
+t.test('only what the options need is checked', async (t) => {
+  const flags = ['--snapshotter=native', `--cni-bin-dir=${t.testdir()}`];
+  const problems = async (...more: string[]) => String(await hostChecker(configFromArguments([...flags, ...more]))());
+  t.match(await problems(), /ptp.*--cni-bin-dir/);
+  t.notMatch(await problems('--container-runtime-endpoint=unix:///none'), /ptp/);
+});

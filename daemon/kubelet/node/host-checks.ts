@@ -1,0 +1,136 @@
+// The checks that decide whether a pod can start on this host: for the Ready condition, `balsactl install` and `balsactl doctor`.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { cniPluginNames } from '../../config/cni-bin-dir.ts';
+import type { Config } from '../../config/options.ts';
+import { isDisabled } from '../../config/parts.ts';
+import { type Clock, systemClock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { isInstalled } from '../../lib/program-path.ts';
+import { usesSystemdCgroups } from '../containerd-config.ts';
+import {
+  type CgroupFacts,
+  cgroupFacts,
+  overlayProblem,
+  podControllers,
+  systemdBusProblem,
+  vethProblem,
+} from './host-probes.ts';
+
+export interface HostProblem {
+  readonly found: string;
+  readonly advice: string;
+}
+
+export const remedies = {
+  overlay: 'modprobe overlay; or move --data-dir to ext4 or XFS; or use --snapshotter native',
+  veth: 'load it: modprobe veth',
+  systemdBus: 'install dbus with your package manager, then: systemctl start dbus',
+  cniPlugins: 'install the CNI plugins with your package manager, or say where they are: --cni-bin-dir',
+} as const;
+
+export function cgroupProblem({ version, controllers }: CgroupFacts): HostProblem | undefined {
+  if (version === undefined)
+    return { found: 'not mounted', advice: 'mount cgroup2 on /sys/fs/cgroup: systemd does so at boot' };
+  const missing = podControllers.filter((name) => !controllers.has(name));
+  if (missing.length === 0) return undefined;
+  return {
+    found: `version ${version} without ${missing.join(', ')}`,
+    advice: missing.includes('memory')
+      ? 'boot with cgroup_enable=memory on the kernel command line (Raspberry Pi OS: /boot/firmware/cmdline.txt)'
+      : 'enable these controllers in the kernel',
+  };
+}
+
+export interface HostCheck {
+  readonly name: string;
+  readonly applies?: (config: Config) => boolean;
+  /** For a costly check: it is not repeated once it has passed. */
+  readonly once?: boolean;
+  readonly run: (config: Config) => HostProblem | undefined | Promise<HostProblem | undefined>;
+}
+
+const ownsRuntime = (config: Config): boolean => config.containerRuntimeEndpoint === '';
+const ownsNetwork = (config: Config): boolean => !isDisabled(config, 'network');
+
+/** Only a clear refusal counts: a probe that times out, lacks its tool or meets a full disk must not get running pods evicted. */
+const ifRefused = (found: string | undefined, refusal: RegExp, advice: string): HostProblem | undefined =>
+  found !== undefined && refusal.test(found) ? { found, advice } : undefined;
+
+const programCheck = (name: string, packageName: string): HostCheck => ({
+  name,
+  run: () =>
+    isInstalled(name) ? undefined : { found: 'not found', advice: `install ${packageName} with your package manager` },
+});
+
+const hostChecks: readonly HostCheck[] = [
+  { name: 'cgroups', once: true, run: () => cgroupProblem(cgroupFacts()) },
+  {
+    name: 'D-Bus',
+    once: true,
+    applies: (config) => usesSystemdCgroups() && (ownsRuntime(config) || config.cgroupDriver === 'systemd'),
+    run: async () => ifRefused(await systemdBusProblem(), /Failed to connect|not installed/, remedies.systemdBus),
+  },
+  {
+    name: 'overlayfs on the data directory',
+    once: true,
+    applies: (config) => ownsRuntime(config) && config.snapshotter === 'overlayfs',
+    run: async ({ dataDir }) =>
+      ifRefused(await overlayProblem(dataDir), /^mount: (?!.*(No space|quota))/, remedies.overlay),
+  },
+  {
+    name: 'veth',
+    once: true,
+    applies: ownsNetwork,
+    run: async () => ifRefused(await vethProblem(), /Unknown device type|not supported/, remedies.veth),
+  },
+  {
+    name: 'CNI plug-ins',
+    // Another runtime has its own setting for their directory.
+    applies: (config) => ownsRuntime(config) && ownsNetwork(config),
+    run({ cniBinDir }) {
+      const missing = cniPluginNames.filter((name) => !existsSync(join(cniBinDir, name)));
+      if (missing.length === 0) return undefined;
+      return { found: `${missing.join(', ')} not in ${cniBinDir}`, advice: remedies.cniPlugins };
+    },
+  },
+  { ...programCheck('containerd', 'containerd'), applies: ownsRuntime },
+  { ...programCheck('containerd-shim-runc-v2', 'containerd'), applies: ownsRuntime },
+  { ...programCheck('runc', 'runc'), applies: (config) => ownsRuntime(config) && config.defaultRuntime === 'runc' },
+  programCheck('mount', 'mount (util-linux)'),
+];
+
+const recheckIntervalMs = 5000;
+
+interface HostCheckerOptions {
+  readonly logger?: Logger;
+  readonly clock?: Clock;
+  readonly checks?: readonly HostCheck[];
+}
+
+/** Returns a function that says why no pod can start here, with the remedies. It logs each new problem. */
+export function hostChecker(
+  config: Config,
+  { logger, clock = systemClock, checks = hostChecks }: HostCheckerOptions = {},
+): () => Promise<string[]> {
+  const pending = new Set(checks.filter((check) => check.applies?.(config) ?? true));
+  let logged: string[] = [];
+  let last: { at: number; problems: Promise<string[]> } | undefined;
+  const runOne = async (check: HostCheck): Promise<string[]> => {
+    const problem = await check.run(config);
+    if (problem !== undefined) return [`${check.name}: ${problem.found} -> ${problem.advice}`];
+    if (check.once) pending.delete(check);
+    return [];
+  };
+  const runAll = async (): Promise<string[]> => {
+    const problems = (await Promise.all([...pending].map(runOne))).flat();
+    for (const problem of problems) if (!logged.includes(problem)) logger?.error(`no pod can start: ${problem}`);
+    logged = problems;
+    return problems;
+  };
+  return () => {
+    if (last === undefined || clock.elapsed() - last.at >= recheckIntervalMs)
+      last = { at: clock.elapsed(), problems: runAll() };
+    return last.problems;
+  };
+}
