@@ -54,6 +54,19 @@ const mechanisms: readonly Mechanism[] = [
       'daemon/kubelet/volumes/local-path-directories.ts',
     ],
   },
+  {
+    // The calls that look into a mount, and imports that hide which calls are made.
+    copy: /^(?!import type )(import [\w*]|\}|.*\b(l?stat|statfs|realpath|open|opendir|l?chown|access|cp|\w+Sync)\b).* from 'node:fs/,
+    use: 'isolatedFiles of daemon/lib/isolated-files/: a volume may be on a share that hangs',
+    // These call node:fs only on directories that the kubelet made and that have no share mounted.
+    allowed: [
+      'daemon/kubelet/csi/plugin-registry.ts',
+      ...['atomic-writer', 'empty-dir', 'in-memory', 'payload', 'volume-usage'].map(
+        (name) => `daemon/kubelet/volumes/${name}.ts`,
+      ),
+    ],
+    files: /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/(volumes\/|csi\/|container\/(sub-path|mounts|env-file))/,
+  },
   { copy: /'du'/, use: 'daemon/kubelet/node/disk-usage.ts', allowed: ['daemon/kubelet/node/disk-usage.ts'] },
   {
     copy: /\bdetached: true/,
