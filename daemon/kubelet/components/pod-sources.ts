@@ -53,7 +53,7 @@ export function adoptOrphans({ lifecycle, staticPods }: PodSources, workers: Pod
 
 /** Hands the API's pods of this node to their workers. Resolves when they are known. */
 export async function watchApiPods(
-  { pods: { workers, informers, podInformer }, 'pod-sources': sources }: KubeletNeeds<'pods' | 'pod-sources'>,
+  { pods: { context, workers, informers, podInformer }, 'pod-sources': sources }: KubeletNeeds<'pods' | 'pod-sources'>,
   { onStop, options }: KubeletComponentContext,
 ): Promise<void> {
   const update = (pod: Pod): void => workers.update(options.simulation?.podToRun(pod) ?? pod);
@@ -66,6 +66,7 @@ export async function watchApiPods(
       if (!isMirror(pod)) update(pod);
     },
     onUpdate: (pod: Pod, old: Pod) => {
+      context.status.observe(pod);
       if (isMirror(pod)) return;
       // Deleted and created again between two events: another pod of the same name.
       if (old.metadata?.uid !== pod.metadata?.uid) remove(old);

@@ -1,4 +1,5 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -6,6 +7,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { uidOf } from '../container/labels.ts';
+import { isMirror } from '../static-pods/manifest.ts';
 import { resizeConditions } from './conditions.ts';
 
 interface Entry {
@@ -19,7 +21,13 @@ interface Entry {
   object: string | undefined;
   writing: Promise<void> | undefined;
   retry: NodeJS.Timeout | undefined;
+  /** What the API made of the last write. */
+  stored?: PodStatus | undefined;
+  reconcile?: NodeJS.Timeout;
 }
+
+/** Lets the watch catch up with our own writes, and limits the rate of writes while another writer disagrees. */
+const reconcileDelayMs = 2000;
 
 /** The fields of a pod's status that are the kubelet's; the scheduler and the claims controller write others. */
 const ownFields = [
@@ -121,6 +129,34 @@ export class StatusManager {
     this.#write(uid);
   }
 
+  /** Takes a pod from the watch. A status that another has changed, as the node controller does while a node is away, is written again. */
+  observe(pod: Pod): void {
+    const entry = isMirror(pod)
+      ? [...this.#entries.values()].find((one) => this.#objectOf(one.pod)?.metadata.uid === pod.metadata.uid)
+      : this.#entries.get(uidOf(pod));
+    if (entry === undefined) return;
+    clearTimeout(entry.reconcile);
+    if (isPodTerminal(pod)) return;
+    const reconcile = (): void => {
+      // A write that fails is repeated anyway.
+      if (entry.written === undefined || entry.stored === undefined) return;
+      const conditions = entry.stored.conditions?.filter(({ type }) =>
+        entry.status.conditions?.some((own) => own.type === type),
+      );
+      if (holds(pod.status, { ...entry.stored, conditions })) return;
+      entry.written = undefined;
+      entry.inDoubt = true;
+      this.#write(uidOf(entry.pod));
+    };
+    entry.reconcile = setTimeout(
+      guarded(this.#logger, async () => {
+        await entry.writing;
+        reconcile();
+      }),
+      reconcileDelayMs,
+    ).unref();
+  }
+
   /** The pod has an object now, or another than before. */
   renew(uid: string): void {
     const entry = this.#entries.get(uid);
@@ -143,6 +179,7 @@ export class StatusManager {
 
   forget(uid: string): void {
     clearTimeout(this.#entries.get(uid)?.retry);
+    clearTimeout(this.#entries.get(uid)?.reconcile);
     this.#entries.delete(uid);
     this.#backOff.forget(uid);
   }
@@ -162,6 +199,7 @@ export class StatusManager {
     if (entry.written === text) return;
     // After a restart, what the API already holds need not be written again.
     if (entry.written === undefined && !entry.inDoubt && holds(pod.status, status)) {
+      entry.stored = pod.status;
       entry.written = text;
       return;
     }
@@ -170,7 +208,8 @@ export class StatusManager {
     const { object } = entry;
     entry.writing = this.#patch(entry, pod, status)
       .then(
-        () => {
+        (result) => {
+          entry.stored = result.status;
           if (entry.object === object) entry.written = text;
           entry.inDoubt = false;
           this.#backOff.forget(uid);
@@ -198,14 +237,14 @@ export class StatusManager {
       });
   }
 
-  async #patch({ written, inDoubt }: Entry, pod: Pod, status: PodStatus): Promise<void> {
+  async #patch({ written, inDoubt }: Entry, pod: Pod, status: PodStatus): Promise<Pod> {
     const { namespace = '', name = '' } = pod.metadata ?? {};
     const send = (patch: object): Promise<Pod> =>
       this.#client.patch(pods, { namespace, name }, patch, { type: 'strategic', subresource: 'status' });
     // An empty patch reads the pod. A node's get of a deleted pod would be Forbidden instead of NotFound.
     const stored = inDoubt ? await send({ metadata: { uid: uidOf(pod) } }) : pod;
     const before = written === undefined ? stored.status : (JSON.parse(written) as PodStatus);
-    await send(statusPatch(uidOf(pod), before, status));
+    return send(statusPatch(uidOf(pod), before, status));
   }
 }
 
