@@ -173,7 +173,12 @@ export const checks: readonly Check[] = [
     'warning',
     'only pods that bring their own CNI networks need it: modprobe bridge',
   ),
-  kernelCheck('vxlan', 'making VXLAN devices', 'warning', 'only nodes on different links need it: modprobe vxlan'),
+  kernelCheck(
+    'vxlan',
+    'making VXLAN devices',
+    'warning',
+    'nodes in clouds, on VPNs or on different subnets need it: modprobe vxlan',
+  ),
   {
     name: 'host name',
     judge: (facts) =>

@@ -20,7 +20,7 @@ export const causeIds = [
   ...['SelectorMatchesNothing', 'TargetPort', 'NoEndpoints', 'LoadBalancerPending', 'NetworkPolicy'],
   ...['MissingService', 'MissingServicePort', 'TLSSecret', 'IngressClass', 'RouteRejected', 'MissingGateway'],
   ...['MissingClaim', 'MissingStorageClass', 'WaitForFirstConsumer', 'ClaimUnbound', 'ClaimLost'],
-  ...['NodeNotReady', 'NodePressure', 'MissingNode', 'Cordoned', 'DisruptionBudget'],
+  ...['NodeNotReady', 'NodePressure', 'PodNetworkDegraded', 'MissingNode', 'Cordoned', 'DisruptionBudget'],
   ...['Finalizer', 'Terminating', 'Condition'],
 ] as const;
 export type CauseId = (typeof causeIds)[number];

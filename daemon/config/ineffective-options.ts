@@ -12,6 +12,11 @@ interface Dependency {
 
 const dependencies: readonly Dependency[] = [
   { options: /^externalCni/, needs: '--disable network', isMet: (config) => isDisabled(config, 'network') },
+  {
+    options: /^podRouting$/,
+    needs: "Balsa's pod network on this node",
+    isMet: (config) => config.role.includes('agent') && !isDisabled(config, 'network'),
+  },
   { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
   {

@@ -65,27 +65,28 @@ export async function removeServiceLink(netlink: Netlink = loadNetlink()): Promi
   if (link !== undefined) await netlink.linkDelete(link.index);
 }
 
-export async function ensureServiceLink(netlink: Netlink): Promise<number> {
-  const find = async () => (await netlink.links()).find((link) => link.name === serviceLinkName);
+export const ensureServiceLink = (netlink: Netlink): Promise<number> => ensureDummyLink(netlink, serviceLinkName);
+
+/** Returns the index of a link that only holds addresses. */
+export async function ensureDummyLink(netlink: Netlink, name: string): Promise<number> {
+  const find = async () => (await netlink.links()).find((link) => link.name === name);
   let link = await find();
   if (link === undefined) {
-    await createLink(netlink);
+    await createLink(netlink, name);
     link = await find();
   }
-  if (link === undefined) throw new Error(`the link ${serviceLinkName} vanished`);
+  if (link === undefined) throw new Error(`the link ${name} vanished`);
   if ((link.flags & 1) === 0) await netlink.linkSet({ index: link.index, up: true });
   return link.index;
 }
 
 /** A bridge without ports does for kernels that have no dummy links. */
-async function createLink(netlink: Netlink): Promise<void> {
+async function createLink(netlink: Netlink, name: string): Promise<void> {
   try {
     await netlink
-      .linkAdd({ name: serviceLinkName, kind: 'dummy' })
+      .linkAdd({ name, kind: 'dummy' })
       .catch((error: unknown) =>
-        isNetlinkError(error, 'EOPNOTSUPP')
-          ? netlink.linkAdd({ name: serviceLinkName, kind: 'bridge' })
-          : Promise.reject(error),
+        isNetlinkError(error, 'EOPNOTSUPP') ? netlink.linkAdd({ name, kind: 'bridge' }) : Promise.reject(error),
       );
   } catch (error) {
     // Another part of the daemon was quicker.

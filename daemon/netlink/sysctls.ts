@@ -5,7 +5,7 @@ export type Sysctls = Readonly<Record<string, string>>;
 
 /** Kernel settings of this network namespace that pods with addresses of these CIDRs need. */
 export function forwardingSysctls(podCidrs: readonly string[]): Sysctls {
-  // IPv6 only where pods have it: a forwarding host no longer takes its own address from router advertisements.
+  // IPv6 only where pods have it: forwarding changes how the host treats router advertisements.
   return Object.fromEntries(
     podCidrs.map((cidr) => [cidr.includes(':') ? 'net/ipv6/conf/all/forwarding' : 'net/ipv4/ip_forward', '1']),
   );

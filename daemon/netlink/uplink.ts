@@ -1,10 +1,11 @@
-import { type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
+import { bytesToNumber, formatIp, type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Netlink } from './netlink.ts';
 import { mainTable } from './route-changes.ts';
 
 /** The link that leads to the other nodes. */
 export interface Uplink {
   readonly index: number;
+  readonly name: string;
   readonly mtu: number;
   /** Networks that it reaches directly. */
   readonly onLink: readonly Prefix[];
@@ -22,13 +23,24 @@ export async function uplinkOf(netlink: Netlink, nodeIps: readonly string[]): Pr
   const standard = routes.find((route) => route.table === mainTable && route.prefixLength === 0 && route.index > 0);
   const index = own?.index ?? standard?.index;
   const link = links.find((candidate) => candidate.index === index);
-  if (link === undefined) return { index: 0, mtu: defaultMtu, onLink: [] };
+  if (link === undefined) return { index: 0, name: '', mtu: defaultMtu, onLink: [] };
   const onLink = addresses
     .filter((address) => address.index === link.index)
     .flatMap((address) => parsePrefix(`${address.address}/${address.prefixLength}`) ?? []);
-  return { index: link.index, mtu: link.mtu, onLink };
+  return { index: link.index, name: link.name, mtu: link.mtu, onLink };
 }
 
 export function isOnLink(uplink: Uplink, ip: string): boolean {
   return uplink.onLink.some((prefix) => prefixContains(prefix, ip));
+}
+
+/** The uplink's subnets as CIDRs, without single addresses: those of load balancers come and go. */
+export function subnetsOf({ onLink }: Uplink): string[] {
+  const subnets = onLink
+    .filter(({ first, last }) => !first.equals(last))
+    .map(
+      ({ first, length }) =>
+        `${formatIp({ family: first.length === 4 ? 4 : 6, value: bytesToNumber(first) })}/${length}`,
+    );
+  return [...new Set(subnets)].filter((cidr) => !cidr.startsWith('fe80:')).sort();
 }

@@ -47,7 +47,9 @@ export class MasqueradeTable {
   }
 
   /** `keepSourceTo`: addresses that have a route to the pods, which are the nodes on our link. One transaction. */
-  async sync(keepSourceTo: readonly string[]): Promise<void> {
+  async sync(keepSourceTo: readonly string[], hasTunnel: boolean): Promise<void> {
+    const kept = new Set(keepSourceTo);
+    const mayKeepFewer = this.#written?.split(',').some((ip) => ip !== '' && !kept.has(ip)) ?? true;
     let current = this.#written === keepSourceTo.join() && !this.#changedByOthers;
     this.#changedByOthers = false;
     this.#written = undefined;
@@ -61,11 +63,13 @@ export class MasqueradeTable {
     }
     if (!current) await this.#netlink.nftablesCommit(operations);
     this.#written = keepSourceTo.join();
-    if (!current) await this.forgetUntranslatedFlows(keepSourceTo, 'UDP');
+    if (!current) await this.#forgetUntranslatedFlows(keepSourceTo, 'UDP');
+    // Connections from pods to a node that is now behind a tunnel would hang. Masqueraded from now on, they are reset.
+    if (hasTunnel && mayKeepFewer) await this.#forgetUntranslatedFlows(keepSourceTo, 'TCP');
   }
 
   /** A flow that a pod began while the table was missing, or said otherwise, would stay without masquerading as long as the pod sends. */
-  async forgetUntranslatedFlows(keepSourceTo: readonly string[], protocol: Protocol): Promise<void> {
+  async #forgetUntranslatedFlows(keepSourceTo: readonly string[], protocol: Protocol): Promise<void> {
     const local = (await this.#netlink.addresses()).map(({ address }) => address);
     const kept = new Set([...keepSourceTo, ...local]);
     for (const family of ipFamilies()) {

@@ -4,6 +4,7 @@ import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
+import { errorMessage } from '../lib/errors.ts';
 import { parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
@@ -12,17 +13,22 @@ import { type KernelEvent, loadNetlink, type Netlink } from '../netlink/netlink.
 import { removeServiceLink } from '../netlink/service-address.ts';
 import { applySysctls, differingSysctls, forwardingSysctls, type Sysctls } from '../netlink/sysctls.ts';
 import { tunnels } from '../netlink/tunnels.ts';
-import { isOnLink, uplinkOf } from '../netlink/uplink.ts';
+import { isOnLink, subnetsOf, type Uplink, uplinkOf } from '../netlink/uplink.ts';
 import { removeUnusedShapers, shaperPrefix } from './bandwidth.ts';
 import { ipamDirOf, writeCniConfig } from './cni-config.ts';
 import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { keepHostPorts } from './host-ports.ts';
 import { MasqueradeTable, removeMasquerade } from './masquerade.ts';
 import { describeOverlaps, findOverlaps } from './overlap.ts';
+import { findingsOn } from './paths/node-writer.ts';
+import { isReady } from './paths/path-checks.ts';
+import { PathMonitor } from './paths/path-monitor.ts';
+import { type Peer, peersOf } from './paths/peers.ts';
 import { readPodAttachments } from './pod-attachments.ts';
 import { restorePodLinks } from './pod-links.ts';
 import { removeNetworkPolicy } from './policy/network-policy.ts';
-import { peersOf, removeRoutes, syncRoutes } from './routes.ts';
+import { advertisementSysctls } from './router-advertisements.ts';
+import { removeRoutes, syncRoutes } from './routes.ts';
 import { createEncryption } from './wireguard/encryption.ts';
 import { reportOn } from './wireguard/node-report.ts';
 import { removeWireguard } from './wireguard/wireguard.ts';
@@ -31,7 +37,7 @@ export interface NetworkOptions {
   readonly client: ApiClient;
   /** May read the cluster's setting for encryption; absent: `client`. */
   readonly settingClient?: ApiClient;
-  /** May write this node's Node; absent: its WireGuard key is not published. */
+  /** May write this node's Node; absent: its WireGuard key and the results of its probes are not published. */
   readonly nodeClient?: ApiClient | undefined;
   /** Shared with the other parts of this process; absent: informers of its own. */
   readonly informers?: SharedInformers;
@@ -44,6 +50,8 @@ export interface NetworkOptions {
   readonly clusterPodCidr: string;
   /** As the above; it is checked against the host's routes. */
   readonly serviceCidr?: string;
+  /** `--pod-routing`. Default: `auto`. */
+  readonly routing?: string;
   readonly netlink?: Netlink;
   readonly logger: Logger;
 }
@@ -56,13 +64,16 @@ export interface Network {
   stop(): Promise<void>;
 }
 
+/** The kernel takes IPv6 off a link with less. A tunnel over a smaller uplink fragments its packets. */
+const minIpv6Mtu = 1280;
+
 /**
  * The pod network of this node, in the network namespace of this process: once the node has its pod CIDR, the CNI
  * configuration, forwarding, masquerading, firewall rules and the routes to pods. What another program removes is restored.
  * All of it stays when it stops.
  */
 export async function startNetwork(options: NetworkOptions): Promise<Network> {
-  const { client, nodeName, logger } = options;
+  const { client, nodeName, routing = 'auto', logger } = options;
   const netlink = options.netlink ?? loadNetlink();
   const clusterPodCidrs = options.clusterPodCidr.split(',');
   const serviceCidrs = options.serviceCidr?.split(',') ?? [];
@@ -94,7 +105,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     onChange: () => loop.request(),
     logger,
   });
-  let wasEncrypted = false;
+  const paths = new PathMonitor({ nodeClient: options.nodeClient, mode: routing, logger });
   let wireguardPeers: readonly string[] = [];
   let sysctls: Sysctls = {};
   let tunnelIndex: number | undefined;
@@ -110,35 +121,35 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     if (own === undefined || podCidrs.length === 0) return;
     const isEncrypted = await encryption.applySetting(own);
     sysctls = forwardingSysctls(podCidrs);
-    const changed = applySysctls(sysctls);
+    const uplink = await uplinkOf(netlink, internalIpsOf(own));
+    const hasIpv6 = podCidrs.some((cidr) => cidr.includes(':'));
+    const changed = applySysctls({ ...(hasIpv6 && (await advertisementSysctls(netlink, uplink))), ...sysctls });
     if (changed.length > 0) {
       logger.info({ changed }, 'kernel settings changed');
       watch.wrote();
     }
-    const uplink = await uplinkOf(netlink, internalIpsOf(own));
     const peers = peersOf(own, all, uplink);
     const tunnel = isEncrypted ? tunnels.wireguard : tunnels.vxlan;
-    const mtu = uplink.mtu - (isEncrypted || peers.tunnelled.length > 0 ? tunnel.overhead : 0);
-    if (!isEncrypted) firewall.setTunnelPeers([...new Set(peers.tunnelled.map(({ ip }) => ip))].sort(), tunnel);
-    // Routers on the way to other nodes may drop what comes from addresses they do not know, and so do nodes that encrypt.
-    const keepSourceTo = (isEncrypted ? [own] : all)
-      .flatMap(internalIpsOf)
-      .filter((ip) => isOnLink(uplink, ip))
-      .sort();
-    await masquerade.sync(keepSourceTo);
-    // Connections from pods to other nodes' own addresses would hang. Masqueraded from now on, they are reset.
-    if (isEncrypted && !wasEncrypted) await masquerade.forgetUntranslatedFlows(keepSourceTo, 'TCP');
-    wasEncrypted = isEncrypted;
+    const tunnelled = isEncrypted ? peers : peers.filter(({ route }) => route === 'vxlan');
+    const hasTunnel = isEncrypted || routing === 'vxlan' || tunnelled.length > 0;
+    const mtu = Math.max(uplink.mtu - (hasTunnel ? tunnel.overhead : 0), hasIpv6 ? minIpv6Mtu : 0);
+    if (!isEncrypted) firewall.setTunnelPeers([...new Set(tunnelled.map(({ ip }) => ip))].sort(), tunnel);
+    await masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel);
     const restored = await restorePodLinks(netlink, await readPodAttachments(ipamDir));
     if (restored.length > 0) logger.warn({ links: restored }, 'restored routes to pods that another program removed');
     if (hasShapers) {
       hasShapers = false;
       if (await removeUnusedShapers(netlink)) hasShapers = true;
     }
+    let failure: string | undefined;
     try {
       if (isEncrypted) wireguardPeers = (await encryption.syncLink(own, all, mtu)).sort();
-      else tunnelIndex = await syncRoutes({ netlink, own, peers, uplink });
+      else tunnelIndex = await syncRoutes({ netlink, own, peers, uplink, mtu });
+    } catch (error) {
+      failure = errorMessage(error);
+      throw error;
     } finally {
+      paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure });
       if (isEncrypted) firewall.setTunnelPeers(wireguardPeers, tunnel);
       // A failed route to another node does not keep pods from starting here.
       const written = await writeCniConfig({ confDir: options.cniConfDir, ipamDir, podCidrs, mtu });
@@ -167,7 +178,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
   const unsubscribe = nodeInformer.addHandler({
     onAdd: () => loop.request(),
     onUpdate: (node, old) => {
-      if (identity(node) !== identity(old)) loop.request();
+      if (identity(node) !== identity(old) || pathIdentity(node) !== pathIdentity(old)) loop.request();
     },
     onDelete: () => loop.request(),
   });
@@ -186,7 +197,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
       watch.stop();
       if (options.informers === undefined) await informers.stop();
       await loop.stop();
-      await encryption.stop();
+      await Promise.all([encryption.stop(), paths.stop()]);
       await started;
       await Promise.all([firewall.stop(), hostPorts.stop()]);
     },
@@ -209,6 +220,19 @@ export async function removePodNetwork(netlink: Netlink): Promise<void> {
   await removeUnusedShapers(netlink);
   await removeWireguard(netlink);
 }
+
+/** The nodes' addresses that pods reach under their own. On the way to any other, a pod's address may be dropped. */
+function directlyReached(all: readonly Node[], tunnelled: readonly Peer[], uplink: Uplink): string[] {
+  const behindTunnel = new Set(tunnelled.map(({ node, cidr }) => `${node.metadata.name} ${cidr.includes(':')}`));
+  return all
+    .flatMap((node) =>
+      internalIpsOf(node).filter((ip) => !behindTunnel.has(`${node.metadata.name} ${ip.includes(':')}`)),
+    )
+    .filter((ip) => isOnLink(uplink, ip))
+    .sort();
+}
+
+const pathIdentity = (node: Node): string => JSON.stringify([findingsOn(node), isReady(node)]);
 
 /** What of a node the network depends on: nodes are updated every few seconds, and mostly it is not this. */
 function identity(node: Node): string {

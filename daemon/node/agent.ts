@@ -127,6 +127,7 @@ export function startPodNetwork({ access }: Needs, { config, logger }: Context, 
     cniBinDir: config.cniBinDir,
     clusterPodCidr: config.podCidr,
     serviceCidr: config.serviceCidr,
+    routing: config.podRouting,
     logger,
   });
 }

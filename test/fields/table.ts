@@ -588,6 +588,7 @@ const optionRows: readonly Row[] = [
     'etcdS3Endpoint etcdS3Bucket etcdS3Folder etcdS3CredentialsFile etcdS3EndpointCa etcdS3Retention',
   ),
   options(unit('cluster/backup/s3/s3'), 'etcdS3Region etcdS3BucketLookupType etcdS3Timeout'),
+  options('test/integration/network/matrix/networks.ts', 'podRouting'),
   options('test/stacks/wireguard.test.ts', 'networkEncryption'),
   options(integration('cluster/cluster-plugins'), 'pluginDir'),
 ];

@@ -9,6 +9,7 @@ import { type Finding, isFault } from '../explanation.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { age, commandFor, count, editCommand, shortName, some } from '../words.ts';
 import { followPods } from './pod.ts';
+import { checkNodePaths } from './pod-network.ts';
 
 const notReady: Check<Node> = ({ status }, { facts }) => {
   const ready = findCondition(status?.conditions, 'Ready');
@@ -101,7 +102,7 @@ const blockedDrain: Check<Node> = (node, walk) => {
     });
 };
 
-export const checkNode = allOf(firstOf(notReady, underPressure), blockedDrain, cordoned);
+export const checkNode = allOf(firstOf(notReady, underPressure), checkNodePaths, blockedDrain, cordoned);
 
 export const nodeState = ({ status }: Node): string =>
   isConditionTrue(status?.conditions, 'Ready') ? 'Ready' : 'NotReady';

@@ -13,6 +13,7 @@ import { checkPodClaims } from './claim.ts';
 import { checkContainers } from './container.ts';
 import { checkFinalizers } from './finalizers.ts';
 import { checkPodPolicies } from './network-policy.ts';
+import { followPaths } from './pod-network.ts';
 import { editTemplate } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { checkScheduling } from './scheduling.ts';
@@ -158,6 +159,8 @@ const running: Check<Pod> = (pod, walk) => {
   return found.some(({ severity }) => severity !== 'note') ? found : [...found, ...findingsOf(starting(pod, walk))];
 };
 
+const pathFromClient: Check<Pod> = (pod, walk) => walk.client && followPaths([pod], walk);
+
 const checkLivePod = firstOf(nodeDown, allOf(checkReferences, checkPodClaims), checkScheduling, setUpFailed, running);
 
 export const checkPod: Check<Pod> = (pod, walk) => {
@@ -165,7 +168,7 @@ export const checkPod: Check<Pod> = (pod, walk) => {
   if (pod.metadata.deletionTimestamp) return firstOf(nodeDown, stopping)(pod, walk);
   if (phase === 'Succeeded') return undefined;
   if (phase === 'Failed') return firstOf(endedByCluster, checkContainers, failed)(pod, walk);
-  return allOf(checkLivePod, checkPodPolicies)(pod, walk);
+  return allOf(checkLivePod, checkPodPolicies, pathFromClient)(pod, walk);
 };
 
 export function podState(pod: Pod): string {

@@ -18,6 +18,7 @@ import { allOf, type Check, type Found, type Walk } from '../walk.ts';
 import { commandFor, editCommand, eventsCommand, labelText, patchCommand, shortName, since, some } from '../words.ts';
 import { checkServicePolicies } from './network-policy.ts';
 import { followPods } from './pod.ts';
+import { followPaths } from './pod-network.ts';
 import { checkTargetPorts } from './target-port.ts';
 
 /** How long a load balancer that says nothing may take. */
@@ -90,9 +91,14 @@ const selected: Check<Service> = (service, walk) => {
   if (matching === undefined) return undefined;
   const active = matching.filter(isPodActive);
   if (active.length === 0) return withoutPods(service, matching, walk);
-  // What the policies mean for the pods is said of the Service.
-  const ofPods = followPods(active, walk).filter(({ id }) => id !== 'NetworkPolicy');
-  return [...checkTargetPorts(service, active, walk), ...checkServicePolicies(service, active, walk), ...ofPods];
+  // What policies and broken paths mean for the pods is said of the Service.
+  const ofPods = followPods(active, walk).filter(({ id }) => id !== 'NetworkPolicy' && id !== 'PodNetworkDegraded');
+  return [
+    ...checkTargetPorts(service, active, walk),
+    ...checkServicePolicies(service, active, walk),
+    ...ofPods,
+    ...followPaths(active, walk),
+  ];
 };
 
 const unmanaged: Check<Service> = (service, { facts }) => {

@@ -1,6 +1,7 @@
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { publicKeyAnnotation } from '../../apimachinery/network-encryption.ts';
 import { splitKey } from '../../apimachinery/object-key.ts';
+import { routingAnnotation } from '../../apimachinery/pod-network.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
@@ -51,15 +52,17 @@ export function withoutBookkeeping(object: KubernetesObject): object {
   return { ...object, metadata };
 }
 
-function publicKeyOf({ metadata }: Node): object {
-  const key = metadata.annotations?.[publicKeyAnnotation];
-  return key === undefined ? {} : { annotations: { [publicKeyAnnotation]: key } };
+function networkAnnotationsOf({ metadata }: Node): object {
+  const kept = Object.entries(metadata.annotations ?? {}).filter(([name]) =>
+    [publicKeyAnnotation, routingAnnotation].includes(name),
+  );
+  return kept.length === 0 ? {} : { annotations: Object.fromEntries(kept) };
 }
 
 const trimNode = ({ apiVersion, kind, ...node }: Node): object => ({
   apiVersion,
   kind,
-  metadata: { ...identityOf(node), ...publicKeyOf(node) },
+  metadata: { ...identityOf(node), ...networkAnnotationsOf(node) },
   spec: node.spec,
   status: { addresses: node.status?.addresses },
 });

@@ -9,6 +9,7 @@ import type {
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { duplicateConditionOf } from '../../apimachinery/duplicate-node.ts';
 import { wireguardFailureOf } from '../../apimachinery/network-encryption.ts';
+import { brokenPathsOf } from '../../apimachinery/pod-network.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
@@ -33,7 +34,7 @@ function nodeReply(node: Node): NodeReply {
     ready: ready.status === 'True',
     reason:
       ready.status === 'True'
-        ? ((duplicateConditionOf(node) ?? wireguardFailureOf(node))?.message ?? '')
+        ? ((duplicateConditionOf(node) ?? wireguardFailureOf(node) ?? brokenPathsOf(node))?.message ?? '')
         : ready.message || ready.reason || 'no status yet',
     internalIp: node.status?.addresses?.find((address) => address.type === 'InternalIP')?.address ?? '',
     version: node.status?.nodeInfo?.kubeletVersion ?? '',

@@ -67,6 +67,13 @@ export const networkOptions = {
       help: "on a server: sets the encryption of pod traffic between nodes for the whole cluster, wireguard or none (default: the cluster's setting stays; none in a new cluster)",
     },
     {
+      name: 'podRouting',
+      kind: 'choice',
+      fallback: 'auto',
+      choices: ['auto', 'direct', 'vxlan'],
+      help: 'how pod traffic travels between this node and others on its subnet; auto probes direct routes, and falls back to VXLAN',
+    },
+    {
       name: 'proxyMode',
       kind: 'choice',
       fallback: 'auto',

@@ -1,6 +1,6 @@
 import { Gauge, Registry } from 'prom-client';
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { metrics } from '../../lib/metrics/metrics.ts';
+import { metrics, nodeMetrics } from '../../lib/metrics/metrics.ts';
 import type { KubeletContext } from '../context.ts';
 import { countersOf } from './counters.ts';
 import { nodeUsage } from './node-usage.ts';
@@ -47,7 +47,7 @@ export async function kubeletMetrics(context: KubeletContext, nodeName: string):
   await addVolumeMetrics(context, registry);
   const known = processMetrics.filter((name) => metrics.getSingleMetric(name) !== undefined);
   const ofProcess = await Promise.all(known.map((name) => metrics.getSingleMetricAsString(name)));
-  return [own, await registry.metrics(), ...ofProcess].join('\n');
+  return [own, await registry.metrics(), await nodeMetrics.metrics(), ...ofProcess].join('\n');
 }
 
 /** What operators watch to enlarge a claim in time. */

@@ -5,6 +5,9 @@ import { runningTimeout } from '../running-timeout.ts';
 /** The metrics of the API, the store, the scheduler and the controllers, served at the API's `/metrics`. Names are those Kubernetes and etcd dashboards already use. */
 export const metrics: Registry = new Registry();
 
+/** The metrics of a node's parts that have no port of their own, served at the kubelet's `/metrics`. */
+export const nodeMetrics: Registry = new Registry();
+
 const included = new Set<() => Promise<string>>();
 
 /** Shows a component's own metrics at the API's `/metrics` too, until the returned function is called. */

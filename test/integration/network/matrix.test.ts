@@ -19,6 +19,7 @@ for (const { network, stack, title } of rows) {
   await t.test(title, { timeout }, async (t) => {
     const cluster = await startCluster(t, network, stack);
     for (const [name, check] of Object.entries(checks)) await t.resolves(check(cluster), name);
+    if (network.afterwards) await t.resolves(network.afterwards(cluster), 'the checks of this row');
     if (!t.passing()) for (const node of cluster.nodes) t.comment(`${node.name}:\n${node.tail()}`);
   });
 }

@@ -249,6 +249,22 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(run('ip', 'address', 'show', 'uplink'), /192\.0\.2\.200\/32.*2001:db8::200\/128 .*deprecated/s);
   });
 
+  await t.test('with dual-stack, the links that rely on router advertisements go on accepting them', async (t) => {
+    const acceptRa = (link: string) => Number(readFileSync(`/proc/sys/net/ipv6/conf/${link}/accept_ra`, 'utf8'));
+    run('sh', '-ec', 'ip link add wan up type veth peer name managed; ip link set managed up');
+    run('sh', '-ec', 'echo 0 > /proc/sys/net/ipv6/conf/managed/accept_ra');
+    run(
+      'sh',
+      '-ec',
+      'ip route add 2001:db8:1::/64 dev wan proto ra; ip route add 2001:db8:2::/64 dev managed proto ra',
+    );
+    t.equal(acceptRa('uplink'), 1);
+    const own = await client.get(nodes, { name: 'node0' });
+    await client.update(nodes, { ...own, spec: { ...own.spec, podCIDRs: ['10.244.3.0/24', 'fd00:10:244:3::/64'] } });
+    await shows('cat /proc/sys/net/ipv6/conf/all/forwarding', /1/);
+    t.same(['uplink', 'wan', 'managed', 'default'].map(acceptRa), [2, 2, 0, 1]);
+  });
+
   await t.test('a host without iptables and nft gets its network, and no error', async (t) => {
     await running.pop()!.stop();
     const problems: string[] = [];

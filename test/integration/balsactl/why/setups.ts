@@ -651,6 +651,25 @@ export const broken: Record<string, Setup> = {
     causes: ['NodePressure'],
     says: /short of disk space/,
   },
+  'dead-path': {
+    ask: 'node/walled',
+    objects: [object('v1', 'Node', 'walled', { spec: reserved })],
+    hold({ cluster }) {
+      const holds = { status: 'True', lastHeartbeatTime: new Date().toISOString() };
+      const conditions = [
+        { type: 'Ready', ...holds },
+        { type: 'PodNetworkDegraded', ...holds, message: 'open UDP port 8472' },
+      ];
+      return cluster.client.patch(
+        nodes,
+        { name: 'walled' },
+        { status: { conditions } },
+        { type: 'merge', subresource: 'status' },
+      );
+    },
+    causes: ['PodNetworkDegraded'],
+    says: /open UDP port 8472/,
+  },
   'budget-blocks-drain': {
     ask: 'node/drained',
     objects: [deployment('web', on('drained')), budget({ minAvailable: 1 })],

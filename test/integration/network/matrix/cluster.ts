@@ -17,6 +17,7 @@ export interface EchoPod {
 }
 
 export interface Cluster {
+  readonly topology: Topology;
   readonly server: TestNode;
   readonly nodes: readonly TestNode[];
   /** One on each node that runs pods. */
@@ -88,7 +89,7 @@ export async function startCluster(t: Test, network: Network, stack: IpStack): P
     node.configure(`--join=${machines[index + 1].join ?? server.namespace.address}`, `--token=${token}`);
   await Promise.all(others.map((node) => node.start(180_000)));
   const ca = await createCa('matrix', new Date());
-  const cluster = { server, nodes, pods: [], caBundle: btoa(ca.cert) };
+  const cluster = { topology, server, nodes, pods: [], caBundle: btoa(ca.cert) };
   await network.prepare?.(cluster);
   const workers = nodes.filter((_, index) => machines[index].runsPods !== false);
   const pods = await Promise.all(workers.map((node, index) => startEchoPod(server, node, `echo-${index}`, ca)));

@@ -12,13 +12,13 @@ let namespaces = 0;
 
 /** Subnets and hosts, each in a network namespace, with addresses of both families. */
 export class Topology {
-  readonly #subnets: Switch[] = [];
+  readonly subnets: Switch[] = [];
   #cables = 0;
 
   /** A switch, whose namespace is also the gateway `.1`. `prefix`: the first three octets. */
   subnet(prefix: string): Switch {
     const subnet = new Switch(`balsa-sw-${process.pid}-${namespaces++}`, prefix);
-    this.#subnets.push(subnet);
+    this.subnets.push(subnet);
     sh(
       subnet,
       `sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
@@ -58,7 +58,7 @@ export class Topology {
   }
 
   destroy(): void {
-    for (const subnet of this.#subnets) subnet.destroy();
+    for (const subnet of this.subnets) subnet.destroy();
   }
 }
 

@@ -1,0 +1,158 @@
+import { setMaxListeners } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
+import { Gauge } from 'prom-client';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { type Clock, systemClock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { nodeMetrics } from '../../lib/metrics/metrics.ts';
+import { SyncLoop } from '../../lib/sync-loop.ts';
+import { DirectProbes } from './direct-probes.ts';
+import { findingsOn, type PathFindings, writeFindings } from './node-writer.ts';
+import { type CheckedPath, checkPath, describeBrokenPaths, pathsToCheck } from './path-checks.ts';
+import type { Peer } from './peers.ts';
+import { type SendProbe, sendProbe } from './probe.ts';
+import { type RoutingReport, routingReportOf } from './routing-report.ts';
+
+export interface PathMonitorOptions {
+  /** May write this node's Node; undefined while the node runs from its checkpoint. */
+  readonly nodeClient: ApiClient | undefined;
+  readonly mode: RoutingReport['mode'];
+  readonly send?: SendProbe;
+  readonly clock?: Clock;
+  readonly logger: Logger;
+}
+
+/** The pod network as the last sync has left it. */
+export interface NetworkState {
+  readonly own: Node;
+  readonly peers: readonly Peer[];
+  readonly subnets: readonly string[];
+  readonly isEncrypted: boolean;
+  readonly mtu: number;
+  /** Why some routes could not be written. */
+  readonly failure?: string | undefined;
+}
+
+const roundIntervalMs = 10_000;
+/** Outlasts a join, and a change of route. */
+const reportAfterMs = 15_000;
+
+const pathUp = new Gauge({
+  name: 'balsa_pod_network_path_up',
+  help: "Whether the last check of the path to another node's pods passed, with packets of the pods' MTU.",
+  labelNames: ['peer', 'ip_family', 'route'],
+  registers: [nodeMetrics],
+});
+
+/** Probes direct routes, checks the paths in use, and publishes both results on the Node. A node that is alone runs no timer. */
+export class PathMonitor {
+  readonly #options: PathMonitorOptions;
+  readonly #stopped = new AbortController();
+  readonly #send: SendProbe;
+  readonly #rounds: SyncLoop;
+  /** A loop of its own, so that a server that does not answer holds up no check. */
+  readonly #writes: SyncLoop;
+  #state!: NetworkState;
+  #direct!: DirectProbes;
+  #problem: string | undefined;
+  /** Since when each path has failed. Undefined before the first round. */
+  #brokenSince: Map<string, number> | undefined;
+
+  constructor(options: PathMonitorOptions) {
+    const { nodeClient, logger } = options;
+    this.#options = options;
+    setMaxListeners(0, this.#stopped.signal);
+    this.#send = options.send ?? ((probe) => sendProbe(probe, this.#stopped.signal));
+    this.#rounds = new SyncLoop({
+      sync: () => this.#round(),
+      minInterval: 500,
+      maxInterval: roundIntervalMs,
+      failure: 'cannot check the paths to other nodes',
+      logger,
+    });
+    this.#writes = new SyncLoop({
+      sync: async () => nodeClient && writeFindings(nodeClient, this.#state.own, this.#findings()),
+      minInterval: 200,
+      maxInterval: 60_000,
+      failure: "cannot write the state of the pod network's paths to the Node",
+      logger,
+    });
+  }
+
+  update(state: NetworkState): void {
+    const previous: NetworkState | undefined = this.#state;
+    this.#state = state;
+    if (previous === undefined) {
+      this.#direct = new DirectProbes(this.#send, routingReportOf(state.own)?.unreached ?? []);
+      this.#problem = findingsOn(state.own).problem;
+    }
+    this.#publish();
+    const hasWork = state.peers.length > 0 || this.#problem !== undefined;
+    if (hasWork && (previous === undefined || outlineOf(previous) !== outlineOf(state))) this.#rounds.request();
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    await Promise.all([this.#rounds.stop(), this.#writes.stop()]);
+    pathUp.reset();
+  }
+
+  #findings(): PathFindings {
+    const { peers, subnets } = this.#state;
+    const report: RoutingReport = { mode: this.#options.mode, subnets, unreached: this.#direct.unreached };
+    return { routing: peers.length === 0 ? undefined : JSON.stringify(report), problem: this.#problem };
+  }
+
+  #publish(): void {
+    if (!isDeepStrictEqual(findingsOn(this.#state.own), this.#findings())) this.#writes.request();
+  }
+
+  async #round(): Promise<void> {
+    const { own, peers, isEncrypted, mtu } = this.#state;
+    const paths = pathsToCheck(own.metadata.name ?? '', peers, isEncrypted);
+    const [hasUnprobed, checked] = await Promise.all([
+      this.#direct.run(isEncrypted ? [] : peers).finally(() => this.#publish()),
+      Promise.all(paths.map((path) => checkPath(path, mtu, this.#send))),
+    ]);
+    if (this.#stopped.signal.aborted) return;
+    pathUp.reset();
+    for (const { peer, family, route, state } of checked)
+      pathUp.set({ peer, ip_family: family, route }, Number(state === 'up'));
+    const broken = checked.filter(({ state }) => state !== 'up');
+    this.#setProblem(describeBrokenPaths(this.#lasting(broken), mtu));
+    if (hasUnprobed || broken.length > 0) this.#rounds.request();
+  }
+
+  /** Returns the paths that have been broken for long enough, or were reported before a restart. */
+  #lasting(broken: readonly CheckedPath[]): CheckedPath[] {
+    const now = (this.#options.clock ?? systemClock).elapsed();
+    const known = this.#brokenSince;
+    const wasReported = known === undefined && this.#problem !== undefined;
+    const keyOf = ({ peer, family }: CheckedPath): string => `${peer} ${family}`;
+    const since = (path: CheckedPath): number => known?.get(keyOf(path)) ?? (wasReported ? -Infinity : now);
+    this.#brokenSince = new Map(broken.map((path) => [keyOf(path), since(path)]));
+    return broken.filter((path) => now - since(path) >= reportAfterMs);
+  }
+
+  #setProblem(description: string | undefined): void {
+    const { failure } = this.#state;
+    const problem = description && failure ? `${failure}; ${description}` : description;
+    if (problem === this.#problem) return;
+    if (problem === undefined) this.#options.logger.info('no path to another node fails its check any more');
+    else this.#options.logger.warn(problem);
+    this.#problem = problem;
+    this.#publish();
+  }
+}
+
+/** What calls for a round at once when it changes. The network is also synced for every pod that comes or goes. */
+const outlineOf = ({ peers, isEncrypted, mtu }: NetworkState): string =>
+  JSON.stringify([
+    isEncrypted,
+    mtu,
+    peers.map(({ cidr, ownCidr, ip, route, probeVia, report }) => [
+      [cidr, ip, route, probeVia],
+      report?.unreached.includes(ownCidr ?? ''),
+    ]),
+  ]);

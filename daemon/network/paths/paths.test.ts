@@ -1,0 +1,120 @@
+import { pino } from 'pino';
+import t from 'tap';
+import { routingAnnotation } from '../../apimachinery/pod-network.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { parsePrefix } from '../../lib/ip.ts';
+import { until } from '../../lib/testing/eventually.ts';
+import { ManualClock } from '../../lib/testing/manual-clock.ts';
+import { DirectProbes } from './direct-probes.ts';
+import { findingsOn } from './node-writer.ts';
+import { checkPath, pathsToCheck } from './path-checks.ts';
+import { PathMonitor } from './path-monitor.ts';
+import { peersOf } from './peers.ts';
+
+const subnets = ['192.0.2.0/24'];
+const uplinkOn = (cidrs = subnets) => ({ index: 2, name: 'eth0', mtu: 1500, onLink: cidrs.map(parsePrefix) });
+
+/** `report`: fields of its routing report, or the annotation's text. */
+function reportingNode(n: number, report: object | string | null = {}, ready = 'True') {
+  const text =
+    typeof report === 'string' ? report : JSON.stringify({ mode: 'auto', subnets, unreached: [], ...report });
+  return {
+    metadata: { name: `n${n}`, annotations: report === null ? {} : { [routingAnnotation]: text } },
+    spec: { podCIDRs: [`10.244.${n}.0/24`] },
+    status: {
+      addresses: [{ type: 'InternalIP', address: `192.0.2.${n}` }],
+      conditions: [{ type: 'Ready', status: ready }],
+    },
+  };
+}
+
+const failed = { unreached: ['10.244.1.0/24', '10.244.2.0/24'] };
+const many = Array.from({ length: 40 }, (_, i) => reportingNode(10 + i));
+
+t.test('both nodes of a pair choose the same route', async (t) => {
+  for (const [what, a, b, route] of [
+    ['both probes pass', {}, {}, 'direct'],
+    ['both fail', failed, failed, 'vxlan'],
+    ['one fails, as when the other node is down', failed, {}, 'direct'],
+    ['only one has the other on its subnet', {}, { subnets: [] }, 'vxlan'],
+    ['VXLAN is forced', { mode: 'vxlan' }, {}, 'vxlan'],
+    ['direct is forced', { ...failed, mode: 'direct' }, failed, 'direct'],
+    ['both are forced', { mode: 'vxlan' }, { mode: 'direct' }, 'vxlan'],
+    ['an earlier release takes no VXLAN from its subnet', { ...failed, mode: 'vxlan' }, null, 'direct'],
+    ...['', '{', 'null', '{"subnets":[1],"unreached":[]}'].map((text) => [
+      `the report ${text}`,
+      failed,
+      text,
+      'direct',
+    ]),
+  ]) {
+    const pair = [reportingNode(1, a), reportingNode(2, b)];
+    const routes = [a, b].map((report, i) => peersOf(pair[i], pair, uplinkOn(report?.subnets))[0].route);
+    t.same(routes, [route, route], what);
+  }
+});
+
+t.test('a round probes a bounded number of direct routes, and each gets its turn', async (t) => {
+  const sent = [];
+  const probes = new DirectProbes(
+    async ({ to }) => sent.push(to) && to !== '10.244.48.255',
+    ['10.244.49.0/24', 'gone'],
+  );
+  const peers = peersOf(many[0], many, uplinkOn());
+  t.same([await probes.run(peers), sent.length, probes.unreached], [true, 16, ['10.244.49.0/24']]);
+  t.same([await probes.run(peers), await probes.run(peers)], [true, false]);
+  t.same([new Set(sent).size, probes.unreached], [39, ['10.244.48.0/24']]);
+});
+
+t.test('eight nodes check each node, unless it is down or of an earlier release', async (t) => {
+  const all = [...many, reportingNode(1, null), reportingNode(2, {}, 'Unknown')];
+  const paths = many.flatMap((own) => pathsToCheck(own.metadata.name, peersOf(own, all, uplinkOn()), false));
+  const counts = all.map(({ metadata }) => paths.filter(({ peer }) => peer === metadata.name).length);
+  t.same(counts, [...many.map(() => 8), 0, 0]);
+});
+
+t.test('the state of a path', async (t) => {
+  const stateIf = async (passes) => (await checkPath({}, 1450, async ({ bytes }) => passes(bytes))).state;
+  t.equal(await stateIf(() => false), 'dead');
+  t.equal(await stateIf((bytes) => bytes !== 1450), 'loses-large-packets');
+  t.equal(await stateIf((bytes) => bytes === undefined), 'up', 'where ICMP is dropped');
+});
+
+t.test('a lasting fault is reported, and stays so across a restart', async (t) => {
+  const [nodeClient, clock] = [new FakeClient(), new ManualClock()];
+  await nodeClient.create(nodes, reportingNode(1, failed));
+  const read = () => nodeClient.get(nodes, { name: 'n1' });
+  let rounds = 0;
+  let isUp = false;
+  const send = async ({ bytes }) => {
+    if (bytes === 1450) rounds++;
+    return isUp;
+  };
+  const runTwoRounds = async () => {
+    const monitor = new PathMonitor({ nodeClient, clock, send, mode: 'auto', logger: pino({ level: 'silent' }) });
+    t.teardown(() => monitor.stop());
+    const own = await read();
+    rounds = 0;
+    monitor.update({
+      own,
+      peers: peersOf(own, [reportingNode(2, failed)], uplinkOn()),
+      subnets,
+      isEncrypted: false,
+      mtu: 1450,
+    });
+    await until(() => rounds >= 2);
+    return monitor;
+  };
+  const problem = async () => findingsOn(await read()).problem;
+  const first = await runTwoRounds();
+  t.equal(await problem(), undefined);
+  clock.advance(15_000);
+  t.equal(await until(problem), 'pod traffic does not reach n2 over VXLAN: open UDP port 8472 between the nodes');
+  await first.stop();
+  const before = findingsOn(await read());
+  await runTwoRounds();
+  t.same(findingsOn(await read()), before);
+  isUp = true;
+  t.ok(await until(async () => (await problem()) === undefined));
+});

@@ -1,0 +1,69 @@
+import { isIP } from 'node:net';
+import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+import { formatIp, IpRange, nthAddress, parseCidr, parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { isOnLink, type Uplink } from '../../netlink/uplink.ts';
+import { type RoutingReport, routingReportOf } from './routing-report.ts';
+
+/** Another node's pod CIDR, and the route to it. */
+export interface Peer {
+  readonly node: Node;
+  readonly cidr: string;
+  /** This node's pod CIDR of the same family. */
+  readonly ownCidr: string | undefined;
+  readonly route: 'direct' | 'vxlan';
+  /** The node's address: the gateway of a direct route, or the far end of VXLAN, which is IPv4 for both families. */
+  readonly ip: string;
+  /** The gateway of a direct route, if probes decide on its use. */
+  readonly probeVia: string | undefined;
+  readonly report: RoutingReport | undefined;
+}
+
+/** A node's own address inside a tunnel: the first of its pod CIDR, which no pod gets. */
+export const tunnelAddress = (cidr: string): string => nthAddress(cidr, 0);
+
+/** A node's own address for probes over a direct route: the last of its pod CIDR. */
+export function probeAddress(cidr: string): string {
+  const { family, first, size } = new IpRange(cidr);
+  return formatIp({ family, value: first + size - 1n });
+}
+
+export const nodeIpOf = (node: Node, family: 4 | 6): string | undefined =>
+  internalIpsOf(node).find((ip) => isIP(ip) === family);
+
+const hasOnLink = ({ subnets }: RoutingReport, ip: string | undefined): boolean =>
+  ip !== undefined && subnets.flatMap((text) => parsePrefix(text) ?? []).some((subnet) => prefixContains(subnet, ip));
+
+/**
+ * Chooses the route to each other node's pods. Both nodes of a pair must choose alike, or reverse-path filters drop their
+ * packets. So the choice rests on what both have published, and on netmasks alone while either has published nothing.
+ */
+export function peersOf(own: Node, all: readonly Node[], uplink: Uplink): Peer[] {
+  const ownReport = routingReportOf(own);
+  const peerFor = (node: Node, cidr: string, report: RoutingReport | undefined): Peer | [] => {
+    const family = parseCidr(cidr)?.ip.family;
+    if (family === undefined) return [];
+    const ownCidr = podCidrsOf(own).find((each) => parseCidr(each)?.ip.family === family);
+    const by = (route: Peer['route'], probeVia?: string): Peer | [] => {
+      const ip = nodeIpOf(node, route === 'direct' ? family : 4);
+      return ip === undefined ? [] : { node, cidr, ownCidr, route, ip, probeVia, report };
+    };
+    const gateway = nodeIpOf(node, family);
+    const isNear = gateway !== undefined && isOnLink(uplink, gateway);
+    if (ownReport === undefined || report === undefined || ownCidr === undefined) {
+      if (isNear) return by('direct');
+      return family === 4 ? by('vxlan') : [];
+    }
+    const modes = [ownReport.mode, report.mode];
+    if (!isNear || !hasOnLink(report, nodeIpOf(own, family)) || modes.includes('vxlan')) return by('vxlan');
+    if (modes.includes('direct')) return by('direct');
+    // A probe is a round trip, so either node's success proves both directions. A node that is down changes no route.
+    return by(ownReport.unreached.includes(cidr) && report.unreached.includes(ownCidr) ? 'vxlan' : 'direct', gateway);
+  };
+  return all
+    .filter((node) => node.metadata.name !== own.metadata.name)
+    .flatMap((node) => {
+      const report = routingReportOf(node);
+      return podCidrsOf(node).flatMap((cidr) => peerFor(node, cidr, report));
+    });
+}
