@@ -75,18 +75,31 @@ export function checkedName(text: string): string {
   return name;
 }
 
-/** An index may name platforms that were not saved. */
-function variantsOf(files: ArchiveFiles, descriptor: Descriptor, depth = 0): Variant[] {
-  const document = depth > maxIndexDepth ? undefined : parse<OciDocument>(files, blobPath(descriptor));
-  if (document?.config !== undefined)
-    return [{ config: blobPath(document.config), layers: entriesOf<Descriptor>(document.layers).map(blobPath) }];
-  const children = new Map(entriesOf<Descriptor>(document?.manifests).map((child) => [child.digest, child]));
-  return [...children.values()].flatMap((child) => variantsOf(files, child, depth + 1));
+interface OciVariant extends Variant {
+  readonly manifest: Descriptor;
+}
+
+const digestOf = (content: Buffer | string): string => `sha256:${createHash('sha256').update(content).digest('hex')}`;
+const isWhole = (files: ArchiveFiles, { config, layers }: Variant): boolean =>
+  [config, ...layers].every((path) => files.has(path));
+
+/** Includes the platforms that an index names but that were not saved. */
+function variantsOf(files: ArchiveFiles, manifests: readonly Descriptor[], depth = 0): OciVariant[] {
+  return [...new Map(manifests.map((one) => [one.digest, one])).values()].flatMap((manifest) => {
+    const document = depth > maxIndexDepth ? undefined : parse<OciDocument>(files, blobPath(manifest));
+    if (document?.manifests !== undefined) return variantsOf(files, entriesOf(document.manifests), depth + 1);
+    return {
+      manifest,
+      config: blobPath(document?.config),
+      layers: entriesOf<Descriptor>(document?.layers).map(blobPath),
+    };
+  });
 }
 
 function platformOf(files: ArchiveFiles, { config }: Variant): string | undefined {
   const found = parse<{ os?: string; architecture?: string }>(files, config);
-  return found && `${found.os}/${found.architecture}`;
+  // BuildKit's attestations are for unknown/unknown.
+  return found === undefined || found.os === 'unknown' ? undefined : `${found.os}/${found.architecture}`;
 }
 
 const isForThisNode = (files: ArchiveFiles, variant: Variant): boolean =>
@@ -99,11 +112,11 @@ function imageOf(files: ArchiveFiles, name: string, variants: readonly Variant[]
     throw new ImageRequestError(
       `${name} is for ${others.join(', ')}: build it with --platform linux/${architecture()}`,
     );
-  const whole = own.filter(({ layers }) => layers.every((path) => files.has(path)));
+  const whole = own.filter((variant) => isWhole(files, variant));
   if (whole.length === 0) throw new ImageRequestError(`the archive lacks parts of ${name}: it may be cut short`);
   return {
     name,
-    ids: whole.map(({ config }) => `sha256:${createHash('sha256').update(files.get(config)!).digest('hex')}`),
+    ids: whole.map(({ config }) => digestOf(files.get(config)!)),
   };
 }
 
@@ -117,20 +130,46 @@ function ociNameOf({ annotations }: Descriptor): string | undefined {
   return annotations?.[nameAnnotation] ?? (/[/:]/.test(reference) ? reference : undefined);
 }
 
+/**
+ * The one entry that containerd gets for a name. It reads every platform that the CPU can run, such as 386 on amd64, and fails if
+ * one was not saved. Such an index is replaced by one of this node's variants, which is added to `blobs`.
+ */
+function rootOf(files: ArchiveFiles, entries: readonly Descriptor[], blobs: Record<string, string>): Descriptor {
+  const variants = variantsOf(files, entries);
+  if (entries.length === 1 && variants.every((variant) => isWhole(files, variant))) return entries[0]!;
+  const manifests = variants
+    .filter((variant) => isForThisNode(files, variant) && isWhole(files, variant))
+    .map(({ manifest }) => manifest);
+  const mediaType = 'application/vnd.oci.image.index.v1+json';
+  const index = JSON.stringify({ schemaVersion: 2, mediaType, manifests });
+  const root = { mediaType, digest: digestOf(index), size: Buffer.byteLength(index) };
+  blobs[blobPath(root)] = index;
+  return root;
+}
+
 function fromOci(files: ArchiveFiles, entries: readonly Descriptor[], chosen: string | undefined): ArchiveIndex {
   const runs = (entry: Descriptor): boolean =>
-    variantsOf(files, entry).some((variant) => isForThisNode(files, variant));
+    variantsOf(files, [entry]).some((variant) => isForThisNode(files, variant));
   if (chosen !== undefined) requireOne(new Set(entries.filter(runs).map(({ digest }) => digest)).size || 1);
-  const named = new Map<string, Descriptor>();
+  const named = new Map<string, Descriptor[]>();
   for (const entry of entries) {
     const name = chosen ?? ociNameOf(entry);
     // One name may have an entry for each platform.
-    if (name !== undefined && (!named.has(checkedName(name)) || runs(entry))) named.set(checkedName(name), entry);
+    if (name === undefined) continue;
+    const group = named.get(checkedName(name)) ?? [];
+    // containerd takes the first of equal platforms, and the last entry is the newest.
+    group.unshift(entry);
+    named.set(checkedName(name), group);
   }
-  const manifests = [...named].map(([name, entry]) => ({ ...entry, annotations: { [nameAnnotation]: name } }));
+  const blobs: Record<string, string> = {};
+  const manifests = [...named].map(([name, group]) => ({
+    ...rootOf(files, group, blobs),
+    annotations: { [nameAnnotation]: name },
+  }));
   return {
-    images: [...named].map(([name, entry]) => imageOf(files, name, variantsOf(files, entry))),
+    images: [...named].map(([name, group]) => imageOf(files, name, variantsOf(files, group))),
     files: {
+      ...blobs,
       'oci-layout': '{"imageLayoutVersion":"1.0.0"}',
       'index.json': JSON.stringify({ schemaVersion: 2, manifests }),
     },

@@ -7,6 +7,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { dockerArchive, ociArchive, tarOf } from '../testing/image-archives.ts';
+import { readArchiveIndex } from './archive-index.ts';
 import { ImageGarbageCollector } from './image-garbage-collection.ts';
 import { copyArchive } from './import-archive.ts';
 import { ImportedImages } from './imported-images.ts';
@@ -73,6 +74,22 @@ for (const format of [dockerArchive, ociArchive])
       }
     }
   });
+
+t.test('containerd is not told of platforms that were not saved', async (t) => {
+  const [own, other] = [await ociArchive({ name: 'a:1' }), await ociArchive({ name: 'a:1', architecture: '386' })];
+  const manifests = [own, other].map((files) => JSON.parse(files['index.json']).manifests[0]);
+  const nested = [{ digest: 'sha256:index', annotations: manifests[0].annotations }];
+  for (const entries of [nested, manifests]) {
+    const indexes = {
+      'blobs/sha256/index': JSON.stringify({ manifests }),
+      'index.json': JSON.stringify({ manifests: entries }),
+    };
+    const contents = Object.entries({ ...own, ...indexes }).map(([path, content]) => [path, Buffer.from(content)]);
+    const { files } = readArchiveIndex(new Map(contents), undefined);
+    const [root] = JSON.parse(files['index.json']).manifests;
+    t.same(JSON.parse(files[`blobs/${root.digest.replace(':', '/')}`]).manifests, [manifests[0]]);
+  }
+});
 
 t.test('what is no image archive is refused', async (t) => {
   t.match((await copy(await tarOf({ 'bin/sh': '' }))).result, /not `docker export`/);
