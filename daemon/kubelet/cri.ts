@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-
 import {
   AuthConfig,
   CgroupDriver,
@@ -9,6 +8,7 @@ import {
   PodSandboxFilter,
   RuntimeServiceService as Runtime,
 } from '../../proto/generated/cri/runtime/v1/api.ts';
+import { despiteTornCniCache } from './cni-cache.ts';
 import { type ContainerRuntime, isRuntimeError, RuntimeError } from './runtime.ts';
 import { featuresOf, hostHasSeLinux } from './runtime-features.ts';
 import { connectUnary, type Method } from './unary-client.ts';
@@ -93,8 +93,11 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
       return (await call(Runtime.runPodSandbox, { config, runtimeHandler }, SANDBOX_TIMEOUT_MS)).podSandboxId;
     },
     stopPodSandbox: (podSandboxId) =>
-      ignoreNotFound(call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS)),
-    removePodSandbox: (podSandboxId) => ignoreNotFound(call(Runtime.removePodSandbox, { podSandboxId })),
+      despiteTornCniCache(podSandboxId, () =>
+        ignoreNotFound(call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS)),
+      ),
+    removePodSandbox: (podSandboxId) =>
+      despiteTornCniCache(podSandboxId, () => ignoreNotFound(call(Runtime.removePodSandbox, { podSandboxId }))),
     async podSandboxStatus(podSandboxId) {
       const response = await call(Runtime.podSandboxStatus, { podSandboxId, verbose: false });
       return required(response.status, 'a sandbox status');

@@ -52,6 +52,8 @@ export interface KubeletOptions {
   readonly settings?: KubeletSettings;
   /** Kernel settings that pods may have besides the safe ones, such as `net.core.*`. */
   readonly allowedUnsafeSysctls?: readonly string[];
+  /** Frees the pod addresses that none of these sandboxes holds. */
+  readonly releaseLeakedAddresses?: (sandboxIds: readonly string[]) => Promise<void>;
   /** Applies the bandwidth annotations of pods. */
   readonly bandwidthLimiter?: BandwidthLimiter;
   /** Files of pods that run here whatever the API says. */

@@ -1,4 +1,5 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import path from 'node:path';
 import { networkName } from './cni-config.ts';
@@ -30,18 +31,43 @@ export interface PodAttachment {
  * the API nor the runtime.
  */
 export async function readPodAttachments(ipamDir: string): Promise<PodAttachment[]> {
-  const leasesDir = path.join(ipamDir, networkName);
   const attachments = new Map<string, PodAttachment>();
-  for (const address of (await unlessGone(readdir(leasesDir))) ?? []) {
-    if (isIP(address) === 0) continue;
-    const lease = await unlessGone(readFile(path.join(leasesDir, address), 'utf8'));
-    const [containerId = '', ifName = 'eth0'] = lease?.trim().split(/\s+/) ?? [];
+  for (const { containerId, ifName } of await readLeases(ipamDir)) {
     if (containerId === '' || attachments.has(containerId)) continue;
     const cached = await unlessGone(readFile(path.join(resultsDir, `${networkName}-${containerId}-${ifName}`), 'utf8'));
     const parsed = cached === undefined ? undefined : parseCachedResult(cached);
     if (parsed !== undefined) attachments.set(containerId, { containerId, ifName, ...parsed });
   }
   return [...attachments.values()];
+}
+
+/**
+ * Removes the leases whose owner is none of `sandboxIds` and has no network namespace. `host-local` syncs nothing, so a power cut
+ * leaves leases without an owner and brings released ones back.
+ */
+export async function releaseLeakedAddresses(ipamDir: string, sandboxIds: readonly string[]): Promise<void> {
+  const owners = new Set(sandboxIds);
+  for (const { containerId, result } of await readPodAttachments(ipamDir))
+    if (result.interfaces?.some(({ sandbox }) => sandbox !== undefined && existsSync(sandbox))) owners.add(containerId);
+  for (const { file, containerId } of await readLeases(ipamDir))
+    if (!owners.has(containerId)) await rm(file, { force: true });
+}
+
+interface Lease {
+  readonly file: string;
+  readonly containerId: string;
+  readonly ifName: string;
+}
+
+async function readLeases(ipamDir: string): Promise<Lease[]> {
+  const directory = path.join(ipamDir, networkName);
+  const leases: Lease[] = [];
+  for (const address of ((await unlessGone(readdir(directory))) ?? []).filter(isIP)) {
+    const file = path.join(directory, address);
+    const [containerId = '', ifName = 'eth0'] = (await unlessGone(readFile(file, 'utf8')))?.trim().split(/\s+/) ?? [];
+    leases.push({ file, containerId, ifName });
+  }
+  return leases;
 }
 
 function parseCachedResult(text: string): Pick<PodAttachment, 'portMappings' | 'result'> | undefined {

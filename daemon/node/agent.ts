@@ -26,6 +26,7 @@ import { limitPodBandwidth } from '../network/bandwidth.ts';
 import { configuredPodCidrs, ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
 import { type Network, startNetwork } from '../network/network.ts';
 import { writeNetworkRecord } from '../network/network-record.ts';
+import { releaseLeakedAddresses } from '../network/pod-attachments.ts';
 import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/policy/network-policy.ts';
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
@@ -80,6 +81,7 @@ export function kubeletOptions(
       ? undefined
       : (sandboxId, rates) =>
           limitPodBandwidth({ ipamDir: ipamDirOf(config.dataDir), cniBinDir: config.cniBinDir }, sandboxId, rates),
+    releaseLeakedAddresses: (sandboxIds) => releaseLeakedAddresses(ipamDirOf(config.dataDir), sandboxIds),
     clusterDns: [config.clusterDns],
     resolvConf: config.resolvConf || undefined,
     clusterDomain: config.clusterDomain,

@@ -55,7 +55,7 @@ export interface PodParts {
 
 export function createPodParts(
   {
-    runtime: { cri: runtime, version, metrics, socket, cgroups, isContainerd },
+    runtime: { cri: runtime, version, metrics, socket, cgroups, isContainerd, layers },
     events,
   }: KubeletNeeds<'runtime' | 'events'>,
   { options, settings, later, onStop, signal }: KubeletComponentContext,
@@ -107,6 +107,7 @@ export function createPodParts(
   const importedImages = new ImportedImages({
     runtime,
     socket: isContainerd ? socket : undefined,
+    layers,
     file: join(paths.root, 'imported-images.json'),
     onImport: () => workers.wakeAll(),
   });

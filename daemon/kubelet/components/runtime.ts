@@ -1,5 +1,15 @@
+import { join } from 'node:path';
+import { type PodSandbox, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Cgroups } from '../container/cgroups.ts';
-import { copyLocalImages, imagesDirectory, importLocalImages, localImages } from '../images/local-images.ts';
+import { ContainerdStore } from '../images/containerd-store.ts';
+import { DurableLayers } from '../images/durable-layers.ts';
+import {
+  copyLocalImages,
+  imagesDirectory,
+  importLocalImages,
+  localImages,
+  pauseImage,
+} from '../images/local-images.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { CgroupDriver, ContainerRuntime } from '../runtime.ts';
 import { traitsOf } from '../runtime-traits.ts';
@@ -13,6 +23,8 @@ export interface Runtime {
   readonly socket: string;
   readonly isContainerd: boolean;
   readonly cgroups: Cgroups;
+  /** Undefined for a runtime other than containerd. */
+  readonly layers: DurableLayers | undefined;
 }
 
 async function cgroupDriverOf(cri: ContainerRuntime, option: CgroupDriver | 'auto'): Promise<CgroupDriver | undefined> {
@@ -28,11 +40,44 @@ const measuredCgroups = (cgroups: Cgroups, { cgroupDuration }: KubeletMetrics): 
   removePod: (uid) => cgroups.removePod(uid).finally(cgroupDuration.startTimer({ operation_type: 'destroy' })),
 });
 
-/** Connects to the container runtime, and imports the images that ship with Balsa if they are missing. */
+type Options = KubeletComponentContext['options'];
+
+const isReady = ({ state }: PodSandbox): boolean => state === PodSandboxState.SANDBOX_READY;
+
+async function recoverLayers(
+  runtime: ContainerRuntime,
+  { host, dataDir, logger }: Options,
+  signal: AbortSignal,
+): Promise<DurableLayers> {
+  const [fileSystem] = await runtime.imageFsInfo();
+  const store = new ContainerdStore(host.runtimeSocket, fileSystem?.fsId?.mountpoint ?? '', signal);
+  const layers = new DurableLayers({ store, runtime, file: join(dataDir, 'kubelet/image-layers.json'), logger });
+  // Nobody can import the pause image again, so it is checked after every boot.
+  const vital = (await runtime.listPodSandboxes()).some(isReady) ? undefined : pauseImage;
+  // One bad image must not keep the node down.
+  await layers.recover(vital).catch((err: unknown) => {
+    signal.throwIfAborted();
+    logger.error({ err }, 'cannot check or repair the image layers: remove an image whose containers fail');
+  });
+  return layers;
+}
+
+/** Only when no pod runs, as after a boot: the runtime does not list a sandbox that it is still setting up. */
+async function recoverAddresses(runtime: ContainerRuntime, { releaseLeakedAddresses }: Options): Promise<void> {
+  if (releaseLeakedAddresses === undefined) return;
+  const sandboxes = await runtime.listPodSandboxes();
+  if (!sandboxes.some(isReady)) await releaseLeakedAddresses(sandboxes.map(({ id }) => id));
+}
+
+const withDurablePulls = (cri: ContainerRuntime, layers: DurableLayers | undefined): ContainerRuntime =>
+  layers === undefined ? cri : { ...cri, pullImage: (...args) => layers.whileUnpacking(() => cri.pullImage(...args)) };
+
+/** Connects to the container runtime, repairs what a power cut has left, and imports the images that ship with Balsa if they are missing. */
 export async function openRuntime(
   _: unknown,
-  { options: { host, offline, logger }, settings, metrics, onStop }: KubeletComponentContext,
+  { options, signal, settings, metrics, onStop }: KubeletComponentContext,
 ): Promise<Runtime> {
+  const { host, offline, logger } = options;
   const cri = host.connectRuntime(metrics.runtimeCalled);
   onStop(() => cri.close());
   const version = await cri.version();
@@ -41,12 +86,16 @@ export async function openRuntime(
   const driver = await cgroupDriverOf(cri, settings.cgroupDriver);
   const cgroups = { ...measuredCgroups(host.cgroups(driver), metrics), podPidsLimit: settings.podPidsLimit };
   const { imageImport } = traitsOf(version.runtimeName);
+  const layers = imageImport === 'ctr' ? await recoverLayers(cri, options, signal) : undefined;
+  await recoverAddresses(cri, options);
   if (imageImport !== undefined) {
-    const shipped = { runtime: cri, socket, images: localImages(imagesDirectory()), logger };
+    const shipped = { runtime: cri, socket, layers, images: localImages(imagesDirectory()), logger };
     await (imageImport === 'ctr' ? importLocalImages(shipped) : copyLocalImages(shipped, imageImport));
   }
+  const durable = withDurablePulls(cri, layers);
   return {
-    cri: offline === undefined ? cri : keepingAddresses(cri, offline),
+    cri: offline === undefined ? durable : keepingAddresses(durable, offline),
+    layers,
     version,
     metrics,
     socket,

@@ -7,6 +7,7 @@ import { runProgram } from '../../lib/run-program.ts';
 import { labels } from '../container/labels.ts';
 import type { ContainerRuntime, Image } from '../runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
+import type { DurableLayers } from './durable-layers.ts';
 import { ctrImages, importArchive } from './import-archive.ts';
 import { fullImageName } from './reference.ts';
 
@@ -14,6 +15,7 @@ export interface ImportedImagesOptions {
   readonly runtime: ContainerRuntime;
   /** containerd's; undefined for another runtime. */
   readonly socket: string | undefined;
+  readonly layers?: DurableLayers | undefined;
   /** Where the record is kept. */
   readonly file: string;
   /** Pods that wait for an image should try again. */
@@ -110,10 +112,18 @@ export class ImportedImages {
       refuseShipped(images.map((image) => image.name));
       found = images;
     };
-    await importArchive(input, { socket, name, onImages, signal });
+    const { layers, runtime } = this.#options;
+    const earlier = new Set((await runtime.listImages()).map(({ id }) => id));
+    const unpack = (): Promise<void> => importArchive(input, { socket, name, onImages, signal });
+    await (layers?.whileUnpacking(unpack) ?? unpack());
     const imported: ImageSummary[] = [];
     for (const image of found) {
       const { id, size } = await this.#listed(image);
+      // containerd keeps the layers that it has, whatever is in them.
+      if (earlier.has(id) && (await layers?.repair(id)) === false)
+        throw new Error(
+          `the files of ${image.name} on this node are damaged and in use: stop its pods and import it again, or reboot`,
+        );
       imported.push({ name: image.name, id, bytes: Number(size), isImported: true });
     }
     const names = found.map((image) => image.name);

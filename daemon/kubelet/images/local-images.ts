@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import type { Logger } from '../../lib/logger.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import type { DurableLayers } from './durable-layers.ts';
 
 /** A node does not start without these images, however slow its disk is. */
 const importTimeoutMs = 600_000;
@@ -37,6 +38,7 @@ export interface ImportOptions {
   readonly socket: string;
   readonly images: readonly LocalImage[];
   readonly logger: Logger;
+  readonly layers?: DurableLayers | undefined;
   readonly ctr?: string;
 }
 
@@ -44,13 +46,15 @@ export interface ImportOptions {
  * Brings the images that ship with Balsa into containerd's CRI namespace, when any name of an archive is missing or another image, and pins
  * them so that image garbage collection leaves them alone. Rejects when an archive cannot be imported.
  */
-export async function importLocalImages({ runtime, socket, images, logger, ctr = 'ctr' }: ImportOptions) {
+export async function importLocalImages({ runtime, socket, images, logger, layers, ctr = 'ctr' }: ImportOptions) {
   const prefix = ['--namespace', 'k8s.io', '--address', socket, 'images'];
   for (const { archive, ids } of images) {
     const names = Object.keys(ids);
     const present = await Promise.all(names.map((name) => runtime.imageStatus(name)));
     if (present.every((image, index) => image !== undefined && image.id === ids[names[index] ?? ''])) continue;
-    await runProgram(ctr, [...prefix, 'import', archive], { timeoutMs: importTimeoutMs });
+    const unpack = (): Promise<unknown> =>
+      runProgram(ctr, [...prefix, 'import', archive], { timeoutMs: importTimeoutMs });
+    await (layers?.whileUnpacking(unpack) ?? unpack());
     for (const name of names) await runProgram(ctr, [...prefix, 'label', name, 'io.cri-containerd.pinned=pinned']);
     await untilListed(runtime, ids);
     logger.info({ images: names }, 'imported images');
