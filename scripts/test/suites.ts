@@ -69,8 +69,8 @@ const hostSelection: Run & Pick<Suite, 'groups'> = {
   jobs: 2,
 };
 
-/** The integration tests, except those of installations that use the host's programs. */
-const onShippedStack = /^test\/integration\/(?!installation\/|kubelet\/host-containerd\.)/;
+/** The integration tests, except those of installations that use the host's programs, and the power cuts, which use both. */
+const onShippedStack = /^test\/integration\/(?!installation\/|kubelet\/(host-containerd|power-cuts)\.)/;
 
 export const stackOf = (run: Run, file: string): Stack => run.stack ?? (onShippedStack.test(file) ? 'shipped' : 'host');
 

@@ -32,10 +32,10 @@ export function runCommand(
 }
 
 /** Kills those of the processes that still run, in the given order. */
-export function killProcesses(pids: readonly number[]): void {
+export function killProcesses(pids: readonly number[], signal: NodeJS.Signals = 'SIGKILL'): void {
   for (const pid of pids) {
     try {
-      process.kill(pid, 'SIGKILL');
+      process.kill(pid, signal);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }

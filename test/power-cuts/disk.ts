@@ -1,0 +1,68 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+
+const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim();
+const copyAttempts = 100;
+
+/** ext4 on a loop device. A copy of the device has what reached it and nothing of the page cache, as after a power cut. */
+export class Disk {
+  readonly #file: string;
+  readonly #root: string;
+  readonly #directories: readonly string[];
+  #device = '';
+
+  /** Each of `directories` is bound to a directory of the disk. */
+  constructor(scratch: string, directories: readonly string[]) {
+    this.#file = join(scratch, 'disk.img');
+    this.#root = join(scratch, 'disk');
+    this.#directories = directories;
+  }
+
+  /** Mounts a copy of `image`, or an empty disk. */
+  mount(image?: string): void {
+    if (image === undefined) run('mkfs.ext4', '-q', '-E', 'lazy_journal_init=1', this.#file, '4G');
+    else run('cp', '--sparse=always', image, this.#file);
+    mkdirSync(this.#root, { recursive: true });
+    run('mount', '-o', 'loop,noinit_itable', this.#file, this.#root);
+    this.#device = basename(run('findmnt', '-no', 'SOURCE', this.#root));
+    for (const [index, target] of this.#directories.entries()) {
+      const source = join(this.#root, String(index));
+      for (const directory of [source, target]) mkdirSync(directory, { recursive: true });
+      run('mount', '--bind', source, target);
+    }
+  }
+
+  unmount(): void {
+    const mounts = readFileSync('/proc/self/mounts', 'utf8');
+    for (const point of [...this.#directories, this.#root])
+      if (mounts.includes(` ${point} `)) run('umount', '-l', point);
+    rmSync(this.#file, { force: true });
+  }
+
+  sync(): void {
+    run('sync', '-f', this.#root);
+  }
+
+  /** Does what any program's fsync does: new files get their names on disk, but not their content. */
+  commitJournal(): void {
+    writeFileSync(join(this.#root, 'bystander'), 'x', { flag: 'a', flush: true });
+  }
+
+  /** The count of completed writes; undefined while a request is in flight. */
+  writes(): number | undefined {
+    const fields = readFileSync(`/sys/block/${this.#device}/stat`, 'utf8').trim().split(/\s+/);
+    return fields[8] === '0' ? Number(fields[4]) : undefined;
+  }
+
+  /** Repeats the copy until no write overlaps it: a torn one is a state that no disk was ever in. */
+  copyTo(image: string): void {
+    for (let attempt = 0; attempt < copyAttempts; attempt++) {
+      const before = this.writes();
+      rmSync(image, { force: true });
+      run('cp', '--sparse=always', this.#file, image);
+      if (before !== undefined && this.writes() === before) return;
+    }
+    throw new Error(`${this.#device} was written during each of ${copyAttempts} copies`);
+  }
+}
