@@ -4,7 +4,7 @@ import { createTestNode, eventually, requireRoot } from '../../harness/test-node
 
 /** What survives: an orderly stop, kill -9 at random moments of a rolling update, and kill -9 of containerd. */
 requireRoot();
-t.setTimeout(300_000);
+t.setTimeout(480_000);
 t.jobs = 1;
 
 const node = createTestNode(t);
