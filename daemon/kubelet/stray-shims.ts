@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
+import { processesWith } from '../lib/processes.ts';
 
 const LOOK_MS = 30_000;
 
@@ -27,10 +28,9 @@ const processes = (): number[] =>
 
 /** All shims of the containerd behind `socket`. */
 export function findShims(socket: string): number[] {
-  return processes().filter((pid) => {
-    const words = read(`/proc/${pid}/cmdline`).split('\0');
-    return words[0]?.includes('containerd-shim') === true && words[words.indexOf('-address') + 1] === socket;
-  });
+  return processesWith(
+    (words) => words[0]?.includes('containerd-shim') === true && words[words.indexOf('-address') + 1] === socket,
+  );
 }
 
 /** Those whose bundle is gone: containerd will never ask for them again. */

@@ -26,10 +26,11 @@ export const environmentOf = (pid: number): string[] => readProc(pid, 'environ')
 /** False for a process in a container, which has a second pid there. */
 export const isInOurPidNamespace = (pid: number): boolean => !/^NSpid:\t\d+\t/m.test(readProc(pid, 'status'));
 
+/** Passes over containers: reading a command line blocks for as long as its process waits for a page from a hung share. */
 export const processesWith = (matches: (commandLine: readonly string[]) => boolean): number[] =>
   readdirSync('/proc')
     .map(Number)
-    .filter((pid) => Number.isInteger(pid) && matches(commandLineOf(pid)));
+    .filter((pid) => Number.isInteger(pid) && isInOurPidNamespace(pid) && matches(commandLineOf(pid)));
 
 /** Sends a signal to a process that may have ended. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): void {

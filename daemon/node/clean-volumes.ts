@@ -1,10 +1,10 @@
-import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { parseDirectoryName } from '../apimachinery/local-path.ts';
-import { ifMissing, namesIn } from '../kubelet/files.ts';
+import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
-import { defaultVolumesDirectory, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
+import { defaultEntries, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
+import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 
 /** What `--clean` does with the volumes of this host, by their real paths. */
 export interface VolumePlan {
@@ -14,12 +14,18 @@ export interface VolumePlan {
 
 /** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
-  const parent = defaultVolumesDirectory(root);
   // Whatever is there is somebody's data, also under a name that the provisioner did not choose.
-  const inParent = (await namesIn(parent)).map((name) => join(parent, name));
+  const inParent = await defaultEntries(root);
   const paths = new Set<string>();
   for (const path of [...inParent, ...(await volumeDirectories(root))])
-    paths.add(join(await realpath(dirname(path)).catch(ifMissing(dirname(path))), basename(path)));
+    paths.add(
+      join(
+        await isolatedFiles(dirname(path))
+          .realpath(dirname(path))
+          .catch(ifMissing(dirname(path))),
+        basename(path),
+      ),
+    );
   const mounts = (await mountsBelow(root)).filter((mount) => mount !== root);
   const stays = (path: string): boolean =>
     keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));

@@ -312,13 +312,16 @@ export class CsiVolumes implements VolumePlugin {
   /** Takes volumes off the node that none of its pods has any more, so that they can be detached. */
   async releaseUnused(): Promise<void> {
     const { paths, logger } = this.#options;
-    const isUsed = async (key: string) => (await podVolumes(paths)).some(({ data }) => keyOf(data) === key);
-    const releases = (await stagedVolumes(paths)).map(async (volume) => {
+    const staged = await stagedVolumes(paths);
+    if (staged.length === 0) return;
+    const usedKeys = async () => (await podVolumes(paths)).map(({ data }) => keyOf(data));
+    const used = await usedKeys();
+    const releases = staged.map(async (volume) => {
       const key = keyOf(volume.data);
       // A volume in use may hold its lock for as long as its server is down.
-      if (await isUsed(key)) return;
+      if (used.includes(key)) return;
       const release = async (): Promise<void> => {
-        if (!(await isUsed(key))) await this.#unstage(volume);
+        if (!(await usedKeys()).includes(key)) await this.#unstage(volume);
       };
       await this.#locks.run(key, release).catch((err: unknown) => {
         logger.warn({ err, volume: key }, 'cannot release a CSI volume; will retry');

@@ -1,9 +1,10 @@
-import { mkdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, readFile, readlink, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
-import { ifMissing, namesIn } from '../files.ts';
+import { entriesOf, ifMissing, namesIn } from '../files.ts';
+import { isMountPoint } from '../mount-table.ts';
 
 /** Where volumes are made unless their StorageClass names a `path`. */
 export const defaultVolumesDirectory = (dataDir: string): string => join(dataDir, 'local-path');
@@ -47,14 +48,22 @@ export async function makeDirectory({ path }: LocalPath): Promise<void> {
 export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
   rm(join(recordsDirectory(dataDir), volume), { force: true });
 
+/** The paths of all that is in the default place. Unless that is a mount or a link, a node without volumes starts no process for it. */
+export async function defaultEntries(dataDir: string): Promise<string[]> {
+  const parent = defaultVolumesDirectory(dataDir);
+  if (!(await namesIn(dataDir)).includes(basename(parent))) return [];
+  const isElsewhere =
+    (await isMountPoint(parent)) ||
+    (await readlink(parent).then(
+      () => true,
+      () => false,
+    ));
+  return (await entriesOf(Buffer.from(parent), isElsewhere ? isolatedFiles(parent) : undefined)).map(String);
+}
+
 /** The directories of local-path volumes that exist on this host, sorted: those in the default place and those recorded. */
 export async function volumeDirectories(dataDir: string): Promise<string[]> {
-  const parent = defaultVolumesDirectory(dataDir);
-  // The default place may be a mount or a link too. A node without it starts no process.
-  const names = !(await namesIn(dataDir)).includes(basename(parent))
-    ? []
-    : await isolatedFiles(parent).readdir(parent, 'latin1').catch(ifMissing([])).catch(ifHung([]));
-  const paths = new Set(names.map((name) => join(parent, Buffer.from(name, 'latin1').toString())));
+  const paths = new Set(await defaultEntries(dataDir).catch(ifHung([])));
   for (const records of [recordsDirectory(dataDir), oldRecordsDirectory(dataDir)])
     for (const name of await namesIn(records))
       paths.add(await readFile(join(records, name), 'utf8').catch(ifMissing('')));

@@ -20,10 +20,10 @@ export interface Service {
 
 /** A node in a container on this host has the same command lines. */
 const belongsTo = (service: Service, pid: number): boolean =>
-  service.matches(commandLineOf(pid)) && isInOurPidNamespace(pid);
+  isInOurPidNamespace(pid) && service.matches(commandLineOf(pid));
 
 /** Includes those that were replaced and still drain. */
-export const processesOf = (service: Service): number[] => processesWith(service.matches).filter(isInOurPidNamespace);
+export const processesOf = (service: Service): number[] => processesWith(service.matches);
 
 /** Returns the pid in the pid file, if that process is still the service's. */
 export function recordedPid(service: Service): number | undefined {
