@@ -16,6 +16,18 @@ export const orderedVolumesAnnotation = 'balsa.io/volumes-to-delete';
 /** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
 export const orphansAnnotation = 'balsa.io/orphaned-volumes';
 
+const localVolumesAnnotation = 'balsa.io/makes-local-volumes';
+/** Annotations of a Node that makes the directory of a `local` volume. Release 0.1.0 makes only that of a `hostPath` one. */
+export const localVolumesMark = { [localVolumesAnnotation]: 'true' };
+export const makesLocalVolumes = ({ metadata }: Node): boolean =>
+  metadata.annotations?.[localVolumesAnnotation] === 'true';
+
+/** The source that a volume has in its spec. Backup agents skip `hostPath` volumes. */
+export type VolumeType = 'hostPath' | 'local';
+
+export const directoryOf = ({ spec }: Pick<PersistentVolume, 'spec'>): string | undefined =>
+  (spec.hostPath ?? spec.local)?.path;
+
 const provisionedBy = 'pv.kubernetes.io/provisioned-by';
 const hostnameLabel = 'kubernetes.io/hostname';
 
@@ -37,7 +49,7 @@ export function parseDirectoryName(
 export function localPathOf({ metadata, spec }: PersistentVolume): LocalPath | undefined {
   if (metadata.annotations?.[provisionedBy] !== localPathProvisioner) return undefined;
   const { name: volume = '' } = metadata;
-  const path = spec.hostPath?.path ?? '';
+  const path = directoryOf({ spec }) ?? '';
   const expressions = spec.nodeAffinity?.required?.nodeSelectorTerms[0]?.matchExpressions;
   const node = expressions?.find(({ key }) => key === hostnameLabel)?.values?.[0];
   if (node === undefined || !isAbsolute(path) || !basename(path).startsWith(`${volume}_`)) return undefined;
@@ -45,11 +57,15 @@ export function localPathOf({ metadata, spec }: PersistentVolume): LocalPath | u
 }
 
 /** Whether a volume is that directory or a part of it, as one is that an administrator wrote to recover the data. */
-export const usesDirectory = ({ spec }: PersistentVolume, directory: string): boolean =>
-  `${spec.hostPath?.path ?? spec.local?.path}/`.startsWith(`${directory}/`);
+export const usesDirectory = (volume: PersistentVolume, directory: string): boolean =>
+  `${directoryOf(volume)}/`.startsWith(`${directory}/`);
 
 /** A PersistentVolume for a directory, with the rest of its spec given. */
-export function localPathObject({ volume, node, path }: LocalPath, spec: PersistentVolume['spec']): PersistentVolume {
+export function localPathObject(
+  { volume, node, path }: LocalPath,
+  spec: PersistentVolume['spec'],
+  type: VolumeType = 'hostPath',
+): PersistentVolume {
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolume',
@@ -60,7 +76,7 @@ export function localPathObject({ volume, node, path }: LocalPath, spec: Persist
     },
     spec: {
       ...spec,
-      hostPath: { path, type: 'DirectoryOrCreate' },
+      ...(type === 'local' ? { local: { path } } : { hostPath: { path, type: 'DirectoryOrCreate' } }),
       nodeAffinity: {
         required: {
           nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [node] }] }],

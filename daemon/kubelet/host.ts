@@ -8,6 +8,8 @@ import { shareMounts } from './mount-table.ts';
 import type { KubeletPaths } from './paths.ts';
 import type { CgroupDriver, ContainerRuntime } from './runtime.ts';
 import { mountMemory } from './volumes/in-memory.ts';
+import { localVolume } from './volumes/local-volume.ts';
+import type { VolumePlugin } from './volumes/plugin.ts';
 
 /** What a kubelet needs of its machine in order to run a pod: a container runtime, cgroups and mounts. */
 export interface KubeletHost {
@@ -21,6 +23,7 @@ export interface KubeletHost {
   /** Lets what CSI drivers mount below `directory` reach other pods. */
   readonly shareMounts: (directory: string) => Promise<void>;
   readonly mountMemory: (paths: KubeletPaths) => Promise<void>;
+  readonly localVolume: VolumePlugin;
 }
 
 /** This machine, with the CRI v1 runtime at `runtimeEndpoint` (`unix:///path`). */
@@ -36,5 +39,6 @@ export function linuxHost(runtimeEndpoint: string): KubeletHost {
     },
     shareMounts,
     mountMemory,
+    localVolume,
   };
 }

@@ -142,8 +142,9 @@ export class Housekeeping {
   #userOf(directory: string): string | undefined {
     return this.#options.workers.all
       .filter(({ phase }) => phase === 'syncing' || phase === 'terminating')
-      .find(({ state }) => [...(state.volumes?.values() ?? [])].some(({ path }) => isBelow(path, directory)))?.state.pod
-      .metadata.name;
+      .find(({ state }) =>
+        [...(state.volumes?.values() ?? [])].some(({ path, source = path }) => isBelow(source, directory)),
+      )?.state.pod.metadata.name;
   }
 
   async #rotateLogs(): Promise<void> {

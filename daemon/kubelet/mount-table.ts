@@ -13,6 +13,7 @@ interface MountPoint {
   readonly upperDirectory: string | undefined;
   /** Its files can have SELinux labels. */
   readonly hasLabels: boolean;
+  readonly isSourceDeleted: boolean;
 }
 
 /** Everything that is mounted, in the order it was. Paths have spaces and the like written in octal. */
@@ -32,6 +33,7 @@ async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]>
       shared,
       upperDirectory: upper && decode(upper),
       hasLabels,
+      isSourceDeleted: fields[3]?.endsWith('//deleted') === true,
     };
   });
 }
@@ -68,6 +70,12 @@ export async function mountOptionsSeenBy(pid: number, path: string): Promise<str
 export async function hasSeLinuxLabels(path: string): Promise<boolean> {
   const real = await tablePath(path);
   return (await mountPoints()).findLast((mount) => mount.path === real)?.hasLabels === true;
+}
+
+/** Whether `path` is a bind mount of a directory that has been deleted since. */
+export async function isSourceDeleted(path: string): Promise<boolean> {
+  const real = await tablePath(path);
+  return (await mountPoints()).findLast((mount) => mount.path === real)?.isSourceDeleted === true;
 }
 
 /** The upper directory of the overlay mount whose path ends like that. */

@@ -11,6 +11,8 @@ export interface KubeletPaths {
 export const podsDirectory = (paths: KubeletPaths): string => join(paths.root, 'pods');
 export const podDirectory = (paths: KubeletPaths, uid: string): string => join(paths.root, 'pods', uid);
 export const volumesDirectory = (paths: KubeletPaths, uid: string): string => join(podDirectory(paths, uid), 'volumes');
+export const volumeDevicesDirectory = (paths: KubeletPaths, uid: string): string =>
+  join(podDirectory(paths, uid), 'volumeDevices');
 export const subPathsDirectory = (paths: KubeletPaths, uid: string): string =>
   join(podDirectory(paths, uid), 'volume-subpaths');
 export const hostsFilePath = (paths: KubeletPaths, uid: string): string => join(podDirectory(paths, uid), 'etc-hosts');

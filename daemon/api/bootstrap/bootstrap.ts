@@ -74,7 +74,7 @@ const priorityClasses = [
 const localPathClass = {
   metadata: {
     name: 'local-path',
-    annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' },
+    annotations: { 'storageclass.kubernetes.io/is-default-class': 'true', defaultVolumeType: 'local' },
   },
   provisioner: 'balsa.io/local-path',
   reclaimPolicy: 'Delete',

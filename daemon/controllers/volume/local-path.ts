@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { localPathObject } from '../../apimachinery/local-path.ts';
+import { localPathObject, type VolumeType } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
@@ -10,6 +10,12 @@ export function unsupportedByLocalPath({ spec }: PersistentVolumeClaim): string 
   return (['dataSource', 'dataSourceRef', 'selector', 'volumeAttributesClassName'] as const).find((name) => spec[name]);
 }
 
+/** By the annotations that Rancher's local-path provisioner reads; undefined if they name no type. */
+export function volumeTypeOf(claim: PersistentVolumeClaim, { metadata }: StorageClass): VolumeType | undefined {
+  const text = claim.metadata.annotations?.['volumeType'] ?? metadata.annotations?.['defaultVolumeType'] ?? 'hostPath';
+  return (['hostPath', 'local'] as const).find((type) => type.toLowerCase() === text.toLowerCase());
+}
+
 /**
  * The volume for a claim: a directory of its own on the chosen node, made by the kubelet when it is first mounted. The
  * class's parameter `path` overrides where. Undefined while no node has been chosen: the class must wait for one.
@@ -18,6 +24,7 @@ export function localPathVolume(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
   directory: string,
+  type: VolumeType,
 ): PersistentVolume | undefined {
   const node = claim.metadata.annotations?.[selectedNode];
   if (node === undefined) return undefined;
@@ -36,5 +43,6 @@ export function localPathVolume(
       ...(storageClass.mountOptions === undefined ? {} : { mountOptions: storageClass.mountOptions }),
       claimRef: { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid },
     },
+    type,
   );
 }

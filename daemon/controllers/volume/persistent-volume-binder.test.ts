@@ -4,6 +4,7 @@ import {
   hasDeleteOrder,
   localPathFinalizer,
   localPathObject,
+  localVolumesMark,
   orderedVolumesAnnotation,
 } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -343,4 +344,31 @@ t.test('a released volume that nothing will empty or delete says so', async (t) 
     ['Failed', 'Failed', 'Released'],
   );
   await cluster.stop();
+});
+
+t.test('a local-path volume has the type that is asked for, if its node can make that', async (t) => {
+  const annotationsOf = {
+    plain: { [selectedNode]: 'new' },
+    chosen: { [selectedNode]: 'new', volumeType: 'hostPath' },
+    mixed: { [selectedNode]: 'old' },
+    wrong: { [selectedNode]: 'new', volumeType: 'tape' },
+  };
+  const cluster = await started(({ client }) => {
+    client.seed(nodes, { metadata: { name: 'old' } }, { metadata: { name: 'new', annotations: localVolumesMark } });
+    client.seed(storageclasses, {
+      metadata: { name: 'c', annotations: { defaultVolumeType: 'local' } },
+      provisioner: 'balsa.io/local-path',
+    });
+    for (const [name, annotations] of Object.entries(annotationsOf))
+      client.seed(persistentvolumeclaims, {
+        ...claim(name, '1Gi', { storageClassName: 'c' }),
+        metadata: { name, namespace: 'default', annotations },
+      });
+  });
+  const { items } = await cluster.client.list(persistentvolumes);
+  const types = items.map(({ spec }) => `${spec.claimRef.name} ${['local', 'hostPath'].filter((type) => spec[type])}`);
+  t.same(types.sort(), ['chosen hostPath', 'mixed hostPath', 'plain local']);
+  const events = (await cluster.eventTexts()).join('\n');
+  t.match(events, /FieldIgnored .*upgrade node old/);
+  t.match(events, /ProvisioningFailed .*must be "local" or "hostPath"/);
 });

@@ -4,8 +4,14 @@ import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachi
 import { localPathOf } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes, pods, storageclasses } from '../../apimachinery/types/resources.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
+import {
+  nodes,
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+  storageclasses,
+} from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import {
   availableVolumes,
@@ -44,6 +50,7 @@ class PersistentVolumeBinder {
   readonly #volumes: Informer<PersistentVolume>;
   readonly #classes: Informer<StorageClass>;
   readonly #pods: Informer<Pod>;
+  readonly #nodes: Informer<Node>;
   readonly #claimQueue: WorkQueue;
   readonly #volumeQueue: WorkQueue;
   readonly #localPaths: LocalPathReclaimer;
@@ -53,6 +60,7 @@ class PersistentVolumeBinder {
     this.#claimQueue = context.reconciler('claims', 1, (key) => this.#syncClaim(key));
     this.#volumeQueue = context.reconciler('volumes', 1, (key) => this.#syncVolume(key));
     this.#localPaths = new LocalPathReclaimer(context, (key, afterMs) => this.#volumeQueue.addAfter(key, afterMs));
+    this.#nodes = context.watch(nodes, {});
     const claimChanged = (claim: PersistentVolumeClaim): void => {
       this.#claimQueue.add(keyOf(claim));
       for (const volume of this.#volumes.lister.byIndex('claim', keyOf(claim))) this.#volumeQueue.add(keyOf(volume));
@@ -117,7 +125,8 @@ class PersistentVolumeBinder {
     if (volume !== undefined) return this.#bind(volume, claim);
     if (claim.status?.phase !== 'Pending') return setClaimPhase(this.#context, claim, 'Pending');
     if (isDelayed && claim.metadata.annotations?.[selectedNode] === undefined) return this.#reportDelay(claim);
-    if (classOf(claim) !== '') return provision(this.#context, claim, storageClass);
+    const node = this.#nodes.lister.get(claim.metadata.annotations?.[selectedNode] ?? '');
+    if (classOf(claim) !== '') return provision(this.#context, claim, storageClass, node);
     const storageClassName = defaultClassName(this.#classes.lister.list(), defaultStorageClassAnnotations);
     if (storageClassName === undefined || namesClass(claim)) {
       const message = 'no persistent volumes available for this claim and no storage class is set';

@@ -1,17 +1,18 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { localPathProvisioner } from '../../apimachinery/local-path.ts';
-import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import { localPathProvisioner, makesLocalVolumes } from '../../apimachinery/local-path.ts';
+import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, noProvisioner, storageProvisioner } from '../../apimachinery/volume-match.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { localPathVolume, unsupportedByLocalPath } from './local-path.ts';
+import { localPathVolume, unsupportedByLocalPath, volumeTypeOf } from './local-path.ts';
 
-/** Hands a claim to the provisioner of its class. */
+/** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */
 export async function provision(
   context: ControllerContext,
   claim: PersistentVolumeClaim,
   storageClass: StorageClass | undefined,
+  node: Node | undefined,
 ): Promise<void> {
   if (storageClass === undefined) {
     const message = `storageclass.storage.k8s.io "${classOf(claim)}" not found`;
@@ -36,7 +37,7 @@ export async function provision(
       metadata: { ...claim.metadata, annotations },
     });
   }
-  if (provisioner === localPathProvisioner) return provisionLocalPath(context, claim, storageClass);
+  if (provisioner === localPathProvisioner) return provisionLocalPath(context, claim, storageClass, node);
   const message = `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. If volume creation is delayed, please verify that the provisioner is running and correctly registered.`;
   context.event(persistentvolumeclaims, claim, 'Normal', 'ExternalProvisioning', message);
 }
@@ -45,6 +46,7 @@ async function provisionLocalPath(
   context: ControllerContext,
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
+  node: Node | undefined,
 ): Promise<void> {
   if (context.settings.withoutLocalPath) {
     const message = 'the local-path provisioner is turned off by --disable; use another StorageClass';
@@ -55,7 +57,14 @@ async function provisionLocalPath(
     const message = `${localPathProvisioner} makes empty directories and does not support ${unsupported}: use the class of a CSI driver`;
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
   }
-  const volume = localPathVolume(claim, storageClass, context.settings.localPathDirectory);
+  const wanted = volumeTypeOf(claim, storageClass);
+  if (wanted === undefined) {
+    const message =
+      'the annotations volumeType of the claim and defaultVolumeType of its class must be "local" or "hostPath"';
+    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+  }
+  const type = node === undefined || makesLocalVolumes(node) ? wanted : 'hostPath';
+  const volume = localPathVolume(claim, storageClass, context.settings.localPathDirectory, type);
   if (volume === undefined) {
     const message = 'configuration error, no node was specified: the class must wait for the first consumer';
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
@@ -65,6 +74,10 @@ async function provisionLocalPath(
     await context.client.create(persistentvolumes, volume);
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
     context.event(persistentvolumeclaims, claim, 'Normal', 'ProvisioningSucceeded', message);
+    if (type !== wanted) {
+      const text = `The volume has the type hostPath, which backup agents skip: upgrade node ${node?.metadata.name} to get local ones`;
+      context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
+    }
     const ignored = Object.keys(storageClass.parameters ?? {}).filter((name) => name !== 'path');
     if (ignored.length > 0) {
       const text = `${localPathProvisioner} has only the parameter "path": ${ignored.join(', ')} of the class had no effect`;

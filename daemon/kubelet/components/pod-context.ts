@@ -146,6 +146,7 @@ export function createPodParts(
       ownNode,
       [
         ...volumePlugins,
+        host.localVolume,
         traitsOf(version.runtimeName).imageVolumes === 'kubelet'
           ? createImageVolumes({ images: imageManager, runtime, socket })
           : createRuntimeImageVolumes({ images: imageManager, runtime, runtimeName: version.runtimeName }),

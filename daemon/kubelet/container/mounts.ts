@@ -135,7 +135,7 @@ export async function containerMounts(options: MountOptions): Promise<Mount[]> {
   const messagePath = container.terminationMessagePath ?? '';
   if (messagePath !== '') {
     const directory = containerDirectory(paths, uid, container.name);
-    await mkdir(directory, { recursive: true });
+    await mkdir(directory, { recursive: true, mode: 0o750 });
     const file = join(directory, randomBytes(4).toString('hex'));
     await writeFile(file, '');
     await chmod(file, 0o666); // Whoever the container runs as may write it.

@@ -51,7 +51,7 @@ async function started(t: Test, spec: object | undefined, seLinux = false) {
       sources,
       ...request,
     } as never);
-  return { client, setUp, volumes, driver: drivers.get('disk'), directory: join(paths.root, 'volume') };
+  return { client, setUp, volumes, drivers, driver: drivers.get('disk'), directory: join(paths.root, 'volume') };
 }
 
 const inline = (csi: object = {}) => ({ volume: { name: 'v', csi: { driver: 'disk', ...csi } } });
@@ -164,4 +164,12 @@ t.test('teardown deletes no file that the driver left, and names a damaged recor
   writeFileSync(volumeData, '');
   await t.rejects(volumes.tearDown(directory), { message: `${volumeData} is damaged` });
   t.ok(existsSync(data));
+});
+
+t.test('teardown waits for a driver that has published the volume, also when the mount is gone', async (t) => {
+  const { setUp, volumes, drivers, directory } = await started(t, { volumeLifecycleModes: ['Ephemeral'] });
+  writeFileSync(join(mkdirSync(directory, { recursive: true })!, 'vol_data.json'), 'damaged');
+  await setUp(inline());
+  await drivers.deregister('disk');
+  await t.rejects(volumes.tearDown(directory), /Unmounter.TearDownAt failed to get CSI client/);
 });

@@ -1,10 +1,9 @@
-import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
+import { mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type NodeGetVolumeStatsResponse, VolumeUsage_Unit as Unit } from '../../../proto/generated/csi/v1/csi.ts';
 import { attachedVolumeName, volumeAttachmentName } from '../../apimachinery/attached-volume.ts';
-import { parseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import type { SecretReference } from '../../apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumeclaims, volumeattachments } from '../../apimachinery/types/resources.ts';
+import { nodes, volumeattachments } from '../../apimachinery/types/resources.ts';
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -14,7 +13,7 @@ import { KeyedMutex } from '../../lib/mutex.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import { namesIn, removeTree } from '../files.ts';
+import { removeTree } from '../files.ts';
 import { hasSeLinuxLabels, isMountPoint, refuseMountsBelow } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { applyFsGroup } from '../volumes/ownership.ts';
@@ -31,9 +30,9 @@ import { statsTimeoutMs } from '../volumes/volume-usage.ts';
 import { Capability, type CsiDriver } from './csi-driver.ts';
 import type { CsiDrivers } from './csi-drivers.ts';
 import { type CsiSource, capabilityOf, checkLifecycleMode, sourceOf, withSeLinuxContext } from './csi-source.ts';
+import { NodeExpansion } from './node-expansion.ts';
 import { podAttributes, tokenAttributes } from './pod-attributes.ts';
 import {
-  fsGroupMarker,
   type KeptVolume,
   pluginName,
   podVolumes,
@@ -49,6 +48,7 @@ interface PublishedVolume {
   readonly source: CsiSource;
   readonly path: string;
   readonly user: Pick<VolumeUsage, 'podUid' | 'volume' | 'claim'>;
+  readonly expansion: NodeExpansion;
 }
 
 export interface CsiVolumesOptions {
@@ -76,8 +76,6 @@ export class CsiVolumes implements VolumePlugin {
   readonly #locks = new KeyedMutex();
   /** Volumes that this process has seen published, by their directory. */
   readonly #published = new Map<string, PublishedVolume>();
-  /** Directories in which a volume may be mounted, but is not ready. */
-  readonly #begun = new Set<string>();
   readonly #staged = new Set<string>();
 
   constructor(options: CsiVolumesOptions) {
@@ -117,26 +115,42 @@ export class CsiVolumes implements VolumePlugin {
       volumeLifecycleMode: source.ephemeral ? 'Ephemeral' : 'Persistent',
     };
     return this.#locks.run(keyOf(data), async () => {
-      await writeVolumeData(directory, data);
-      const isUnfinished = this.#begun.has(directory) || (await namesIn(directory)).includes(fsGroupMarker);
-      if (refresh || isUnfinished || !(await isMountPoint(path))) {
-        this.#begun.add(directory);
-        await this.#mount(request, source, path, object);
-        this.#begun.delete(directory);
-      }
+      const before = await readVolumeData(directory).catch((error: Error) => {
+        // A damaged record is written again.
+        if (!(error.cause instanceof SyntaxError)) throw error;
+      });
+      if (before === undefined) await writeVolumeData(directory, data);
+      const isReady = this.#published.has(directory) || (await isPublished(directory));
+      const record = (publication: VolumeData['publication']) => writeVolumeData(directory, { ...data, publication });
+      if (refresh || !isReady) await this.#mount(request, source, object, isReady ? undefined : record);
       const { namespace = '', name = '' } = request.claim?.metadata ?? {};
       const claim = request.claim && { namespace, name };
       this.#published.set(directory, {
         source,
         path,
         user: { podUid: uidOf(request.pod), volume: request.volume.name, claim },
+        expansion: this.#published.get(directory)?.expansion ?? new NodeExpansion(this.#options),
       });
       await this.#expand(request, source, path);
       return mounted();
     });
   }
 
-  async #mount(request: VolumeRequest, source: CsiSource, path: string, object: CSIDriver | undefined): Promise<void> {
+  async existing(request: VolumeRequest): Promise<MountedVolume | undefined> {
+    const { readOnly, block } = sourceOf(request);
+    return (await isPublished(request.directory))
+      ? { path: join(request.directory, 'mount'), readOnly, block }
+      : undefined;
+  }
+
+  /** `record` writes down how far it has come. Undefined: the volume is in use, and only published again. */
+  async #mount(
+    request: VolumeRequest,
+    source: CsiSource,
+    object: CSIDriver | undefined,
+    record: ((publication: VolumeData['publication']) => Promise<void>) | undefined,
+  ): Promise<void> {
+    const path = join(request.directory, 'mount');
     const context = source.ephemeral || object?.spec.attachRequired === false ? {} : await this.#attachment(source);
     let stagingTargetPath = '';
     if (!source.ephemeral) {
@@ -153,10 +167,7 @@ export class CsiVolumes implements VolumePlugin {
     const ownsFiles = fsGroup !== undefined && (await driver.can(Capability.VOLUME_MOUNT_GROUP));
     const tokens = await tokenAttributes(request, object);
     const inSecrets = object?.spec.serviceAccountTokenInSecrets === true;
-    const marker = join(request.directory, fsGroupMarker);
-    const appliesGroup =
-      fsGroup !== undefined && !ownsFiles && !this.#published.has(request.directory) && takesFsGroup(source, object);
-    if (appliesGroup) await writeFile(marker, '');
+    await record?.('begun');
     await driver.publish({
       volumeId: source.handle,
       publishContext: context,
@@ -171,8 +182,9 @@ export class CsiVolumes implements VolumePlugin {
         ...(inSecrets ? {} : tokens),
       },
     });
-    if (appliesGroup) await applyFsGroup(pod, path, false, request);
-    await rm(marker, { force: true });
+    if (record === undefined) return;
+    if (!ownsFiles && takesFsGroup(source, object)) await applyFsGroup(pod, path, false, request);
+    await record('done');
   }
 
   /** Mounts the volume for the node, if the driver has such a step; returns where. */
@@ -197,44 +209,23 @@ export class CsiVolumes implements VolumePlugin {
     return path;
   }
 
-  /** Has the driver make use of what the volume has grown by, and says so in the claim. */
-  async #expand({ pod, claim, persistent, sources }: VolumeRequest, source: CsiSource, path: string): Promise<void> {
-    const size = persistent?.spec.capacity?.['storage'];
-    const before = claim?.status?.capacity?.['storage'];
-    if (claim === undefined || size === undefined || before === undefined || source.readOnly) return;
-    if (parseQuantity(size).compare(parseQuantity(before)) <= 0) return;
-    const driver = this.#driver('Expander.NodeExpand failed to create newCsiDriverClient', source.driver);
-    const { events, client, nodeName, paths } = this.#options;
-    if (await driver.can(Capability.EXPAND_VOLUME)) {
+  /** Has the driver make use of what the volume has grown by. */
+  async #expand(request: VolumeRequest, source: CsiSource, path: string): Promise<void> {
+    if (source.readOnly) return;
+    await this.#published.get(request.directory)?.expansion.sync(request, async (bytes) => {
+      const driver = this.#driver('Expander.NodeExpand failed to create newCsiDriverClient', source.driver);
+      if (!(await driver.can(Capability.EXPAND_VOLUME))) return false;
       const isStaged = await driver.can(Capability.STAGE_UNSTAGE_VOLUME);
-      const of = `volume ${JSON.stringify(source.name)}`;
-      try {
-        await driver.expand({
-          volumeId: source.handle,
-          volumePath: path,
-          stagingTargetPath: isStaged ? stagingPath(paths, source.driver, source.handle) : '',
-          capacityRange: { requiredBytes: BigInt(unitsOf(size)), limitBytes: 0n },
-          volumeCapability: await this.#capability(driver, source),
-          secrets: await secretData(sources, persistent?.spec.csi?.nodeExpandSecretRef),
-        });
-      } catch (error) {
-        const text = `NodeExpandVolume.NodeExpandVolume failed for ${of} : ${errorMessage(error)}`;
-        events.pod(pod, 'Warning', 'VolumeResizeFailed', text);
-        return; // The pod can do without; the next check tries again.
-      }
-      const text = `MountVolume.NodeExpandVolume succeeded for ${of} ${nodeName}`;
-      events.pod(pod, 'Normal', 'FileSystemResizeSuccessful', text);
-      events.claim(claim, 'Normal', 'FileSystemResizeSuccessful', text);
-    }
-    const { namespace = '', name = '' } = claim.metadata;
-    const conditions = claim.status?.conditions?.filter(({ type }) => !resizeConditions.has(type)) ?? [];
-    const status = {
-      capacity: { storage: size },
-      conditions: conditions.length === 0 ? null : conditions,
-      ...(claim.status?.allocatedResourceStatuses === undefined ? {} : { allocatedResourceStatuses: null }),
-    };
-    const options = { type: 'merge', subresource: 'status' } as const;
-    await client.patch(persistentvolumeclaims, { namespace, name }, { status }, options);
+      await driver.expand({
+        volumeId: source.handle,
+        volumePath: path,
+        stagingTargetPath: isStaged ? stagingPath(this.#options.paths, source.driver, source.handle) : '',
+        capacityRange: { requiredBytes: BigInt(bytes), limitBytes: 0n },
+        volumeCapability: await this.#capability(driver, source),
+        secrets: await secretData(request.sources, request.persistent?.spec.csi?.nodeExpandSecretRef),
+      });
+      return true;
+    });
   }
 
   async usage(): Promise<VolumeUsage[]> {
@@ -291,8 +282,10 @@ export class CsiVolumes implements VolumePlugin {
       const { drivers } = this.#options;
       // Forgotten first: a teardown that fails may have unmounted it all the same.
       this.#published.delete(directory);
-      // A driver that never came has mounted nothing.
-      if (drivers.has(data.driverName) || (await isMountPoint(path)))
+      // A driver that has not registered again yet must still delete what it made. One that was never asked, or is uninstalled, cannot.
+      const isAwaited = async () =>
+        data.publication !== undefined && (await drivers.objectOf(data.driverName)) !== undefined;
+      if (drivers.has(data.driverName) || (await isMountPoint(path)) || (await isAwaited()))
         await this.#driver('Unmounter.TearDownAt failed to get CSI client', data.driverName).unpublish(
           data.volumeHandle,
           path,
@@ -301,7 +294,6 @@ export class CsiVolumes implements VolumePlugin {
       await rm(path, { force: true, recursive: false }).catch(() => rmdir(path));
       await removeVolumeData(directory);
       await rmdir(directory);
-      this.#begun.delete(directory);
     });
     // The pod need not wait for what only the node still has.
     this.releaseUnused()
@@ -356,14 +348,19 @@ export class CsiVolumes implements VolumePlugin {
 }
 
 /** Whether the kubelet gives the volume's files to the pod's `fsGroup`, by the driver's policy. */
-function takesFsGroup({ fsType, accessModes, readOnly, block }: CsiSource, object: CSIDriver | undefined): boolean {
+function takesFsGroup(
+  { fsType, accessModes, readOnly, block, ephemeral }: CsiSource,
+  object: CSIDriver | undefined,
+): boolean {
   const policy = object?.spec.fsGroupPolicy ?? 'ReadWriteOnceWithFSType';
   if (readOnly || block || policy === 'None') return false;
-  return policy === 'File' || (fsType !== '' && accessModes.some((mode) => mode.startsWith('ReadWriteOnce')));
+  const isOnOneNode = ephemeral || accessModes.some((mode) => mode.startsWith('ReadWriteOnce'));
+  return policy === 'File' || (fsType !== '' && isOnOneNode);
 }
 
-/** Conditions of a claim that end with its growth. */
-const resizeConditions = new Set(['Resizing', 'FileSystemResizePending', 'ControllerResizeError', 'NodeResizeError']);
+/** A mount alone does not say so: the kubelet may have been killed before the driver had answered. */
+const isPublished = async (directory: string): Promise<boolean> =>
+  (await isMountPoint(join(directory, 'mount'))) && (await readVolumeData(directory))?.publication !== 'begun';
 
 async function secretData(
   sources: VolumeSources,

@@ -13,6 +13,11 @@ export interface VolumeData {
   readonly specVolID?: string;
   readonly nodeName?: string;
   readonly attachmentID?: string;
+  /**
+   * Balsa's own. `begun` from before NodePublishVolume until the files have the pod's `fsGroup`. Absent until the driver is asked,
+   * and in the files of release 0.1.0.
+   */
+  readonly publication?: 'begun' | 'done' | undefined;
 }
 
 /** Data of a volume and the directory that its file is in. */
@@ -24,8 +29,6 @@ export interface KeptVolume {
 const fileName = 'vol_data.json';
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-/** A file beside the mount, from before the volume is published until its files have the pod's `fsGroup`. */
-export const fsGroupMarker = 'fsgroup-pending';
 export const pluginName = 'kubernetes.io/csi';
 export const pluginsDirectory = (paths: KubeletPaths): string => join(paths.root, 'plugins');
 export const registryDirectory = (paths: KubeletPaths): string => join(paths.root, 'plugins_registry');
@@ -62,7 +65,7 @@ export async function readVolumeData(directory: string): Promise<VolumeData | un
 
 /** Also removes the draft that a crash may have left, which would keep the directory from being removed. */
 export async function removeVolumeData(directory: string): Promise<void> {
-  for (const name of [`${fileName}.new`, fsGroupMarker, fileName]) await rm(join(directory, name), { force: true });
+  for (const name of [`${fileName}.new`, fileName]) await rm(join(directory, name), { force: true });
 }
 
 export async function writeVolumeData(directory: string, data: VolumeData): Promise<void> {

@@ -1,6 +1,7 @@
 import { resolveSubPath } from '../container/sub-path.ts';
 import type { KubeletHost } from '../host.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { unmountedLocalVolume } from '../volumes/local-volume.ts';
 
 const nothing = async (): Promise<void> => {};
 
@@ -14,5 +15,6 @@ export function hollowHost(runtime: ContainerRuntime): KubeletHost {
     bindSubPath: resolveSubPath,
     shareMounts: nothing,
     mountMemory: nothing,
+    localVolume: unmountedLocalVolume,
   };
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { localVolumesMark, makesLocalVolumes } from '../../apimachinery/local-path.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
@@ -139,12 +140,12 @@ export class NodeRegistration {
       if (!this.#isOurs) await duplicates?.waitUntilFree(node, signal);
       const missing = Object.entries(wanted).filter(([key, value]) => (node.metadata?.labels?.[key] ?? null) !== value);
       this.#node =
-        missing.length === 0
+        missing.length === 0 && makesLocalVolumes(node)
           ? node
           : await client.patch(
               nodes,
               { name: nodeName },
-              { metadata: { labels: Object.fromEntries(missing) } },
+              { metadata: { labels: Object.fromEntries(missing), annotations: localVolumesMark } },
               { type: 'merge' },
             );
       return;
@@ -162,6 +163,7 @@ export class NodeRegistration {
         ),
         annotations: {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
+          ...localVolumesMark,
           ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),
         },
       },

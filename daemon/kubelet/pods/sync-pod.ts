@@ -12,7 +12,7 @@ import { sandboxConfig } from '../container/sandbox-config.ts';
 import { userNamespaceOf } from '../container/user-namespace.ts';
 import type { KubeletContext } from '../context.ts';
 import { ImageError } from '../images/image-manager.ts';
-import { podDirectory, podLogDirectory } from '../paths.ts';
+import { podLogDirectory, volumesDirectory } from '../paths.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
 import { type MountedVolume, VolumePending } from '../volumes/plugin.ts';
 import { withVolumeGroups } from '../volumes/volume-groups.ts';
@@ -71,7 +71,8 @@ async function setUpVolumes(
     nodeAllocatable: context.allocatable(),
   };
   try {
-    state.volumes = await context.volumes.setUp(withUsedVolumes(pod), facts, state.ending.signal);
+    const hasSandbox = readySandbox(state.runtime) !== undefined;
+    state.volumes = await context.volumes.setUp(withUsedVolumes(pod), facts, state.ending.signal, hasSandbox);
   } catch (error) {
     state.ending.signal.throwIfAborted();
     if (error instanceof VolumePending) throw stillPending(context, state, error);
@@ -320,7 +321,7 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
     context.podRanges.excludes(sandboxIps(state.runtime)),
   );
   if (actions.restartAllAfter !== undefined) return restartAll(context, state, actions.restartAllAfter);
-  await mkdir(podDirectory(context.paths, uid), { recursive: true, mode: 0o750 });
+  await mkdir(volumesDirectory(context.paths, uid), { recursive: true, mode: 0o750 });
   if (!hasWork(actions)) {
     await setUpVolumes(context, state);
     return { finished: false, acted: false, retryMs: VOLUME_REFRESH_MS };

@@ -2,7 +2,14 @@ import { removeTree } from '../files.ts';
 import type { Payload, PayloadFile } from './atomic-writer.ts';
 import { removeFromMemory } from './in-memory.ts';
 import { commonUser } from './ownership.ts';
-import { configMapPayload, DEFAULT_MODE, downwardPayload, secretPayload, writeVolume } from './payload.ts';
+import {
+  configMapPayload,
+  DEFAULT_MODE,
+  downwardPayload,
+  secretPayload,
+  writeVolume,
+  writtenVolume,
+} from './payload.ts';
 import type { VolumePlugin, VolumeRequest } from './plugin.ts';
 
 const DEFAULT_TOKEN_SECONDS = 3600;
@@ -15,6 +22,7 @@ export const configMap: VolumePlugin = {
     const payload = await configMapPayload(request, { name, items, optional }, defaultMode);
     return writeVolume(request, { payload, secret: false });
   },
+  existing: writtenVolume,
   tearDown: removeTree,
 };
 
@@ -26,6 +34,7 @@ export const secret: VolumePlugin = {
     const payload = await secretPayload(request, { name: secretName, items, optional }, defaultMode);
     return writeVolume(request, { payload, secret: true });
   },
+  existing: writtenVolume,
   tearDown: removeFromMemory,
 };
 
@@ -36,6 +45,7 @@ export const downwardApi: VolumePlugin = {
     const { items, defaultMode = DEFAULT_MODE } = request.volume.downwardAPI ?? {};
     return writeVolume(request, { payload: downwardPayload(request, items, defaultMode), secret: true });
   },
+  existing: writtenVolume,
   tearDown: removeFromMemory,
 };
 
@@ -78,5 +88,6 @@ export const projected: VolumePlugin = {
     const user = uid === undefined ? undefined : { uid, files: tokens };
     return writeVolume(request, { payload: await projectedPayload(request), secret: true, user });
   },
+  existing: writtenVolume,
   tearDown: removeFromMemory,
 };

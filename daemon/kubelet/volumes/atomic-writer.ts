@@ -23,7 +23,8 @@ export type Payload = ReadonlyMap<string, PayloadFile>;
 
 const DATA = '..data';
 
-async function currentVersion(directory: string): Promise<string | undefined> {
+/** Undefined until a payload has been written whole. */
+export async function currentVersion(directory: string): Promise<string | undefined> {
   try {
     return await readlink(join(directory, DATA));
   } catch (error) {
@@ -71,6 +72,7 @@ export async function writePayload(
   const old = await currentVersion(directory);
   if (old !== undefined && (await holds(join(directory, old), payload).catch(() => false))) {
     await linkNames(directory, payload);
+    await removeLeftovers(directory, old, payload);
     return false;
   }
   const stamp = new Date().toISOString().replace(/[-T:]/g, '_').replace('Z', '');
@@ -106,7 +108,10 @@ async function linkNames(directory: string, payload: Payload): Promise<void> {
 /** Names that are no longer in the payload, and versions (of a writer that was killed, too) that nothing points to. */
 async function removeLeftovers(directory: string, version: string, payload: Payload): Promise<void> {
   const keep = firstElements(payload);
-  for (const name of await readdir(directory)) {
+  for (const entry of await readdir(directory, { withFileTypes: true })) {
+    const { name } = entry;
+    // A mount point: removing it would unmount another volume in the containers.
+    if (!entry.isSymbolicLink() && !name.startsWith('..')) continue;
     if (name === DATA || name === version || keep.has(name)) continue;
     await rm(join(directory, name), { recursive: true, force: true });
   }

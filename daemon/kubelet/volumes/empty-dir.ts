@@ -1,4 +1,5 @@
 import fs from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { type Files, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
@@ -6,6 +7,7 @@ import { podRequirements } from '../container/resources.ts';
 import { namesIn, removeTree } from '../files.ts';
 import { isMountPoint, mountsBelow, unmountBelow } from '../mount-table.ts';
 import { mount } from './mount.ts';
+import { hasStarted } from './mount-checks.ts';
 import { applyFsGroup } from './ownership.ts';
 import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
 
@@ -41,6 +43,12 @@ async function mountMedium({ pod, volume, directory, facts }: VolumeRequest, med
   await mount('hugetlbfs', [`pagesize=${hugePageSize(pod, medium)}`], 'nodev', directory);
 }
 
+/** Whether an earlier kubelet has made it ready for containers that have run since. */
+async function isInUse({ pod, directory, isRunning }: VolumeRequest, medium: string): Promise<boolean> {
+  if (!isRunning && !hasStarted(pod)) return false;
+  return medium === '' ? (await namesIn(dirname(directory))).includes(basename(directory)) : isMountPoint(directory);
+}
+
 export const emptyDir: VolumePlugin = {
   name: 'kubernetes.io/empty-dir',
   handles: (volume) => volume.emptyDir !== undefined,
@@ -54,6 +62,7 @@ export const emptyDir: VolumePlugin = {
       measure: medium === '' ? 'node-disk' : 'file-system',
     };
     if (prepared.has(directory)) return mounted;
+    if (await isInUse(request, medium)) return mounted;
     // After a restart of the kubelet, a container may have mounted a share here.
     const files: Files = (await mountsBelow(directory)).length > 0 ? isolatedFiles(directory) : fs;
     await files.mkdir(directory, { recursive: true });

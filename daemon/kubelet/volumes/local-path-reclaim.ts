@@ -1,5 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import {
+  directoryOf,
   directoryRemoved,
   hasDeleteOrder,
   type LocalPath,
@@ -121,7 +122,7 @@ export class LocalPathVolumes {
     const { client, nodeName, userOf } = this.#options;
     try {
       const volume = await client.get(persistentvolumes, { name: parseDirectoryName(path)?.volume ?? '' });
-      if (volume.spec.hostPath?.path === path) return (localPathOf(volume)?.node ?? nodeName) !== nodeName;
+      if (directoryOf(volume) === path) return (localPathOf(volume)?.node ?? nodeName) !== nodeName;
     } catch (error) {
       if (!isAbsent(error)) throw error;
     }

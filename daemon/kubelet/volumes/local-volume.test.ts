@@ -2,15 +2,16 @@ import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
-import { localVolume } from './local-volume.ts';
+import { unmountedLocalVolume } from './local-volume.ts';
 
 const root = t.testdir();
 const modeOf = (path: string) => statSync(path).mode & 0o777;
 const setUp = (persistent: object, podUid = 'a') =>
-  localVolume.setUp({
+  unmountedLocalVolume.setUp({
     pod: { metadata: {}, spec: { containers: [], securityContext: { fsGroup: process.getgid!() } } },
     volume: { name: 'data' },
     persistent,
+    paths: { root },
     directory: join(root, 'pods', podUid, 'data'),
   } as never);
 

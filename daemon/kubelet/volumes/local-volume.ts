@@ -1,90 +1,162 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, rmdir } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { localPathOf } from '../../apimachinery/local-path.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { isMountPoint, unmountBelow } from '../mount-table.ts';
+import { ifMissing, namesIn } from '../files.ts';
+import { isBelow, isMountPoint, isSourceDeleted, mountsBelow, unmountBelow } from '../mount-table.ts';
+import { podsDirectory } from '../paths.ts';
 import { checkHostPath } from './host-path.ts';
 import { exists, makeDirectory } from './local-path-directories.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import { applyFsGroup } from './ownership.ts';
-import type { VolumePlugin, VolumeRequest } from './plugin.ts';
+import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
 
 /** The options that a bind mount can have. The kernel ignores all others: they belong to the file system as a whole. */
 const bindOption = /^(ro|rw|defaults|bind|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime|symfollow))$/;
 
-/** Returns the path for containers: the directory itself, unless it has to be bound with options. */
-async function bindDirectory({ persistent, directory, warn }: VolumeRequest, path: string): Promise<string> {
+/** Empty directories below the mount of a device: where it is mounted while it gets its `fsGroup`, and the record that it has. */
+const deviceEntries = { mount: 'mount', record: 'owned' };
+
+const makeOwnDirectory = (path: string) => mkdir(path, { recursive: true, mode: 0o750 });
+
+async function bindDirectory({ persistent, directory, warn, signal }: VolumeRequest, source: string): Promise<void> {
   const options = mountOptionsOf(persistent);
-  if (options.length === 0) return path;
-  const target = `${directory}/mount`;
-  if (await isMountPoint(target)) return target;
   const ignored = options.filter((option) => !bindOption.test(option));
   if (ignored.length > 0)
     warn(
       'UnsupportedMountOption',
       `The mount options ${ignored.join(',')} of volume "${persistent?.metadata.name}" have no effect on a directory: set them where its file system is mounted`,
     );
-  await mkdir(target, { recursive: true, mode: 0o750 });
-  await mount('', ['bind', ...options.filter((option) => bindOption.test(option))], path, target);
-  return target;
+  await makeOwnDirectory(directory);
+  // Options would not hold for the mounts inside it.
+  const bind = options.length === 0 ? 'rbind' : 'bind';
+  await mount('', [bind, ...options.filter((option) => bindOption.test(option))], source, directory, signal);
 }
 
 /** Mounts the file system on a device. It never formats one: a disk that cannot be read may still hold data. */
-async function mountDevice({ persistent, directory }: VolumeRequest, device: string): Promise<string> {
-  const target = `${directory}/mount`;
-  if (await isMountPoint(target)) return target;
-  await mkdir(target, { recursive: true, mode: 0o750 });
-  await mount(persistent?.spec.local?.fsType ?? '', mountOptionsOf(persistent), device, target).catch((cause) => {
-    throw new Error(`${errorMessage(cause)}If ${device} is new, create a file system on it with mkfs`, { cause });
-  });
-  return target;
+async function mountDevice({ persistent, signal }: VolumeRequest, device: string, target: string): Promise<void> {
+  await makeOwnDirectory(target);
+  await mount(persistent?.spec.local?.fsType ?? '', mountOptionsOf(persistent), device, target, signal).catch(
+    (cause) => {
+      throw new Error(`${errorMessage(cause)}If ${device} is new, create a file system on it with mkfs`, { cause });
+    },
+  );
+}
+
+/** Only the first of the pods that share a volume changes its group: a backup job must not take the files from a running database. */
+async function takesFsGroup({ pod, volume, persistent, directory, paths, warn }: VolumeRequest): Promise<boolean> {
+  const { fsGroup } = pod.spec.securityContext ?? {};
+  const { claimName, readOnly } = volume.persistentVolumeClaim ?? {};
+  // A pod may name one claim in two volumes.
+  const isWritten =
+    !readOnly ||
+    pod.spec.volumes?.some(({ persistentVolumeClaim: one }) => one?.claimName === claimName && !one?.readOnly);
+  if (fsGroup === undefined || !isWritten || mountOptionsOf(persistent).includes('ro')) return false;
+  const suffix = `/${basename(dirname(directory))}/${basename(directory)}`;
+  const other = (await mountsBelow(podsDirectory(paths))).find((point) => point.endsWith(suffix));
+  if (other === undefined) return true;
+  const { gid } = await isolatedFiles(other).stat(other);
+  if (gid !== fsGroup)
+    warn(
+      'AlreadyMountedVolume',
+      `fsGroup ${fsGroup} is not applied to volume "${basename(directory)}", because another pod uses it with the group ${gid}`,
+    );
+  return false;
+}
+
+/** A local-path directory gets its group while it is empty, so by default its files keep the modes that the workload gave them. */
+async function giveToFsGroup(request: VolumeRequest, path: string): Promise<void> {
+  const { pod, persistent } = request;
+  const fsGroupChangePolicy = persistent && localPathOf(persistent) ? 'OnRootMismatch' : 'Always';
+  const securityContext = { fsGroupChangePolicy, ...pod.spec.securityContext };
+  await applyFsGroup({ ...pod, spec: { ...pod.spec, securityContext } }, path, false, request);
 }
 
 /**
- * Once for each pod, which an empty directory of the pod's records. Later the modes are the workload's: PostgreSQL does not
- * start on a directory that its group may write.
+ * Applies `fsGroup` once for each pod, which an empty directory of the pod's records. Later the modes are the workload's: PostgreSQL
+ * does not start on a directory that its group may write.
  */
-async function applyFsGroupOnce(
-  { pod, directory, signal, warn }: VolumeRequest,
-  path: string,
-  readOnly: boolean,
-): Promise<void> {
-  const record = path === `${directory}/mount` ? `${directory}/owned` : directory;
-  if (await exists(record)) return;
-  await applyFsGroup(pod, path, readOnly, { signal, warn });
-  await mkdir(record, { recursive: true, mode: 0o750 });
+async function once(request: VolumeRequest, record: string, apply: () => Promise<void>): Promise<void> {
+  if ((await namesIn(dirname(record))).includes(basename(record))) return;
+  if (await takesFsGroup(request)) await apply();
+  await makeOwnDirectory(record);
 }
 
-/** Claims bound to directories and disks of this node: `hostPath` and `local` volumes. */
+async function setUpDevice(request: VolumeRequest, device: string): Promise<void> {
+  const { directory } = request;
+  await once(request, join(directory, deviceEntries.record), async () => {
+    const path = join(directory, deviceEntries.mount);
+    await mountDevice(request, device, path);
+    await giveToFsGroup(request, path).finally(() => unmountBelow(path));
+  });
+  await mountDevice(request, device, directory);
+}
+
+/** Returns the path for containers. The mount comes last, so a volume that is mounted is ready. */
+async function setUpFileSystem(request: VolumeRequest, source: string, canMount: boolean): Promise<string> {
+  const { persistent, directory, paths } = request;
+  if ((await isMountPoint(directory)) && !(await isSourceDeleted(directory))) return directory;
+  // Also what release ae63be5 has mounted one level down. Running containers keep their own mounts.
+  await unmountBelow(directory);
+  const { hostPath } = persistent?.spec ?? {};
+  const files = isolatedFiles(source);
+  const provisioned = persistent && localPathOf(persistent);
+  if (provisioned !== undefined) await makeDirectory(provisioned);
+  if (hostPath !== undefined) {
+    await checkHostPath(source, hostPath.type ?? '');
+    if ((hostPath.type ?? '') === '') await files.mkdir(source, { recursive: true });
+  } else if ((await exists(source)) && hasType(await files.stat(source), 'S_IFBLK')) {
+    await setUpDevice(request, source);
+    return directory;
+  } else {
+    await checkHostPath(source, 'Directory');
+    await once(request, directory, () => giveToFsGroup(request, source));
+  }
+  // A directory that holds the kubelet's own would double the node's mounts with each pod.
+  const isUsedInPlace =
+    hostPath !== undefined || isBelow(await files.realpath(paths.root), await files.realpath(source));
+  if (!canMount || (isUsedInPlace && mountOptionsOf(persistent).length === 0)) return source;
+  await bindDirectory(request, source);
+  return directory;
+}
+
+async function setUp(request: VolumeRequest, canMount: boolean): Promise<MountedVolume> {
+  const { volume, persistent } = request;
+  const { hostPath, local, volumeMode } = persistent?.spec ?? {};
+  const source = hostPath?.path ?? local?.path ?? '';
+  const readOnly = volume.persistentVolumeClaim?.readOnly ?? false;
+  if (volumeMode === 'Block') {
+    await checkHostPath(source, 'BlockDevice');
+    return { path: source, readOnly, block: true };
+  }
+  const relabel =
+    hostPath === undefined
+      ? !mountOptionsOf(persistent).includes('ro')
+      : (persistent && localPathOf(persistent)) !== undefined;
+  return { path: await setUpFileSystem(request, source, canMount), source, readOnly, relabel, measure: 'file-system' };
+}
+
+/** The data outlives the pod. `rmdir` cannot delete any, even if the mount table was read while it changed. */
+async function tearDown(directory: string): Promise<void> {
+  await unmountBelow(directory);
+  await rmdir(directory).catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOTEMPTY') throw error;
+    for (const name of [...Object.values(deviceEntries), ''])
+      await rmdir(join(directory, name)).catch(ifMissing(undefined));
+  });
+}
+
+/**
+ * Claims bound to directories and disks of this node: `hostPath` and `local` volumes. A `local` one is mounted in the pod's directory,
+ * where backup agents look for it.
+ */
 export const localVolume: VolumePlugin = {
   name: 'kubernetes.io/local-volume',
   handles: (_, persistent) => persistent?.spec?.hostPath !== undefined || persistent?.spec?.local !== undefined,
-  async setUp(request) {
-    const { volume, persistent } = request;
-    const { hostPath, local, volumeMode } = persistent?.spec ?? {};
-    const source = hostPath?.path ?? local?.path ?? '';
-    const readOnly = volume.persistentVolumeClaim?.readOnly ?? false;
-    if (volumeMode === 'Block') {
-      await checkHostPath(source, 'BlockDevice');
-      return { path: source, readOnly, block: true };
-    }
-    const provisioned = persistent && localPathOf(persistent);
-    if (provisioned !== undefined) await makeDirectory(provisioned);
-    if (hostPath !== undefined) {
-      await checkHostPath(source, hostPath.type ?? '');
-      if ((hostPath.type ?? '') === '') await isolatedFiles(source).mkdir(source, { recursive: true });
-      const path = await bindDirectory(request, source);
-      return { path, readOnly, relabel: provisioned !== undefined, measure: 'file-system' };
-    }
-    const isDevice = (await exists(source)) && hasType(await isolatedFiles(source).stat(source), 'S_IFBLK');
-    if (!isDevice) await checkHostPath(source, 'Directory');
-    const isWritable = !mountOptionsOf(persistent).includes('ro');
-    // Before the bind mount, whose target would pass for the record.
-    if (!isDevice && isWritable) await applyFsGroupOnce(request, source, readOnly);
-    const path = await (isDevice ? mountDevice : bindDirectory)(request, source);
-    if (isDevice && isWritable) await applyFsGroupOnce(request, path, readOnly);
-    return { path, readOnly, relabel: isWritable, measure: 'file-system' };
-  },
-  // The data outlives the pod.
-  tearDown: (directory) => unmountBelow(directory),
+  setUp: (request) => setUp(request, true),
+  tearDown,
 };
+
+/** For a host that mounts nothing: directories are used where they are. */
+export const unmountedLocalVolume: VolumePlugin = { ...localVolume, setUp: (request) => setUp(request, false) };

@@ -18,7 +18,7 @@ async function isReachable(own: OwnNode, volume: PersistentVolume): Promise<bool
   return matches(await own.read(false)) || matches(await own.read(true));
 }
 
-function hasStarted({ status }: Pod): boolean {
+export function hasStarted({ status }: Pod): boolean {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
   return status?.phase === 'Running' || containers.some((one) => one.containerID || one.lastState?.terminated);
 }

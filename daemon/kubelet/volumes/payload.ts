@@ -4,8 +4,9 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { DownwardAPIVolumeFile, KeyToPath } from '../../apimachinery/types/core-v1.ts';
 import { fieldValue, resourceValue } from '../container/downward.ts';
 import { decodeSecret } from '../container/environment.ts';
-import { type Payload, type PayloadFile, writePayload } from './atomic-writer.ts';
+import { currentVersion, type Payload, type PayloadFile, writePayload } from './atomic-writer.ts';
 import { makeInMemory } from './in-memory.ts';
+import { makeNestedMountPoints } from './nested-mounts.ts';
 import { applyFsGroup } from './ownership.ts';
 import type { MountedVolume, VolumeRequest } from './plugin.ts';
 
@@ -101,5 +102,16 @@ export async function writeVolume(request: VolumeRequest, options: WriteOptions)
     if (user !== undefined) for (const name of user.files) await chown(join(version, name), user.uid, -1);
     await applyFsGroup(pod, version, true, { files });
   });
+  await makeNestedMountPoints(pod, request.volume.name, path);
+  return volumeAt(path, secret);
+}
+
+function volumeAt(path: string, secret: boolean): MountedVolume {
   return { path, readOnly: true, relabel: true, measure: secret ? 'node-memory' : 'node-disk' };
+}
+
+/** The volume with the payload that was last written to it, if any. */
+export async function writtenVolume({ directory, volume }: VolumeRequest): Promise<MountedVolume | undefined> {
+  if ((await currentVersion(directory)) === undefined) return undefined;
+  return volumeAt(await files.realpath(directory), volume.configMap === undefined);
 }

@@ -26,6 +26,8 @@ export interface VolumeRequest {
   readonly sources: VolumeSources;
   readonly facts: DownwardFacts;
   readonly paths: KubeletPaths;
+  /** The pod's volumes have been set up since the node booted. */
+  readonly isRunning: boolean;
   /** Records a Warning event about the pod. */
   readonly warn: (reason: string, message: string) => void;
   /** Aborted once the pod shall end. */
@@ -52,6 +54,8 @@ export class VolumePending extends Error {
 export interface MountedVolume {
   /** What containers see, on the host. */
   readonly path: string;
+  /** The host's directory or device that is mounted at `path`. */
+  readonly source?: string;
   /** The kubelet writes the content; containers do not. */
   readonly readOnly: boolean;
   /** A block device, for `volumeDevices`. */
@@ -97,6 +101,8 @@ export interface VolumePlugin {
   /** `persistent`: what the volume's claim is bound to. */
   handles(volume: Volume, persistent: PersistentVolume | undefined): boolean;
   setUp(request: VolumeRequest): Promise<MountedVolume>;
+  /** The volume as an earlier `setUp` has left it, if it is whole. A running pod goes on with that when a refresh fails. */
+  existing?(request: VolumeRequest): Promise<MountedVolume | undefined>;
   tearDown(directory: string): Promise<void>;
   /** Of all volumes of this kind that are set up, if they have no `measure`. */
   usage?(): Promise<VolumeUsage[]>;

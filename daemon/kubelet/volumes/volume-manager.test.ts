@@ -4,7 +4,9 @@ import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { volumesDirectory } from '../paths.ts';
+import { configMap } from './api-volumes.ts';
 import { hugePageSize } from './empty-dir.ts';
+import { unmountedLocalVolume } from './local-volume.ts';
 import { createVolumeManager } from './volume-manager.ts';
 
 const paths = { root: join(t.testdir(), 'kubelet'), podLogs: '' };
@@ -112,7 +114,9 @@ t.test("only a pod that has started gets another node's volume, or a deleted cla
       claim: async () => ({ metadata, spec: { volumeName: 'pvc-1' }, status: { phase: 'Bound' } }),
       volume: async () => localPathObject({ volume: 'pvc-1', node: home, path }, {}),
     };
-    const manager = createVolumeManager(paths, sources, { pod: (_pod, _type, reason) => reasons.push(reason) }, node);
+    const manager = createVolumeManager(paths, sources, { pod: (_pod, _type, reason) => reasons.push(reason) }, node, [
+      unmountedLocalVolume,
+    ]);
     const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'a' } }];
     return manager.setUp({ metadata: { uid: 'u' }, spec: { volumes }, status: { phase } }, facts);
   };
@@ -140,4 +144,29 @@ t.test('a stuck volume stays, and the others of its kind are torn down', async (
   isStuck = false;
   await manager.tearDown('stuck');
   t.notOk(existsSync(directory));
+});
+
+t.test('a running pod keeps the volumes whose sources have gone', async (t) => {
+  const path = join(paths.root, '../kept');
+  const sources = {
+    configMap: async () => ({ data: { a: 'kept' } }),
+    claim: async () => ({ metadata: {}, spec: { volumeName: 'pv' }, status: { phase: 'Bound' } }),
+    volume: async () => ({ metadata: { name: 'pv' }, spec: { hostPath: { path } } }),
+  };
+  const reasons: string[] = [];
+  const events = { pod: (_pod, _type, reason) => reasons.push(reason) };
+  const start = () => createVolumeManager(paths, sources, events, node, [configMap, unmountedLocalVolume]);
+  const map = { name: 'map', configMap: { name: 'm' } };
+  const podWith = (...volumes) => ({ metadata: { uid: 'kept' }, spec: { containers: [], volumes } });
+  const both = podWith(map, { name: 'data', persistentVolumeClaim: { claimName: 'c' } });
+  const manager = start();
+  await manager.setUp(both, facts);
+  sources.volume = async () => ({ metadata: { name: 'other' }, spec: { hostPath: { path: `${path}-other` } } });
+  t.match((await manager.setUp(both, facts)).get('data'), { path: /kept$/ }, 'a claim that was made again');
+  sources.claim = sources.configMap = () => Promise.reject(new Error('not found'));
+  t.equal(readFileSync(join((await manager.setUp(both, facts)).get('map')!.path, 'a'), 'utf8'), 'kept');
+  t.same(reasons, ['FailedMount', 'FailedMount', 'FailedMount']);
+  await t.resolves(start().setUp(podWith(map), facts, undefined, true), 'after a restart of the kubelet');
+  await t.rejects(start().setUp(podWith(map), facts), /not found/, 'after a reboot the files may not be whole');
+  await t.rejects(manager.setUp(podWith({ ...map, name: 'never-written' }), facts), /not found/);
 });

@@ -1,17 +1,24 @@
 import { join } from 'node:path';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { KeyedMutex } from '../../lib/mutex.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import { namesIn, removeTree } from '../files.ts';
 import { unmountBelow } from '../mount-table.ts';
-import { type KubeletPaths, subPathsDirectory, volumeDirectory, volumesDirectory } from '../paths.ts';
+import {
+  type KubeletPaths,
+  subPathsDirectory,
+  volumeDevicesDirectory,
+  volumeDirectory,
+  volumesDirectory,
+} from '../paths.ts';
 import { configMap, downwardApi, projected, secret } from './api-volumes.ts';
-import { claimedVolume } from './claimed-volume.ts';
+import { type ClaimedVolume, claimedVolume } from './claimed-volume.ts';
+import { linkDevice } from './device-link.ts';
 import { emptyDir } from './empty-dir.ts';
 import { hostPath } from './host-path.ts';
-import { localVolume } from './local-volume.ts';
 import { mountOptionsOf } from './mount.ts';
 import { checkFirstMount, checkResponding, type OwnNode } from './mount-checks.ts';
 import { nfs } from './nfs.ts';
@@ -20,6 +27,7 @@ import {
   VolumeError,
   VolumePending,
   type VolumePlugin,
+  type VolumeRequest,
   type VolumeSources,
   type VolumeUsage,
 } from './plugin.ts';
@@ -27,7 +35,7 @@ import { groupOf } from './volume-groups.ts';
 import { VolumeMetrics } from './volume-metrics.ts';
 import { measureVolume } from './volume-usage.ts';
 
-/** Every kind of volume there is but those of storage drivers, which come and go. */
+/** The kinds of volume that are the same on every host and runtime. */
 export const volumePlugins: readonly VolumePlugin[] = [
   emptyDir,
   hostPath,
@@ -35,16 +43,20 @@ export const volumePlugins: readonly VolumePlugin[] = [
   secret,
   downwardApi,
   projected,
-  localVolume,
   nfs,
 ];
 
 export interface VolumeManager {
   /**
    * Sets up, or brings up to date, all volumes of a pod. Rejects with the VolumeError of the first that failed or, when none did,
-   * with the VolumePending of the first that has to wait.
+   * with the VolumePending of the first that has to wait. `hasSandbox`: the pod runs, so an earlier kubelet may have set them up.
    */
-  setUp(pod: Pod, facts: DownwardFacts, signal?: AbortSignal): Promise<ReadonlyMap<string, MountedVolume>>;
+  setUp(
+    pod: Pod,
+    facts: DownwardFacts,
+    signal?: AbortSignal,
+    hasSandbox?: boolean,
+  ): Promise<ReadonlyMap<string, MountedVolume>>;
   /** Takes away all volumes of a pod by what is on disk. */
   tearDown(uid: string): Promise<void>;
   /** How full volumes are, as far as those who keep them say. */
@@ -60,6 +72,60 @@ function unsupportedSource({ name: _, ...inline }: Volume, persistent: Persisten
   return new Error(`no volume plugin matched: ${type} volumes are not supported; ${instead}`);
 }
 
+function setUpError(name: string, error: unknown): Error {
+  if (error instanceof VolumePending || error instanceof VolumeError) return error;
+  const message = `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${errorMessage(error)}`;
+  return new VolumeError(message, { cause: error });
+}
+
+/** A volume that cannot be refreshed keeps its files, so that the containers of a running pod can restart. */
+async function setUpOrKeep(
+  plugin: VolumePlugin,
+  request: VolumeRequest,
+  name: string,
+  metrics: VolumeMetrics,
+): Promise<MountedVolume> {
+  try {
+    return await metrics.mount(plugin.name, uidOf(request.pod), request.volume.name, () => plugin.setUp(request));
+  } catch (error) {
+    const existing = request.isRunning && !request.signal?.aborted ? await plugin.existing?.(request) : undefined;
+    if (existing === undefined) throw error;
+    request.warn('FailedMount', setUpError(name, error).message);
+    return existing;
+  }
+}
+
+/** Takes away what is on disk of a pod's volumes. */
+async function tearDownAll(
+  paths: KubeletPaths,
+  plugins: readonly VolumePlugin[],
+  uid: string,
+  metrics: VolumeMetrics,
+): Promise<void> {
+  // First: they keep the volumes busy.
+  await unmountBelow(subPathsDirectory(paths, uid));
+  await removeTree(subPathsDirectory(paths, uid));
+  await removeTree(volumeDevicesDirectory(paths, uid));
+  const root = volumesDirectory(paths, uid);
+  const failures: unknown[] = [];
+  for (const kind of await namesIn(root)) {
+    const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
+    // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
+    try {
+      const earlierFailures = failures.length;
+      for (const name of await namesIn(join(root, kind)))
+        if (plugin !== undefined)
+          await metrics
+            .unmount(plugin.name, () => plugin.tearDown(join(root, kind, name)))
+            .catch((error: unknown) => failures.push(error));
+      if (failures.length === earlierFailures) await removeTree(join(root, kind));
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0) throw failures[0];
+}
+
 export function createVolumeManager(
   paths: KubeletPaths,
   sources: VolumeSources,
@@ -72,25 +138,50 @@ export function createVolumeManager(
   const measurable = new Map<string, Map<string, { claim: VolumeUsage['claim']; mounted: MountedVolume }>>();
   /** The uids of the pods whose volumes have all been set up once. */
   const mountedPods = new Set<string>();
+  /** A pod may name one claim in two volumes, which then share a directory. */
+  const directories = new KeyedMutex();
+  /** What was last read, by the pod's uid and the volume's name in the pod. */
+  const claims = new Map<string, Map<string, ClaimedVolume>>();
+
+  /** A pod keeps the volume that it has, even if its claim is removed by force, lost or made again. */
+  async function readClaim(pod: Pod, volume: Volume): Promise<ClaimedVolume | undefined> {
+    const known = mountedPods.has(uidOf(pod)) ? claims.get(uidOf(pod))?.get(volume.name) : undefined;
+    try {
+      const read = await claimedVolume(pod, volume, sources);
+      if (known !== undefined && known.persistent.metadata.name !== read?.persistent.metadata.name)
+        throw new Error('its claim is now bound to another volume; recreate the pod to use that');
+      if (read !== undefined) claims.set(uidOf(pod), (claims.get(uidOf(pod)) ?? new Map()).set(volume.name, read));
+      return read;
+    } catch (error) {
+      if (known === undefined) throw error;
+      events.pod(pod, 'Warning', 'FailedMount', setUpError(volume.name, error).message);
+      return known;
+    }
+  }
 
   async function setUpOne(
     pod: Pod,
     volume: Volume,
     facts: DownwardFacts,
+    isRunning: boolean,
     signal?: AbortSignal,
   ): Promise<MountedVolume> {
     let { name } = volume;
+    const warn = (reason: string, message: string): void => events.pod(pod, 'Warning', reason, message);
     try {
-      const { claim, persistent } = (await claimedVolume(pod, volume, sources)) ?? {};
+      const { claim, persistent } = (await readClaim(pod, volume)) ?? {};
       name = persistent?.metadata.name ?? name;
       const plugin = plugins.find((candidate) => candidate.handles(volume, persistent));
       if (plugin === undefined) throw unsupportedSource(volume, persistent);
       const directory = volumeDirectory(paths, uidOf(pod), plugin.name, name);
-      const warn = (reason: string, message: string): void => events.pod(pod, 'Warning', reason, message);
       if (claim && persistent && !mountedPods.has(uidOf(pod)))
         await checkFirstMount(node, pod, { claim, persistent }, warn);
-      const request = { pod, volume, claim, persistent, directory, sources, facts, paths, warn, signal };
-      const mounted = await metrics.mount(plugin.name, uidOf(pod), volume.name, () => plugin.setUp(request));
+      const request = { pod, volume, claim, persistent, directory, sources, facts, paths, isRunning, warn, signal };
+      const mounted = await directories.run(directory, async () => {
+        const mounted = await setUpOrKeep(plugin, request, name, metrics);
+        if (mounted.block) await linkDevice(request, mounted.path);
+        return mounted;
+      });
       await checkResponding(request, mounted);
       if (mounted.measure !== undefined) {
         const reference = claim && { name: claim.metadata.name ?? '', namespace: claim.metadata.namespace ?? '' };
@@ -102,16 +193,17 @@ export function createVolumeManager(
       // The runtime would bind it writable again.
       return { ...mounted, group, mountOptions, readOnly: mounted.readOnly || mountOptions.includes('ro') };
     } catch (error) {
-      if (error instanceof VolumePending || error instanceof VolumeError) throw error;
-      const message = `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${errorMessage(error)}`;
-      throw new VolumeError(message, { cause: error });
+      throw setUpError(name, error);
     }
   }
 
   return {
-    async setUp(pod, facts, signal) {
+    async setUp(pod, facts, signal, hasSandbox = false) {
+      const isRunning = hasSandbox || mountedPods.has(uidOf(pod));
       const volumes = pod.spec?.volumes ?? [];
-      const results = await Promise.allSettled(volumes.map((volume) => setUpOne(pod, volume, facts, signal)));
+      const results = await Promise.allSettled(
+        volumes.map((volume) => setUpOne(pod, volume, facts, isRunning, signal)),
+      );
       const mounted = new Map<string, MountedVolume>();
       const missing = new Map<string, Error>();
       results.forEach((result, index) => {
@@ -140,27 +232,8 @@ export function createVolumeManager(
       measurable.delete(uid);
       metrics.removePod(uid);
       mountedPods.delete(uid);
-      // First: they keep the volumes busy.
-      await unmountBelow(subPathsDirectory(paths, uid));
-      await removeTree(subPathsDirectory(paths, uid));
-      const root = volumesDirectory(paths, uid);
-      const failures: unknown[] = [];
-      for (const kind of await namesIn(root)) {
-        const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
-        // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
-        try {
-          const earlierFailures = failures.length;
-          for (const name of await namesIn(join(root, kind)))
-            if (plugin !== undefined)
-              await metrics
-                .unmount(plugin.name, () => plugin.tearDown(join(root, kind, name)))
-                .catch((error: unknown) => failures.push(error));
-          if (failures.length === earlierFailures) await removeTree(join(root, kind));
-        } catch (error) {
-          failures.push(error);
-        }
-      }
-      if (failures.length > 0) throw failures[0];
+      claims.delete(uid);
+      await tearDownAll(paths, plugins, uid, metrics);
     },
   };
 }

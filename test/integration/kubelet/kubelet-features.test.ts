@@ -109,7 +109,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await t.test('local directories and disks, and huge pages, are mounted as they say', async (t) => {
     await ready('storage');
     const mounts = await sh('storage', 'cat /proc/mounts');
-    t.match(readFileSync('/proc/mounts', 'utf8'), /local-volume\/directory\/mount \S+ \S*noexec/);
+    t.match(readFileSync('/proc/mounts', 'utf8'), /local-volume\/directory \S+ \S*noexec/);
     if (/^runc version 1\.[01]\./.test(run('runc', '--version'))) t.match(mounts, /^\S+ \/directory \S+ \S*noexec/m);
     else await eventuallyMatches(t, warnings('storage'), /removed the mount options noexec of volume "directory"/);
     t.match(mounts, new RegExp(`^${formatted} /disk ext4 \\S*noatime`, 'm'));
@@ -174,7 +174,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       const script = 'touch /mapped/file; cat /proc/self/uid_map; stat -c %u /mapped/file; ls /image/bin/sh';
       t.match(await sh('mapped', script), /^ +0 +[1-9]\d+ +65536\n0\n/);
       const { spec } = await get('pv', (await get('pvc', 'mapped')).spec.volumeName);
-      t.equal(statSync(join(spec.hostPath.path, 'file')).uid, 0, 'the volume is idmapped');
+      t.equal(statSync(join(spec.local.path, 'file')).uid, 0, 'the volume is idmapped');
     });
   else
     await t.test('containerd 1 does not get recursiveReadOnly, Strict or hostUsers', async (t) => {

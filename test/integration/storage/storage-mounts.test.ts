@@ -15,6 +15,7 @@ import t, { type Test } from 'tap';
 import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
 import { removeTree } from '../../../daemon/kubelet/files.ts';
 import { isMountPoint, unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { localVolume } from '../../../daemon/kubelet/volumes/local-volume.ts';
 import { removeState } from '../../../daemon/node/clean.ts';
 import { planVolumes } from '../../../daemon/node/clean-volumes.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -49,6 +50,36 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await removeState(at('link/data'), []);
     t.notOk(existsSync(at('real/data')));
     t.ok(existsSync(precious));
+  });
+
+  t.test("a local volume is mounted in its pod's directory, and leaves without its data", async (t) => {
+    const { at, mount, disk, file } = sandbox(t);
+    disk('host');
+    mount('host', '--make-shared');
+    disk('host/volume/inner');
+    const precious = ['inner/file', 'owned/file'].map((name) => file(`host/volume/${name}`));
+    const directory = at('host/kubelet/pods/uid/volumes/kind/pv');
+    const setUp = (path: string) =>
+      localVolume.setUp({
+        pod: { spec: {} },
+        volume: {},
+        persistent: { metadata: {}, spec: { local: { path } } },
+        paths: { root: at('host/kubelet') },
+        directory,
+      } as never);
+    // As release ae63be5 has left it.
+    mount('host/kubelet/pods/uid/volumes/kind/pv/mount', '--bind', at('host/volume'));
+    t.match(await setUp(at('host/volume')), { path: directory, source: at('host/volume') });
+    t.ok(existsSync(join(directory, 'inner/file')), 'with the mounts inside it');
+    await localVolume.tearDown(directory);
+    t.same([directory, ...precious].map(existsSync), [false, true, true]);
+
+    await setUp(dirname(file('host/replaced/old')));
+    rmSync(at('host/replaced'), { recursive: true });
+    await setUp(dirname(file('host/replaced/new')));
+    t.same(readdirSync(directory), ['new'], 'a directory that was deleted and made again');
+    await localVolume.tearDown(directory);
+    t.equal((await setUp(at('host'))).path, at('host'), "one that holds the kubelet's is used in place");
   });
 
   t.test('unmounting a recursive bind mount leaves the mounts of its source', async (t) => {
