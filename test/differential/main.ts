@@ -49,6 +49,7 @@ const nodeParts: Readonly<Record<string, readonly (readonly string[])[]>> = {
     [nodeMain, only],
     [nodeMain, '--containerd-2', only],
   ],
+  'node-volumes': [['test/differential/node/volumes/main.ts']],
   'node-cgroup2': [['scripts/test-in-qemu.mjs', nodeMain, '--no-recording', only || '^resources-']],
 };
 

@@ -18,6 +18,7 @@ import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
+import type { ServerProcess } from '../common/processes.ts';
 import type { Server } from '../common/testbed.ts';
 
 const cgroupRoot = `/balsa-bench-${process.pid}`;
@@ -80,7 +81,7 @@ export async function startKubelet(
   server: Server,
   socket: string,
   settings: object = {},
-): Promise<void> {
+): Promise<ServerProcess> {
   const config = {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
@@ -116,6 +117,7 @@ export async function startKubelet(
   }).catch((error: Error) => {
     throw new Error(`${error.message}\n${kubelet.tail()}`);
   });
+  return kubelet;
 }
 
 /** Starts containerd, the kubelet and kube-proxy, and resolves when their node is Ready. */

@@ -19,8 +19,8 @@ const meant: readonly KnownDifference[] = [
     line: /^sandbox\.config\.linux\.\w+\.unified is undefined/,
   },
   {
-    why: 'volumes in memory share one tmpfs, and local volumes are mounted from where they are',
-    line: /^create .*\.hostPath is "\/(data\/kubelet-memory|var\/lib\/oracle)\/|^view .*\.mounts\.\S+ is "ro tmpfs", not "ro tmpfs size/,
+    why: 'volumes in memory share one tmpfs',
+    line: /^create .*\.hostPath is "\/data\/kubelet-memory\/|^view .*\.mounts\.\S+ is "ro tmpfs", not "ro tmpfs size/,
   },
   {
     why: 'Balsa mounts image volumes itself, so they work before containerd 2.1',

@@ -25,6 +25,8 @@ export interface Lab {
   readonly namespaces: readonly string[];
   readonly calls: CriCalls;
   readonly probes: ProbeRequests;
+  /** Kills the kubelet with SIGKILL, runs `meanwhile`, and starts it again. */
+  killAndRestart(meanwhile: () => Promise<void>): Promise<void>;
 }
 
 /** Features that 1.34 has, but off, and whose fields Balsa accepts. */
@@ -87,19 +89,30 @@ export async function startLab(scope: Scope, side: Side): Promise<Lab> {
   const relay = join(host.runDir, 'relay.sock');
   const calls = await startCriRelay(scope, relay, socket);
   const containerRuntimeEndpoint = `unix://${relay}`;
-  if (side === 'kubelet')
-    await startKubelet(host, server, socket, {
-      containerRuntimeEndpoint,
-      allowedUnsafeSysctls: ['net.core.somaxconn'],
-      featureGates: Object.fromEntries(featureGates.map((name) => [name, true])),
-    });
-  else
+  /** Returns how to kill it. */
+  async function start(): Promise<() => Promise<void>> {
+    if (side === 'kubelet') {
+      const kubelet = await startKubelet(host, server, socket, {
+        containerRuntimeEndpoint,
+        allowedUnsafeSysctls: ['net.core.somaxconn'],
+        featureGates: Object.fromEntries(featureGates.map((name) => [name, true])),
+      });
+      return () => kubelet.stop();
+    }
     await host.start(300_000, [
       ...server.joinFlags,
       `--container-runtime-endpoint=${containerRuntimeEndpoint}`,
       '--allowed-unsafe-sysctls=net.core.somaxconn',
       '--pod-logs-dir=/var/log/pods',
     ]);
+    return () => host.kill();
+  }
+  let kill = await start();
+  const killAndRestart: Lab['killAndRestart'] = async (meanwhile) => {
+    await kill();
+    await meanwhile();
+    kill = await start();
+  };
   write(join(host.dataDir, 'kubelet/seccomp/allow.json'), '{"defaultAction":"SCMP_ACT_ALLOW"}');
   await eventually('the claims are bound', async () =>
     (await client.list(persistentvolumeclaims)).items.every(({ status }) => status?.phase === 'Bound'),
@@ -112,5 +125,5 @@ export async function startLab(scope: Scope, side: Side): Promise<Lab> {
     `net:[${statSync(`/run/netns/${host.name}`).ino}]`,
     ...['ipc', 'pid', 'user', 'uts'].map((name) => readlinkSync(`/proc/self/ns/${name}`)),
   ];
-  return { client, node, directory: host.directory, namespaces, calls, probes };
+  return { client, node, directory: host.directory, namespaces, calls, probes, killAndRestart };
 }

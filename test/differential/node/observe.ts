@@ -19,7 +19,7 @@ const accidents: readonly (readonly [RegExp, string])[] = [
   [/\.\.20\d\d(_\d\d){5}[.\w]+/g, '..<time>'],
   [/10\.244\.\d+\.\d+/g, '<pod IP>'],
   [/kube-api-access-\w{5}/g, 'kube-api-access'],
-  [/(\/containers\/[\w-]+\/)[\da-f]{8}/g, '$1<any>'],
+  [/(\bcontainers\/[\w-]+\/)[\da-f]{8}/g, '$1<any>'],
   [/\/balsa-bench-\d+/g, ''],
   [/"hostId":\d+/g, '"hostId":"<any>"'],
   [/("io\.kubernetes\.container\.hash":")\w+/g, '$1<any>'],
@@ -30,7 +30,7 @@ const accidents: readonly (readonly [RegExp, string])[] = [
 const meaningfulWhenEmpty = ['runAsUser', 'runAsGroup', 'seccomp', 'apparmor'];
 
 /** A protobuf message without the fields that are not on the wire. */
-function sent(value: unknown): unknown {
+export function sent(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);
   if (Array.isArray(value)) return value.map(sent);
   if (!isObject(value)) return value;
@@ -223,6 +223,10 @@ export function observe(pod: Pod, events: readonly Event[], awaited: readonly st
       ...containerSections(pod, lab),
     }),
   };
+  return withoutAccidents(sections, lab);
+}
+
+export function withoutAccidents(sections: Observation, lab: Lab): Observation {
   const text = JSON.stringify(sections).replaceAll(lab.directory, '');
   return JSON.parse(accidents.reduce((result, [pattern, mark]) => result.replace(pattern, mark), text)) as Observation;
 }

@@ -46,7 +46,7 @@ function manifest({ metadata, spec, ...rest }: Pod, nodeName: string): Pod {
 }
 
 /** What `until` is matched against. */
-const factsOf = (pod: Pod, events: readonly Event[]): string[] => [
+export const factsOf = (pod: Pod, events: readonly Event[]): string[] => [
   `phase=${pod.status?.phase}`,
   ...(pod.status?.conditions ?? []).filter(({ status }) => status === 'True').map(({ type }) => type),
   ...events.map(({ reason = '' }) => reason),
@@ -57,7 +57,11 @@ const factsOf = (pod: Pod, events: readonly Event[]): string[] => [
 ];
 
 /** Returns a map of the namespace's objects by name, which follows the API until `scope` ends. */
-function follow<T extends KubernetesObject>(scope: Scope, client: ApiClient, resource: Resource<T>): Map<string, T> {
+export function follow<T extends KubernetesObject>(
+  scope: Scope,
+  client: ApiClient,
+  resource: Resource<T>,
+): Map<string, T> {
   const objects = new Map<string, T>();
   const controller = new AbortController();
   const { signal } = controller;
@@ -65,6 +69,7 @@ function follow<T extends KubernetesObject>(scope: Scope, client: ApiClient, res
     while (!signal.aborted)
       for await (const { type, object } of client.watch(resource, { namespace, signal }))
         if (type === 'ADDED' || type === 'MODIFIED') objects.set(object.metadata.name!, object);
+        else if (type === 'DELETED') objects.delete(object.metadata.name!);
   })();
   scope.teardown(() => {
     controller.abort();
@@ -118,12 +123,18 @@ async function runCase(one: Case, lab: Lab, run: Run, seen: Seen): Promise<Obser
   return observations;
 }
 
+/** Returns a list for the uids of pods, whose cgroups are removed when `scope` ends. Call it before the lab starts. */
+export function podCgroupsToRemove(scope: Scope): string[] {
+  const uids: string[] = [];
+  const cgroups = { systemd: usesSystemdCgroups(), cgroup2: hasCgroup2() };
+  scope.teardown(async () => void (await Promise.all(uids.map((uid) => removePodCgroup(uid, cgroups)))));
+  return uids;
+}
+
 /** Starts a node, takes each pod through its start, change and deletion, and removes the node. */
 export function runCases(run: Run): Promise<Observations> {
   return withCleanUp(async (scope) => {
-    const uids: string[] = [];
-    const cgroups = { systemd: usesSystemdCgroups(), cgroup2: hasCgroup2() };
-    scope.teardown(async () => void (await Promise.all(uids.map((uid) => removePodCgroup(uid, cgroups)))));
+    const uids = podCgroupsToRemove(scope);
     const lab = await startLab(scope, run.side);
     for (const { pod } of run.cases)
       uids.push((await lab.client.create(pods, manifest(pod, lab.node.metadata.name!))).metadata.uid!);

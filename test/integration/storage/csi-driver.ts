@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
@@ -16,6 +16,9 @@ import { RegistrationService } from '../../../proto/generated/pluginregistration
  * A storage driver as small as one can be: a volume is a directory below `data`, staged and published by bind mounts. It is laid
  * out as drivers are: one socket for itself, one by which the kubelet finds it. Each call is a line of its log.
  *
+ * Files in `data` change a volume. `<volume>.device` is its block device. `<volume>.<method>` holds the name of a gRPC status that the
+ * method fails with, or `silence`: the work is done, and never answered.
+ *
  * Arguments: name, node, directory of its own socket, that directory as the kubelet knows it, directory of the other socket, data.
  */
 const [name = '', node = '', directory = '', knownAs = '', registry = '', data = ''] = process.argv.slice(2);
@@ -26,8 +29,15 @@ function answer<Request, Response>(handle: (request: Request) => Response) {
     console.log(
       JSON.stringify({ method, ...call.request }, (_, value) => (typeof value === 'bigint' ? Number(value) : value)),
     );
+    const faultFile = join(data, `${(call.request as { volumeId?: string }).volumeId}.${method}`);
+    const fault = existsSync(faultFile) ? readFileSync(faultFile, 'utf8') : '';
+    if (fault in status) {
+      callback({ code: status[fault as keyof typeof status], details: 'refused' });
+      return;
+    }
     try {
-      callback(null, handle(call.request));
+      const response = handle(call.request);
+      if (fault !== 'silence') callback(null, response);
     } catch (error) {
       callback({ code: status.INTERNAL, details: errorMessage(error) });
     }
@@ -51,8 +61,9 @@ function bind(from: string, to: string): void {
 
 /** No disk is needed to see whether a device arrives. */
 function passDevice(device: string, to: string): void {
+  if (isMounted(to)) return;
   writeFileSync(to, '');
-  if (!isMounted(to)) execFileSync('mount', ['--bind', device, to]);
+  execFileSync('mount', ['--bind', existsSync(device) ? device : '/dev/zero', to]);
 }
 
 function unbind(path: string): void {
@@ -86,7 +97,7 @@ driver.addService(NodeService, {
   }),
   nodePublishVolume: answer((request: NodePublishVolumeRequest) => {
     const { volumeId, stagingTargetPath, targetPath, volumeCapability } = request;
-    if (volumeCapability?.accessType?.$case === 'block') passDevice('/dev/zero', targetPath);
+    if (volumeCapability?.accessType?.$case === 'block') passDevice(join(data, `${volumeId}.device`), targetPath);
     else bind(stagingTargetPath || join(data, volumeId), targetPath);
     return {};
   }),
