@@ -27,6 +27,10 @@ export interface ApiServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   /** Where clients inside the cluster reach this server. */
   readonly advertiseAddress: string;
+  /** Where agents reach it that cannot reach that address. */
+  readonly externalAddresses?: readonly string[];
+  /** This host has no routes to pods and Services. */
+  readonly withoutPodNetwork?: boolean;
   /** PEM. `requestHeaderCa`: of proxies that may name the user in headers. */
   readonly tls: {
     readonly cert: string;
@@ -102,6 +106,8 @@ export interface ApiServer {
   forgetServer(advertiseAddress: string): Promise<void>;
   /** Ends the connections that came to this address of the host. */
   disconnect(localAddress: string): void;
+  /** The address from which a node's tunnel comes, if the node is connected and behind NAT. */
+  natAddressOf(node: string): string | undefined;
   components(): readonly ComponentStatus[];
   /** Fails `/readyz`, ends watches, finishes the requests in flight, and closes. */
   stop(): Promise<void>;
@@ -136,6 +142,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     aggregatedResources: () => parts.get('extensions').aggregator.resources(),
     forgetServer: (address) => parts.get('kubernetes-service').forget(address),
     disconnect: (localAddress) => parts.get('listener').disconnect(localAddress),
+    natAddressOf: (node) => parts.get('egress').natAddressOf(node),
     components: () => parts.status(),
     async stop() {
       phase.isStopping = true;

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ChannelCredentials, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { externalAddressesOn } from '../apimachinery/server-addresses.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
 import type { Config } from '../config/config.ts';
@@ -9,6 +10,7 @@ import { bracketHost, httpsUrl } from '../lib/host-port.ts';
 import { controlChannel } from '../transport/grpc/channel-options.ts';
 import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
+import { reachableServers } from './join/reachable-servers.ts';
 import { markRemoved } from './left-cluster.ts';
 import { readCa, readPair } from './pki/pki.ts';
 import { stopDaemon } from './run-dir.ts';
@@ -24,7 +26,8 @@ async function otherServers(
   const client = createHttpsClient({ servers: [...known, httpsUrl(config.nodeIp, config.apiPort)], tls });
   try {
     const { items } = await client.list(endpointslices, { namespace: 'default' });
-    return apiServersOf(items)
+    const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
+    return (await reachableServers(advertised, known, tls.ca))
       .map((server) => new URL(server).hostname)
       .filter((server) => server !== bracketHost(config.nodeIp));
   } finally {

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { ApiClient } from '../client/api-client.ts';
 import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
 import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
@@ -7,12 +8,17 @@ import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
-import { followServers } from '../cluster/join/server-list.ts';
+import { followServers, onServersReplaced, replaceServers } from '../cluster/join/server-list.ts';
 import { endRemoved } from '../cluster/left-cluster.ts';
 import type { AgentLeafName } from '../cluster/pki/layout.ts';
+import { AgentTunnels } from '../cluster/tunnel/agent-tunnels.ts';
+import { ownAddressesOnly } from '../cluster/tunnel/far-end.ts';
 import type { Config } from '../config/config.ts';
+import { isDisabled } from '../config/parts.ts';
 import type { ServingOptions } from '../kubelet/server/server.ts';
 import type { Stoppable } from '../lib/components/component.ts';
+import { httpsUrl } from '../lib/host-port.ts';
+import { ipamDirOf, networkName } from '../network/cni-config.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
@@ -117,7 +123,7 @@ export function checkAgentMembership(
     servers: async () => servers,
     ...joinTarget(context),
     onServers(apiServers) {
-      servers.splice(0, servers.length, ...apiServers);
+      replaceServers(servers, apiServers);
       changeMembership(dataDir, { apiServers });
       logger.info({ servers }, 'the API servers have changed');
     },
@@ -165,7 +171,24 @@ export function followServersRemotely(
     client: access.clients['kube-proxy'],
     servers,
     onChange: (apiServers) => changeMembership(config.dataDir, { apiServers }),
+    ca: () => pki.ca,
     onCaStep: (step) => pki.takeStep(step),
+    logger,
+  });
+}
+
+export function startTunnels(
+  { access, addresses: nodeIps }: NodeNeeds<'access' | 'addresses'>,
+  { config, servers, logger }: NodeContext,
+): Stoppable {
+  const own = config.role.includes('server') ? httpsUrl(config.nodeIp, config.apiPort) : undefined;
+  const leasesDir = isDisabled(config, 'network') ? undefined : join(ipamDirOf(config.dataDir), networkName);
+  return new AgentTunnels({
+    servers: () => servers.filter((server) => server !== own),
+    onServers: (listener) => onServersReplaced(servers, listener),
+    tls: clientTls(access.serving),
+    renewals: access.renewals,
+    connect: ownAddressesOnly({ nodeName: config.nodeName, nodeIps, leasesDir, client: access.clients.kubelet }),
     logger,
   });
 }

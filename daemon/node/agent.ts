@@ -5,6 +5,7 @@ import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { fallbackClient } from '../cluster/checkpoint/fallback-client.ts';
+import { readMembership } from '../cluster/join/membership-file.ts';
 import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
@@ -20,6 +21,7 @@ import { startKubelet } from '../kubelet/kubelet.ts';
 import { hostChecker } from '../kubelet/node/host-checks.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
+import { hostOf } from '../lib/host-port.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { NodeBalancer } from '../loadbalancer/node-balancer.ts';
 import { limitPodBandwidth } from '../network/bandwidth.ts';
@@ -170,6 +172,8 @@ export function startServiceProxy(
     clusterPodCidr: config.podCidr,
     backend: config.proxyMode,
     reserved,
+    // From the file, which is also there while the node runs from its checkpoint.
+    dialledServers: () => readMembership(config.dataDir)?.apiServers.map(hostOf) ?? [],
     health: { host: config.bindAddress, port: config.proxyHealthPort },
     logger,
   });

@@ -323,9 +323,10 @@ export const nodeComponents = {
     start: access.followServersRemotely,
   }),
   'api-relay': on('agent', { needs: ['access'], start: access.startApiRelay }),
+  addresses: on('agent', { start: (_, { config }) => agent.nodeIpsOf(config) }),
+  tunnel: on('agent', { needs: ['access', 'addresses'], start: access.startTunnels }),
   'agent-online': on('agent-only', { needs: ['access'], start: waitForServer }),
 
-  addresses: on('agent', { start: (_, { config }) => agent.nodeIpsOf(config) }),
   // Above the kubelet, which asks it before a pod's containers start.
   'network-policy': on('agent', {
     part: 'network-policy',

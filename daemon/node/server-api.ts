@@ -13,6 +13,7 @@ import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { writeSecretFile } from '../cluster/pki/pki.ts';
 import { RotationFollower } from '../cluster/pki/rotation.ts';
 import type { Config } from '../config/config.ts';
+import { nodeExternalIpsOf } from '../config/node-options.ts';
 import { isDisabled } from '../config/parts.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
@@ -44,6 +45,8 @@ export async function startApi(
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
     listen: { host: config.bindAddress, port: config.apiPort },
     advertiseAddress: config.nodeIp,
+    externalAddresses: nodeExternalIpsOf(config),
+    withoutPodNetwork: !config.role.includes('agent'),
     tls: live<ApiServerOptions['tls']>({
       cert: () => pki.leaves.apiserver.cert,
       key: () => pki.leaves.apiserver.key,

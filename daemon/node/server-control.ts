@@ -83,6 +83,7 @@ export function startJoin(
     config,
     pki: needs.certificates.pki,
     removedNodes: needs.certificates.removedNodes,
+    natAddressOf: (node) => needs.api.natAddressOf(node),
     rotation: needs['certificate-changes'],
     secretsKeys: needs['secrets-encryption'],
     client: needs.api.clientFor(administrator),

@@ -15,6 +15,7 @@ import { guardListeners } from '../lib/uncaught-errors.ts';
 import { watchKernel } from '../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../netlink/sysctls.ts';
+import { apiEndpointTranslator } from './api-endpoints.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
 import { HealthCheckServers, healthzListener, ProxyHealth } from './health-server.ts';
 import { createProxyMetrics, type ProxyMetrics } from './metrics.ts';
@@ -35,6 +36,8 @@ export interface ProxyOptions {
   readonly clusterPodCidr: string;
   readonly backend: ProxyMode;
   readonly reserved?: Reserved;
+  /** The addresses at which this node reaches the servers. Its pods are sent to the same. */
+  readonly dialledServers?: () => readonly string[];
   /** Says which LoadBalancer Services this node serves on its own addresses. */
   readonly nodeBalancer?: ((informers: SharedInformers, onChange: () => void) => NodeBalancer) | undefined;
   /** Where `/healthz` and `/livez` are; null: nowhere. Default: port 10256 of all addresses. */
@@ -109,6 +112,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     if (verify) verifiedAt = start;
     try {
       if (nodeBalancer !== undefined) table.setNodeFrontends(await nodeBalancer.frontends());
+      translateApiEndpoints(verify);
       const desired = table.rules();
       if (verify && applySysctls(sysctls).length > 0) watch.wrote();
       const lost = verify && !(await backend.intact());
@@ -159,6 +163,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   };
 
   const informers = options.informers ?? createSharedInformers(client, logger);
+  const translateApiEndpoints = apiEndpointTranslator(informers, table, options.dialledServers);
   const nodeBalancer = options.nodeBalancer?.(informers, request);
   const remember = (slice: EndpointSlice) => {
     const trigger = Date.parse(slice.metadata.annotations?.[changeTriggerAnnotation] ?? '');

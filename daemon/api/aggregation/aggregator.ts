@@ -14,6 +14,7 @@ import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
 import { byteText } from '../codec/byte-text.ts';
 import type { Discovery, ForeignVersion } from '../discovery/discovery.ts';
+import type { Egress } from '../egress/egress.ts';
 import type { PathContext } from '../filters/handler-chain.ts';
 import { getText } from '../http/get-text.ts';
 import { sendText } from '../http/response.ts';
@@ -61,6 +62,7 @@ function identityHeaders(identity: Identity): Record<string, string | string[]> 
  */
 export class Aggregator {
   readonly #registry: Registry;
+  readonly #egress: Egress;
   readonly #discovery: Discovery;
   readonly #openApi: OpenApi;
   readonly #client: ProxyClient | undefined;
@@ -77,12 +79,14 @@ export class Aggregator {
 
   constructor(
     registry: Registry,
+    egress: Egress,
     discovery: Discovery,
     openApi: OpenApi,
     client: ProxyClient | undefined,
     logger: Logger,
   ) {
     this.#registry = registry;
+    this.#egress = egress;
     this.#discovery = discovery;
     this.#openApi = openApi;
     this.#client = client;
@@ -107,6 +111,9 @@ export class Aggregator {
       follow('apiregistration.k8s.io', 'apiservices', true),
       follow('', 'services', false),
       follow('discovery.k8s.io', 'endpointslices', false),
+      this.#egress.tunnels.onOpen(() => {
+        if ([...this.#extensions.values()].some(({ isAvailable }) => !isAvailable)) changed();
+      }),
     ];
     this.#resync = every(resyncMs, { logger: this.#logger }, () => inBackground(this.#logger, this.#check()));
     inBackground(this.#logger, this.#check());
@@ -135,6 +142,7 @@ export class Aggregator {
       protocol: 'https' as const,
       host: target.host,
       port: target.port,
+      dialer: target.dialer,
       path: exchange.url,
       refusesRedirects: true,
       agent,
@@ -159,8 +167,8 @@ export class Aggregator {
     if (target === undefined || !isAvailable) {
       throw serviceUnavailable('the server is currently unable to handle the request');
     }
-    const { host, port } = target;
-    return new ExtensionClient(identity, { host, port, agent, headers: identityHeaders(identity) });
+    const { host, port, dialer } = target;
+    return new ExtensionClient(identity, { host, port, dialer, agent, headers: identityHeaders(identity) });
   }
 
   resources(): AggregatedResources {
@@ -215,7 +223,7 @@ export class Aggregator {
   async #checkOne(service: APIService): Promise<void> {
     const { spec } = service;
     const name = `${spec.group}/${spec.version}`;
-    const found = targetOf(this.#registry, spec);
+    const found = targetOf(this.#registry, this.#egress, spec);
     const target = 'host' in found ? found : undefined;
     const wasAvailable = this.#extensions.get(name)?.isAvailable === true;
     const agent = this.#agentFor(name, service, target);
@@ -243,9 +251,9 @@ export class Aggregator {
   }
 
   /** Takes over what the server says of its kinds. One that says nothing, or nonsense, is used without. */
-  async #describe(name: string, { host, port }: ExtensionTarget, agent: Agent): Promise<void> {
+  async #describe(name: string, { host, port, dialer }: ExtensionTarget, agent: Agent): Promise<void> {
     try {
-      const get = (path: string) => getText({ host, port, path, agent, headers: identityHeaders(checker) });
+      const get = (path: string) => getText({ host, port, dialer, path, agent, headers: identityHeaders(checker) });
       const documents = await readOpenApi(get, name, this.#described.get(name));
       if (documents === undefined) this.#described.delete(name);
       else this.#described.set(name, documents);
@@ -273,14 +281,14 @@ export class Aggregator {
   /** The document of the group version, which also proves that the server is there. */
   async #resources(
     name: string,
-    { host, port }: ExtensionTarget,
+    { host, port, dialer }: ExtensionTarget,
     agent: Agent,
   ): Promise<{ readonly list: ForeignVersion['resources'] } | Unavailable> {
     const url = `${httpsUrl(host, port)}/apis/${name}`;
     const failed = (why: string) => ({ reason: 'FailedDiscoveryCheck', message: why });
     try {
       const headers = identityHeaders(checker);
-      const { code, text } = await getText({ host, port, path: `/apis/${name}`, agent, headers });
+      const { code, text } = await getText({ host, port, dialer, path: `/apis/${name}`, agent, headers });
       if (code < 200 || code > 299) {
         return failed(`failing or missing response from ${url}: bad status from ${url}: ${code}`);
       }

@@ -1,6 +1,8 @@
 import type { APIServiceCondition, APIServiceSpec } from '../../apimachinery/types/apiregistration-v1.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import type { Dialer } from '../../transport/http/dialer.ts';
+import type { Egress } from '../egress/egress.ts';
 import type { Registry } from '../registry/registry.ts';
 
 /** Where an extension server is reached, and the name its certificate must have. */
@@ -8,6 +10,7 @@ export interface ExtensionTarget {
   readonly host: string;
   readonly port: number;
   readonly servername: string;
+  readonly dialer?: Dialer | undefined;
 }
 
 /** The condition of an APIService that this server answers itself. */
@@ -21,7 +24,7 @@ export const locallyAvailable: APIServiceCondition = {
 export type Unavailable = Pick<APIServiceCondition, 'reason' | 'message'>;
 
 /** The Service of an APIService as a target, or why it is none. */
-export function targetOf(registry: Registry, spec: APIServiceSpec): ExtensionTarget | Unavailable {
+export function targetOf(registry: Registry, egress: Egress, spec: APIServiceSpec): ExtensionTarget | Unavailable {
   const { name = '', namespace = '', port = 443 } = spec.service ?? {};
   const services = registry.hub.cacheOf(registry.require('', 'v1', 'services'));
   const service = services.get(`${namespace}/${name}`)?.object as Service | undefined;
@@ -53,5 +56,5 @@ export function targetOf(registry: Registry, spec: APIServiceSpec): ExtensionTar
       message: `endpoints for ${about} have no addresses with port name ${JSON.stringify(portName)}`,
     };
   }
-  return { host: service.spec?.clusterIP ?? '', port, servername };
+  return { host: service.spec?.clusterIP ?? '', port, servername, dialer: egress.toService(service, port) };
 }

@@ -1,6 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { externalAddressesAnnotation, externalAddressesOf } from '../../apimachinery/server-addresses.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { nthAddress } from '../../lib/ip.ts';
@@ -14,17 +15,15 @@ import { ServerLeases } from './server-leases.ts';
 export interface ServiceAddress {
   readonly serviceCidr: string;
   readonly advertiseAddress: string;
+  readonly externalAddresses?: readonly string[] | undefined;
   readonly port: number;
 }
 
 const labels = { component: 'apiserver', provider: 'kubernetes' };
 
 /** `default/kubernetes`: the API itself as a service; its endpoints are the servers that live. */
-async function publishKubernetesService(
-  registry: Registry,
-  { serviceCidr, port }: ServiceAddress,
-  leases: ServerLeases,
-): Promise<void> {
+async function publishKubernetesService(registry: Registry, own: ServiceAddress, leases: ServerLeases): Promise<void> {
+  const { serviceCidr, port } = own;
   await ensure(registry, '', 'v1', 'services', {
     metadata: { name: 'kubernetes', namespace: 'default', labels },
     spec: {
@@ -35,13 +34,13 @@ async function publishKubernetesService(
     },
   } as KubernetesObject);
   await leases.renew();
-  await setEndpoints(registry, await leases.live(), port);
+  await setEndpoints(registry, await leases.live(), own);
 }
 
 /** Takes this server out of the endpoints, as it does when it stops in order. */
-async function withdrawKubernetesService(registry: Registry, leases: ServerLeases, port: number): Promise<void> {
+async function withdrawKubernetesService(registry: Registry, leases: ServerLeases, own: ServiceAddress): Promise<void> {
   await leases.withdraw();
-  await setEndpoints(registry, await leases.live(), port);
+  await setEndpoints(registry, await leases.live(), own);
 }
 
 /** As often as kube-apiserver: a dead server is out of the endpoints within this and the time of its lease. */
@@ -75,7 +74,7 @@ export async function maintainKubernetesService(
     async forget(advertiseAddress) {
       try {
         await leases.forget(advertiseAddress);
-        await setEndpoints(registry, await leases.live(), address.port);
+        await setEndpoints(registry, await leases.live(), address);
       } catch (err) {
         logger.warn(
           { err, server: advertiseAddress },
@@ -87,17 +86,31 @@ export async function maintainKubernetesService(
       void timer.stop();
       // What is in flight must not put this server back.
       await publishing;
-      await withdrawKubernetesService(registry, leases, address.port).catch((error: unknown) =>
+      await withdrawKubernetesService(registry, leases, address).catch((error: unknown) =>
         logger.warn({ err: error }, 'cannot withdraw the service default/kubernetes'),
       );
     },
   };
 }
 
-async function setEndpoints(registry: Registry, servers: readonly string[], port: number): Promise<void> {
+/** Each server writes its own external addresses, and keeps those of the other endpoints. */
+function withExternalAddresses(slice: EndpointSlice, own: ServiceAddress): EndpointSlice {
+  const { [externalAddressesAnnotation]: present = '', ...others } = slice.metadata.annotations ?? {};
+  const externalOf = (server: string): readonly string[] =>
+    server === own.advertiseAddress ? (own.externalAddresses ?? []) : externalAddressesOf(server, present);
+  const wanted = (slice.endpoints ?? [])
+    .flatMap(({ addresses }) => addresses)
+    .flatMap((server) => externalOf(server).flatMap((ip) => (ip === server ? [] : `${server}=${ip}`)))
+    .join();
+  if (wanted === present) return slice;
+  const annotations = wanted === '' ? others : { ...others, [externalAddressesAnnotation]: wanted };
+  return { ...slice, metadata: { ...slice.metadata, annotations } };
+}
+
+async function setEndpoints(registry: Registry, servers: readonly string[], own: ServiceAddress): Promise<void> {
   // As on a host without a network. No pod could reach it there, and no endpoint may have such an address.
   const addresses = servers.filter((address) => !address.startsWith('127.') && address !== '::1');
-  const ports = [{ name: 'https', port, protocol: 'TCP' }];
+  const ports = [{ name: 'https', port: own.port, protocol: 'TCP' }];
   const subsets = addresses.length === 0 ? undefined : [{ addresses: addresses.map((ip) => ({ ip })), ports }];
   const endpoints: Endpoints = {
     metadata: {
@@ -119,12 +132,19 @@ async function setEndpoints(registry: Registry, servers: readonly string[], port
       setOrDelete(next, 'subsets', subsets);
       return next;
     });
-    await reconcile(registry, 'discovery.k8s.io', 'v1', 'endpointslices', slice, (current) => {
-      const next = copyJson(current) as EndpointSlice;
-      next.endpoints = slice.endpoints;
-      next.ports = ports;
-      return next;
-    });
+    await reconcile(
+      registry,
+      'discovery.k8s.io',
+      'v1',
+      'endpointslices',
+      withExternalAddresses(slice, own),
+      (current) => {
+        const next = copyJson(current) as EndpointSlice;
+        next.endpoints = slice.endpoints;
+        next.ports = ports;
+        return withExternalAddresses(next, own);
+      },
+    );
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }

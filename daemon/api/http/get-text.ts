@@ -1,5 +1,6 @@
 import type { Agent } from 'node:https';
 import { requestText, type TextResponse } from '../../transport/http/client.ts';
+import type { Dialer } from '../../transport/http/dialer.ts';
 
 const defaultLimits = { timeoutMs: 5000, maxBytes: 4 * 1024 * 1024 };
 
@@ -8,6 +9,7 @@ export interface TextTarget {
   readonly port: number;
   readonly path: string;
   readonly agent: Agent;
+  readonly dialer?: Dialer | undefined;
   readonly headers?: Readonly<Record<string, string | string[]>>;
 }
 

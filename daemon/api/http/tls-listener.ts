@@ -13,6 +13,7 @@ import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
+import { tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
 import type { Exchange } from './exchange.ts';
 import { Http1Exchange } from './http1-exchange.ts';
 import { Http2Exchange } from './http2-exchange.ts';
@@ -38,6 +39,8 @@ export interface ListenerOptions {
   readonly tls: ListenerTls;
   readonly tlsMinVersion?: TlsVersion | undefined;
   readonly onExchange: (exchange: Exchange) => void;
+  /** Takes the connections that agents open as tunnels. */
+  readonly onTunnel?: (socket: TLSSocket) => void;
   readonly logger: Logger;
 }
 
@@ -58,7 +61,7 @@ const idleCheckMs = 20;
  */
 const backlog = 0xffff;
 
-/** One TLS port for HTTP/1.1 and HTTP/2, which ALPN tells apart. */
+/** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { logger } = options;
   const http1 = guardListeners(
@@ -125,7 +128,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       ...context(),
       requestCert: true,
       rejectUnauthorized: false,
-      ALPNProtocols: ['h2', 'http/1.1'],
+      ALPNProtocols: [...(options.onTunnel ? [tunnelAlpn] : []), 'h2', 'http/1.1'],
       noDelay: true,
       keepAlive: true,
     }),
@@ -139,11 +142,15 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
   });
+  const tunnels = new Set<Socket>();
   tls.on('secureConnection', (socket) => {
     guardListeners(logger, socket);
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
     if (socket.alpnProtocol === 'h2') serveHttp2(socket);
-    else http1.emit('connection', socket);
+    else if (socket.alpnProtocol === tunnelAlpn) {
+      tunnels.add(socket.once('close', () => tunnels.delete(socket)));
+      options.onTunnel?.(socket);
+    } else http1.emit('connection', socket);
   });
   tls.on('tlsClientError', (error) => {
     handshakeErrors.inc();
@@ -168,7 +175,11 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       const closed = new Promise<void>((resolve) => tls.close(() => resolve()));
       for (const connection of http2) connection.drain();
       // A client that asked a moment ago keeps its connection for the next question.
-      const idle = every(idleCheckMs, { logger }, () => http1.closeIdleConnections());
+      const idle = every(idleCheckMs, { logger }, () => {
+        http1.closeIdleConnections();
+        // Last, because a request in flight may need a webhook behind one.
+        if (connections.size <= tunnels.size) for (const socket of tunnels) socket.destroy();
+      });
       const timer = setTimeout(() => {
         for (const connection of http2) connection.close();
         for (const socket of connections) socket.destroy();

@@ -1,10 +1,11 @@
 import type { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
-import type { Node, ObjectReference, Pod, Service } from '../../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
+import type { Egress } from '../egress/egress.ts';
+import { readyEndpoints } from '../egress/service-endpoints.ts';
 import { getText } from '../http/get-text.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import { commonHeaders } from '../http/response.ts';
@@ -42,8 +43,10 @@ export class Connector {
   readonly #registry: Registry;
   readonly #authorizer: AuthorizerChain;
   readonly #agent: Agent;
+  readonly #egress: Egress;
 
-  constructor(registry: Registry, authorizer: AuthorizerChain, options: KubeletClientOptions) {
+  constructor(registry: Registry, authorizer: AuthorizerChain, egress: Egress, options: KubeletClientOptions) {
+    this.#egress = egress;
     this.#registry = registry;
     this.#authorizer = authorizer;
     this.#agent = liveAgent(options, { maxSockets: Number.POSITIVE_INFINITY });
@@ -55,8 +58,8 @@ export class Connector {
 
   /** A document of a node's kubelet. */
   async read(nodeName: string, path: string): Promise<unknown> {
-    const { host, port } = await this.#kubelet(nodeName);
-    const { code, text } = await getText({ host, port, path, agent: this.#agent });
+    const { host, port, dialer } = await this.#kubelet(nodeName);
+    const { code, text } = await getText({ host, port, path, dialer, agent: this.#agent });
     if (code !== 200) throw internalError(`the kubelet of ${nodeName} answered ${code} to GET ${path}`);
     return JSON.parse(text);
   }
@@ -172,20 +175,20 @@ export class Connector {
     }
     const port =
       (node.status?.daemonEndpoints?.kubeletEndpoint as { Port?: number } | undefined)?.Port ?? defaultKubeletPort;
-    return { protocol: 'https', host, port, agent: this.#agent };
+    return {
+      protocol: 'https',
+      host,
+      port,
+      agent: this.#agent,
+      dialer: this.#egress.toKubelet(nodeName, { host, port }),
+    };
   }
 
   async #nodeProxy(context: HandlerContext): Promise<void> {
     const { scheme, name, port } = splitProxyName(context.request.name);
     const upstream = await this.#kubelet(name);
     const foreign = port !== '' && Number(port) !== upstream.port;
-    const target = foreign
-      ? {
-          protocol: scheme === 'https' ? ('https' as const) : ('http' as const),
-          host: upstream.host,
-          port: Number(port),
-        }
-      : upstream;
+    const target = foreign ? this.#upstream(scheme, name, upstream.host, Number(port)) : upstream;
     await this.#proxy(context, target);
   }
 
@@ -196,7 +199,7 @@ export class Connector {
     if (!host || !isGlobalUnicast(host)) throw badRequest('address not allowed');
     const declared = pod.spec?.containers.flatMap((container) => container.ports ?? []) ?? [];
     const number = port === '' ? (declared[0]?.containerPort ?? 80) : portNumber(port, declared);
-    await this.#proxy(context, { protocol: scheme === 'https' ? 'https' : 'http', host, port: number });
+    await this.#proxy(context, this.#upstream(scheme, pod.spec?.nodeName, host, number));
   }
 
   async #serviceProxy(context: HandlerContext): Promise<void> {
@@ -211,33 +214,19 @@ export class Connector {
     if (chosen === undefined) {
       throw serviceUnavailable(`no service port ${JSON.stringify(port)} found for service ${JSON.stringify(name)}`);
     }
-    const slices = this.#registry.hub.cacheOf(this.#registry.require('discovery.k8s.io', 'v1', 'endpointslices'));
-    const candidates = slices
-      .list(namespace)
-      .map((stored) => stored.object as EndpointSlice)
-      .filter((slice) => slice.metadata?.labels?.['kubernetes.io/service-name'] === name)
-      .flatMap((slice) => {
-        const slicePort = slice.ports?.find((candidate) => (candidate.name ?? '') === (chosen.name ?? ''))?.port;
-        if (slicePort === undefined) return [];
-        return (slice.endpoints ?? [])
-          .filter((endpoint) => endpoint.conditions?.ready !== false)
-          .flatMap((endpoint) =>
-            endpoint.addresses
-              .filter((host) => this.#isOfPod(host, endpoint.targetRef))
-              .map((host) => ({ host, port: slicePort })),
-          );
-      });
-    const target = candidates[Math.floor(Math.random() * candidates.length)];
+    // Who writes endpoints must not thereby send this server wherever it can reach.
+    const target = readyEndpoints(this.#registry, service, chosen).find(
+      ({ host, isPod }) => isPod && isGlobalUnicast(host),
+    );
     if (target === undefined)
       throw serviceUnavailable(`no endpoints available for service ${JSON.stringify(context.request.name)}`);
-    await this.#proxy(context, { protocol: scheme === 'https' ? 'https' : 'http', ...target });
+    await this.#proxy(context, this.#upstream(scheme, target.node, target.host, target.port));
   }
 
-  /** Who writes endpoints must not thereby send this server wherever it can reach. */
-  #isOfPod(address: string, target: ObjectReference | undefined): boolean {
-    const row = this.#registry.require('', 'v1', 'pods');
-    const pod = this.#registry.objects.cached(row, `${target?.namespace}/${target?.name}`)?.object as Pod | undefined;
-    return isGlobalUnicast(address) && pod?.status?.podIPs?.some(({ ip }) => ip === address) === true;
+  /** A port of a node or of one of its pods, which is shown no credentials. */
+  #upstream(scheme: string, node: string | undefined, host: string, port: number): Omit<Upstream, 'path'> {
+    const dialer = this.#egress.toNode(node, { host, port });
+    return { protocol: scheme === 'https' ? 'https' : 'http', host, port, dialer };
   }
 
   async #proxy({ exchange, info, request }: HandlerContext, target: Omit<Upstream, 'path'>): Promise<void> {

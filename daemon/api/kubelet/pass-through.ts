@@ -1,9 +1,10 @@
 import { type ClientRequest, type IncomingMessage, STATUS_CODES } from 'node:http';
-import { Agent } from 'node:https';
+import type { Agent } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { openRequest } from '../../transport/http/client.ts';
+import { type Dialer, DialingAgent, PlainDialingAgent } from '../../transport/http/dialer.ts';
 import { isStaleConnection } from '../../transport/http/stale-connection.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
@@ -19,6 +20,7 @@ export interface Upstream {
   /** With its query. */
   readonly path: string;
   readonly agent?: Agent;
+  readonly dialer?: Dialer | undefined;
   /** Sent beside the client's own, and in place of those of the same name. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
   /** Set where a person may look at what is there with a browser. */
@@ -75,16 +77,13 @@ function framing({ method, headers, http1 }: Exchange): Record<string, string> |
 }
 
 function open(upstream: Upstream, method: string, headers: Record<string, string | string[]>): ClientRequest {
-  const options = { host: upstream.host, port: upstream.port, path: upstream.path, method, headers };
-  const { protocol, agent } = upstream;
+  const { protocol, host, port, path, dialer } = upstream;
+  const agent = protocol === 'https' ? upstream.agent : undefined;
+  const options = { host, port, path, dialer, method, headers, ...(agent ? { agent } : { rejectUnauthorized: false }) };
+  if (headers['upgrade'] === undefined) return openRequest(protocol, options);
   // An upgrade cannot be sent again and uses up its connection, so it takes no kept one, which may be stale.
-  const isUpgrade = headers['upgrade'] !== undefined;
-  if (protocol === 'http' || agent === undefined)
-    return openRequest(protocol, { ...options, rejectUnauthorized: false, agent: isUpgrade ? false : undefined });
-  return openRequest(protocol, {
-    ...options,
-    agent: isUpgrade ? new Agent({ ...agent.options, keepAlive: false }) : agent,
-  });
+  const own = protocol === 'http' ? new PlainDialingAgent() : new DialingAgent({ ...agent?.options, keepAlive: false });
+  return openRequest(protocol, { ...options, agent: own });
 }
 
 /** What is read of a refusal's text. */

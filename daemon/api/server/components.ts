@@ -8,6 +8,8 @@ import { publishApiServices } from '../bootstrap/api-services.ts';
 import { maintainFlowControl } from '../bootstrap/flow-control.ts';
 import { maintainIpAddresses } from '../bootstrap/ip-addresses.ts';
 import { type KubernetesService, maintainKubernetesService } from '../bootstrap/kubernetes-service.ts';
+import { Egress } from '../egress/egress.ts';
+import { NodeTunnels } from '../egress/node-tunnels.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { compactRegularly } from '../registry/compaction.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -32,6 +34,8 @@ export interface ApiParts {
   encryption: Encryption;
   admission: Admission;
   registry: Registry;
+  tunnels: NodeTunnels;
+  egress: Egress;
   'webhook-client': WebhookClient;
   auth: Auth;
   history: History | undefined;
@@ -54,19 +58,27 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   admission: row({ start: createAdmission }),
   registry: row({ needs: ['encryption', 'admission'], start: startRegistry }),
   'proxy-bypass': row({ needs: ['registry'], start: ({ registry }) => bypassProxyForNodes(registry) }),
-  'webhook-client': row({ needs: ['registry'], start: ({ registry }) => new WebhookClient(registry) }),
+  tunnels: row({ start: (_, { options, logger }) => new NodeTunnels(options.tls, logger) }),
+  egress: row({
+    needs: ['registry', 'tunnels'],
+    start: ({ registry, tunnels }, { options }) => new Egress(registry, tunnels, !options.withoutPodNetwork),
+  }),
+  'webhook-client': row({
+    needs: ['registry', 'egress'],
+    start: ({ registry, egress }) => new WebhookClient(registry, egress),
+  }),
   auth: row({ needs: ['registry'], start: createAuth }),
   history: row({
     needs: ['encryption', 'registry', 'auth'],
     start: startHistory,
     health: (history) => history?.recorder.problem,
   }),
-  resources: row({ needs: ['registry', 'auth', 'admission'], start: createResources }),
-  extensions: row({ needs: ['registry', 'resources', 'webhook-client'], start: createExtensions }),
+  resources: row({ needs: ['registry', 'egress', 'auth', 'admission'], start: createResources }),
+  extensions: row({ needs: ['registry', 'egress', 'resources', 'webhook-client'], start: createExtensions }),
   audit: row({ start: openAudit }),
   fairness: row({ needs: ['registry'], start: startFairness }),
   listener: row({
-    needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness', 'history'],
+    needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness', 'history', 'tunnels'],
     onUncaught: 'restart',
     // An answer such as NotFound that an in-process client has left unhandled.
     ignores: isApiError,
@@ -83,8 +95,13 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   'system-objects': row({ needs: ['registry'], start: writeSystemObjects }),
   'kubernetes-service': row({
     needs: ['registry', 'listener'],
-    start({ registry, listener }, { options: { serviceCidr, advertiseAddress }, logger }) {
-      const address = { serviceCidr: serviceCidr.split(',')[0]!, advertiseAddress, port: listener.address.port };
+    start({ registry, listener }, { options: { serviceCidr, advertiseAddress, externalAddresses }, logger }) {
+      const address = {
+        serviceCidr: serviceCidr.split(',')[0]!,
+        advertiseAddress,
+        externalAddresses,
+        port: listener.address.port,
+      };
       return maintainKubernetesService(registry, address, logger);
     },
   }),

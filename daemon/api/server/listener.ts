@@ -51,7 +51,7 @@ export type Listener = Awaited<ReturnType<typeof listen>>;
 
 /** Opens the port, and hands each request to the handler chain. */
 export async function startListener(
-  needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness' | 'history'>,
+  needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness' | 'history' | 'tunnels'>,
   { options, logger, phase, onStop }: ApiContext,
 ): Promise<Listener> {
   const {
@@ -72,6 +72,7 @@ export async function startListener(
       renewals: () => options.tls.renewals,
     }),
     tlsMinVersion: options.tlsMinVersion,
+    onTunnel: (socket) => needs.tunnels.accept(socket),
     onExchange: (exchange) => chain && inBackground(logger, chain.handle(exchange)),
     logger,
   });

@@ -25,12 +25,12 @@ export interface Resources {
 
 /** The verbs on resources, for HTTP and in-process clients alike. */
 export function createResources(
-  { registry, auth, admission: { chain: admission } }: ApiNeeds<'registry' | 'auth' | 'admission'>,
+  { registry, egress, auth, admission: { chain: admission } }: ApiNeeds<'registry' | 'egress' | 'auth' | 'admission'>,
   { options: { kubeletClient, withoutMetrics, logger }, later, onStop }: ApiContext,
 ): Resources {
   const { authorizer, rbac, bearers, tokens, audiences } = auth;
   const extensions = later('extensions');
-  const connector = new Connector(registry, authorizer, kubeletClient);
+  const connector = new Connector(registry, authorizer, egress, kubeletClient);
   onStop(() => connector.stop());
   const usage = new NodeUsage(
     async (node) => (await connector.read(node, '/stats/summary?only_cpu_and_memory=true')) as StatsSummary,
@@ -82,9 +82,10 @@ export interface Extensions {
 export function createExtensions(
   {
     registry,
+    egress,
     resources: { virtual },
     'webhook-client': webhookClient,
-  }: ApiNeeds<'registry' | 'resources' | 'webhook-client'>,
+  }: ApiNeeds<'registry' | 'egress' | 'resources' | 'webhook-client'>,
   { options }: ApiContext,
 ): Extensions {
   const { logger } = options;
@@ -93,7 +94,7 @@ export function createExtensions(
   const builtInGroups = new Set(builtIn.map(([group]) => group));
   const customApiServices = new CustomApiServices(registry, logger);
   const openApi = new OpenApi(versionInfo.gitVersion);
-  const aggregator = new Aggregator(registry, discovery, openApi, options.proxyClient, logger);
+  const aggregator = new Aggregator(registry, egress, discovery, openApi, options.proxyClient, logger);
   const customResources = new CustomResources(
     registry,
     openApi,

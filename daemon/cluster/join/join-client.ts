@@ -25,6 +25,7 @@ import { caOf } from './ca-check.ts';
 import { withDualStackAddress } from './dual-stack.ts';
 import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
+import { reachableServers } from './reachable-servers.ts';
 import { parseToken } from './token.ts';
 
 /** What a server says is read by the same rules as what a user writes. */
@@ -66,7 +67,7 @@ async function joinAsAgent(config: Config, call: Caller, token: string): Promise
     nodeName: config.nodeName,
     nodeIp: config.nodeIp,
     settings: readSettings(reply.settings),
-    apiServers: reply.settings.apiServers,
+    apiServers: await reachableServers(reply.settings, [], reply.ca),
     disable: reply.settings.disabledParts,
     joinPort: parseJoinAddress(config.join).port,
   };

@@ -17,11 +17,12 @@ import {
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
+import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
 import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/config.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { hostOf, hostPort, httpsUrl } from '../../lib/host-port.ts';
+import { hostOf, hostPort, httpsUrl, unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
 import { skewProblem } from '../../lib/version-skew.ts';
@@ -45,7 +46,7 @@ import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { isProof, nodeOf, signCertificates, textOf } from './agent-certificates.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
-import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
+import { canonicalAddress, type NatAddressOf, NodeAddresses } from './node-addresses.ts';
 import type { TokenRole } from './token.ts';
 
 export interface JoinServerOptions {
@@ -59,6 +60,7 @@ export interface JoinServerOptions {
   /** May read Secrets and write ConfigMaps in kube-system, and read Nodes and EndpointSlices. */
   readonly client: ApiClient;
   readonly store: ClusterStore;
+  readonly natAddressOf?: NatAddressOf;
   readonly logger: Logger;
 }
 
@@ -98,18 +100,18 @@ class Joins {
 
   constructor(options: JoinServerOptions) {
     this.#options = options;
-    this.#addresses = new NodeAddresses(options.client);
+    this.#addresses = new NodeAddresses(options.client, options.natAddressOf);
   }
 
-  async agent(request: JoinAgentRequest): Promise<JoinAgentResponse> {
-    await this.#admit('agent', request);
+  async agent(request: JoinAgentRequest, source: string | undefined): Promise<JoinAgentResponse> {
+    await this.#admit('agent', request, source);
     return this.#certificates(
       { name: request.nodeName, ip: await this.#unlessServers(request.nodeIp) },
       request.requests,
     );
   }
 
-  async renewal(request: RenewAgentRequest): Promise<JoinAgentResponse> {
+  async renewal(request: RenewAgentRequest, source: string | undefined): Promise<JoinAgentResponse> {
     const { certificate, requests, signature, authorityStep, nodeIp } = request;
     const node = this.#holder(certificate, textOf(requests), signature);
     this.#requireStep(authorityStep);
@@ -117,7 +119,7 @@ class Joins {
     const ip = await this.#unlessServers(nodeIp || node.ip);
     const certified = canonicalAddress(node.ip) ?? node.ip;
     const moves = ip !== certified;
-    const holder = await this.#addresses.claim(name, ip, certified);
+    const holder = await this.#addresses.claim(name, ip, certified, source);
     if (holder !== undefined)
       throw new Refusal(
         status.ALREADY_EXISTS,
@@ -321,6 +323,7 @@ class Joins {
   async #admit(
     role: TokenRole,
     node: { token: string; nodeName: string; nodeIp: string; version: string; unixSeconds: bigint },
+    source?: string,
   ): Promise<void> {
     const { client, logger } = this.#options;
     const token = await admittedRole(client, node.token);
@@ -354,7 +357,7 @@ class Joins {
           `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
         );
     }
-    const holder = await this.#addresses.otherHolder(nodeName, address);
+    const holder = await this.#addresses.otherHolder(nodeName, address, source);
     if (holder !== undefined)
       throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${holder}`);
     await this.#addresses.forget(nodeName);
@@ -374,6 +377,7 @@ class Joins {
       clusterDns: config.clusterDns,
       // This one answers, whatever the endpoints say.
       apiServers: [...new Set([own, ...apiServersOf(slices.items)])],
+      externalAddresses: externalAddressesOn(slices.items),
       apiAddress: config.apiAddress ?? '',
       disabledParts: [...(config.disable ?? [])],
     };
@@ -398,9 +402,10 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
   const { listen, pki, logger } = options;
   const joins = new Joins(options);
   const unary =
-    <In, Out>(handle: (request: In) => Promise<Out>) =>
+    <In, Out>(handle: (request: In, source: string | undefined) => Promise<Out>) =>
     (call: ServerUnaryCall<In, Out>, callback: sendUnaryData<Out>): void => {
-      handle(call.request).then(
+      const source = canonicalAddress(unbracketHost(call.getPeer().replace(/:\d+$/, '')));
+      handle(call.request, source).then(
         (reply) => callback(null, reply),
         (error: unknown) => {
           if (error instanceof Refusal) return callback({ code: error.code, details: error.message });
@@ -411,9 +416,9 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
       );
     };
   const handlers: JoinHandlers = {
-    joinAgent: unary((request: JoinAgentRequest) => joins.agent(request)),
+    joinAgent: unary((request: JoinAgentRequest, source) => joins.agent(request, source)),
     joinServer: unary((request: JoinServerRequest) => joins.server(request)),
-    renewAgent: unary((request: RenewAgentRequest) => joins.renewal(request)),
+    renewAgent: unary((request: RenewAgentRequest, source) => joins.renewal(request, source)),
     belong: unary((request: BelongRequest) => joins.checkMembership(request)),
     confirmStep: unary((request: ConfirmStepRequest) => joins.confirmation(request)),
   };

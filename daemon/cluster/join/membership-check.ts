@@ -6,6 +6,7 @@ import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers } from './ask-servers.ts';
 import type { JoinAddress } from './join-call.ts';
+import { reachableServers } from './reachable-servers.ts';
 
 export interface MembershipCheckOptions {
   /** The node's certificate `kubelet`, as it is now. */
@@ -53,8 +54,12 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     wasAnswered = true;
     if (stopped) return;
     if (settings !== undefined) options.onRanges?.(settings);
-    const [answering] = settings?.apiServers ?? [];
-    if (answering !== undefined && !servers.includes(answering)) options.onServers?.(settings?.apiServers ?? []);
+    if (settings !== undefined && options.onServers !== undefined) {
+      const found = await reachableServers(settings, servers, options.ca());
+      if (stopped) return;
+      const [answering] = found;
+      if (answering !== undefined && !servers.includes(answering)) options.onServers(found);
+    }
     if (!removed) return;
     stopped = true;
     options.onRemoved(reason);

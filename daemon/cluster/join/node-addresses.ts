@@ -16,41 +16,50 @@ export function canonicalAddress(text: string): string | undefined {
   return address.replace(/^::ffff:(?=\d+\.)/, '');
 }
 
+/** The address from which a node's tunnel comes, if the node is connected and behind NAT. */
+export type NatAddressOf = (node: string) => string | undefined;
+
 /**
  * Which node an address belongs to. A Node's status says so, but nodes write their own status. The addresses that agents have
  * moved to are therefore recorded in the ConfigMap `kube-system/balsa-node-addresses`, which no node may write.
+ * A node behind NAT holds its address only at its own site; `source` is the address that a request has come from.
  */
 export class NodeAddresses {
   readonly #client: ApiClient;
+  readonly #natAddressOf: NatAddressOf;
   /** When each node was last refused a new address. Without this, two nodes that swap addresses would wait for each other. */
   readonly #leaving = new Map<string, number>();
 
-  constructor(client: ApiClient) {
+  constructor(client: ApiClient, natAddressOf: NatAddressOf = () => undefined) {
+    this.#natAddressOf = natAddressOf;
     this.#client = client;
   }
 
   /** The node other than `asking` that has this address, if any. */
-  async otherHolder(asking: string, address: string): Promise<string | undefined> {
-    return this.#otherHolder(asking, address, await this.#read());
+  async otherHolder(asking: string, address: string, source?: string): Promise<string | undefined> {
+    const holders = await this.#otherHolders(asking, address, await this.#read());
+    return holders.find((holder) => !this.#isAtAnotherSite(holder, source));
   }
 
   /**
    * Gives the address to a node whose certificate names `certified`, or returns the node that has it. Throws a conflict when
    * another node moves at that moment.
    */
-  async claim(name: string, address: string, certified: string): Promise<string | undefined> {
+  async claim(name: string, address: string, certified: string, source?: string): Promise<string | undefined> {
     const record = await this.#read();
     const moves = new Map(Object.entries(record?.data ?? {}));
     // A node that stays where it is need not mind what others say of themselves, only where they were allowed to move.
     const stays = address === certified && (moves.get(name) ?? certified) === address;
     if (stays && ![...moves].some(([other, to]) => other !== name && to === address)) return undefined;
-    const holder = await this.#otherHolder(name, address, record);
+    const holders = await this.#otherHolders(name, address, record);
+    const holder = holders.find((each) => !this.#isAtAnotherSite(each, source));
     if (holder !== undefined) {
       this.#leaving.set(name, performance.now());
       return holder;
     }
-    const others = [...moves].filter(([, to]) => to !== address);
-    const data = { ...Object.fromEntries(others), [name]: address };
+    const others = [...moves].filter(([other, to]) => other !== name && to !== address);
+    // A record of a shared address would keep its other holders from renewing while this node is off.
+    const data = { ...Object.fromEntries(others), ...(holders.length === 0 && { [name]: address }) };
     if (record === undefined) await this.#client.create(configmaps, { metadata: { ...key }, data });
     else await this.#client.update(configmaps, { ...record, data });
     this.#leaving.delete(name);
@@ -67,7 +76,12 @@ export class NodeAddresses {
     return unlessNotFound(this.#client.get(configmaps, key));
   }
 
-  async #otherHolder(asking: string, address: string, record: ConfigMap | undefined): Promise<string | undefined> {
+  #isAtAnotherSite(node: string, source: string | undefined): boolean {
+    return source !== undefined && (this.#natAddressOf(node) ?? source) !== source;
+  }
+
+  async #otherHolders(asking: string, address: string, record: ConfigMap | undefined): Promise<string[]> {
+    const holders: string[] = [];
     const moves = new Map(Object.entries(record?.data ?? {}));
     for (const { metadata, status } of (await this.#client.list(nodes)).items) {
       const name = metadata?.name ?? '';
@@ -78,9 +92,9 @@ export class NodeAddresses {
       // The status of a node that has moved may still show the address that it left.
       const replaced = movedTo === undefined ? undefined : reported.find(({ type }) => type === 'InternalIP');
       const held = reported.filter((each) => each !== replaced).map((each) => canonicalAddress(each.address));
-      if (movedTo === address || held.includes(address)) return name;
+      if (movedTo === address || held.includes(address)) holders.push(name);
     }
-    return undefined;
+    return holders;
   }
 }
 

@@ -1,13 +1,30 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
 import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { apiServersOf } from './api-servers.ts';
+import { reachableServers } from './reachable-servers.ts';
 
 const everyMs = 10_000;
 
 /** On the endpoints of the API, while CAs are replaced and after: what nodes are to confirm. */
 export const caStepAnnotation = 'balsa.local/authority-step';
+
+const listeners = new WeakMap<readonly string[], Set<() => void>>();
+
+/** Changes a node's list of servers in place, and tells those who follow it. */
+export function replaceServers(servers: string[], found: readonly string[]): void {
+  servers.splice(0, servers.length, ...found);
+  for (const listener of listeners.get(servers) ?? []) listener();
+}
+
+/** Returns the function that unsubscribes. */
+export function onServersReplaced(servers: readonly string[], listener: () => void): () => void {
+  const following = listeners.get(servers) ?? new Set();
+  listeners.set(servers, following.add(listener));
+  return () => following.delete(listener);
+}
 
 /**
  * Keeps `servers`, which clients read whenever they connect, equal to the API servers that the cluster has; `onChange` keeps
@@ -16,6 +33,8 @@ export const caStepAnnotation = 'balsa.local/authority-step';
 export function followServers(options: {
   readonly client: ApiClient;
   readonly servers: string[];
+  /** Of an agent, which may have to use the servers' external addresses: the CA that they are verified with. */
+  readonly ca?: () => string;
   readonly onChange: (servers: readonly string[]) => void;
   /** Told each time which step the replacement of the CAs has come to. */
   readonly onCaStep?: (step: string) => void;
@@ -34,9 +53,13 @@ export function followServers(options: {
           .map(({ metadata }) => metadata?.annotations?.[caStepAnnotation])
           .find((each) => each !== undefined);
         if (step !== undefined) options.onCaStep?.(step);
-        const found = apiServersOf(items);
+        const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
+        const found =
+          options.ca === undefined
+            ? advertised.apiServers
+            : (await reachableServers(advertised, servers, options.ca(), stopping.signal)).sort();
         if (found.length > 0 && found.join() !== [...servers].sort().join()) {
-          servers.splice(0, servers.length, ...found);
+          replaceServers(servers, found);
           onChange(found);
           logger.info({ servers: found }, 'the API servers have changed');
         }

@@ -39,7 +39,7 @@ export const nodeOptions = {
       name: 'nodeExternalIp',
       kind: 'list',
       fallback: [],
-      help: "addresses at which clients outside reach this node; shown in the Node and in LoadBalancer Services, and added to a server's certificate",
+      help: "addresses at which clients, and nodes beyond a NAT, reach this node; shown in the Node and in LoadBalancer Services, and added to a server's certificate",
     },
     {
       name: 'nodeLabel',

@@ -1,15 +1,16 @@
 // The one client of HTTP/1.1.
 import {
   type ClientRequest,
-  Agent as HttpAgent,
+  type Agent as HttpAgent,
   request as httpRequest,
   type IncomingMessage,
   type OutgoingHttpHeaders,
 } from 'node:http';
-import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
+import { type Agent, request as httpsRequest } from 'node:https';
 import { Readable } from 'node:stream';
 import { hostPort } from '../../lib/host-port.ts';
-import { connectToProxy, ProxyAgent, proxyError, proxyHeaders, type TunnelOptions } from './proxy-agent.ts';
+import { type Dialer, DialingAgent, type DialOptions, PlainDialingAgent } from './dialer.ts';
+import { connectToProxy, ProxyAgent, proxyError, proxyHeaders } from './proxy-agent.ts';
 import { credentialsOf, type HttpProxy, type Origin, originOf, proxyFor } from './proxy-environment.ts';
 import { isStaleConnection } from './stale-connection.ts';
 
@@ -27,6 +28,8 @@ export interface HttpTarget {
 export interface HttpRequest extends HttpTarget {
   /** Holds the TLS settings and the connections. The request is direct unless this is a `ProxyAgent`. */
   readonly agent: Agent;
+  /** For HTTPS with a `DialingAgent`. */
+  readonly dialer?: Dialer | undefined;
   readonly servername?: string;
   readonly method?: string | undefined;
   readonly headers?: Readonly<OutgoingHttpHeaders> | undefined;
@@ -52,12 +55,15 @@ export const targetOf = (url: URL): HttpTarget & Origin => ({
 const directAgents: Partial<Record<Origin['protocol'], HttpAgent>> = {};
 
 function directAgent(protocol: Origin['protocol']): HttpAgent {
-  directAgents[protocol] ??= new (protocol === 'http' ? HttpAgent : Agent)({ keepAlive: true, timeout: 5000 });
+  directAgents[protocol] ??= new (protocol === 'http' ? PlainDialingAgent : DialingAgent)({
+    keepAlive: true,
+    timeout: 5000,
+  });
   return directAgents[protocol];
 }
 
 /** Opens a request without limits, for callers that handle its socket or its events themselves: upgrades and probes. */
-export function openRequest(protocol: Origin['protocol'], options: RequestOptions): ClientRequest {
+export function openRequest(protocol: Origin['protocol'], options: DialOptions): ClientRequest {
   const agent = options.agent ?? (options.createConnection === undefined ? directAgent(protocol) : undefined);
   return (protocol === 'http' ? httpRequest : httpsRequest)({ ...options, protocol: `${protocol}:`, agent });
 }
@@ -67,8 +73,8 @@ function open(request: HttpRequest, proxy: HttpProxy | undefined, tunnelSignal: 
   const { protocol = 'https', host, port, path, auth, method, agent, servername, body } = request;
   const length = body === undefined || body instanceof Readable ? {} : { 'content-length': Buffer.byteLength(body) };
   const headers = { ...request.headers, ...length };
-  const options: TunnelOptions = { host, port, path, auth, method, headers, tunnelSignal };
-  if (protocol === 'https') return openRequest(protocol, { ...options, agent, servername });
+  const options: DialOptions = { host, port, path, auth, method, headers, tunnelSignal };
+  if (protocol === 'https') return openRequest(protocol, { ...options, agent, servername, dialer: request.dialer });
   if (proxy === undefined) return openRequest(protocol, { ...options, agent: false });
   return openRequest(protocol, {
     ...options,

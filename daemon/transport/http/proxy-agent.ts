@@ -1,9 +1,10 @@
 import { type OutgoingHttpHeaders, request } from 'node:http';
-import { Agent, type RequestOptions } from 'node:https';
+import { Agent } from 'node:https';
 import { connect, isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { hostPort } from '../../lib/host-port.ts';
+import type { DialOptions } from './dialer.ts';
 import { type HttpProxy, proxyFor } from './proxy-environment.ts';
 
 /** An https:// proxy is checked against the host's CAs, and is not shown the client certificate that is meant for the server. */
@@ -35,19 +36,14 @@ function openTunnel(proxy: HttpProxy, target: string, signal: AbortSignal | unde
   });
 }
 
-export interface TunnelOptions extends RequestOptions {
-  /** Ends the wait for the proxy. Node keeps a request's `signal` from its agent. */
-  readonly tunnelSignal?: AbortSignal;
-}
-
 /** The agent for servers outside the cluster. Only requests with this agent follow the proxy variables. */
 export class ProxyAgent extends Agent {
-  override createConnection(options: TunnelOptions, done: (error: Error | null, socket: Duplex) => void): undefined {
+  override createConnection(options: DialOptions, done: (error: Error | null, socket: Duplex) => void): undefined {
     this.#connect(options, (socket) => done(null, socket)).catch((error) => done(error, undefined as never));
   }
 
   /** `use` gets the socket in the tick that made it: a promise would deliver it after its first error. */
-  async #connect(options: TunnelOptions, use: (socket: Duplex) => void): Promise<void> {
+  async #connect(options: DialOptions, use: (socket: Duplex) => void): Promise<void> {
     const host = options.host ?? '';
     const port = Number(options.port);
     const proxy = proxyFor({ protocol: 'https', host, port });

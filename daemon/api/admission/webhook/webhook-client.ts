@@ -1,12 +1,14 @@
-import { Agent } from 'node:https';
+import type { Agent } from 'node:https';
 import { isIP } from 'node:net';
 import { parseExact, stringifyExact } from '../../../apimachinery/exact-json.ts';
 import type { WebhookClientConfig } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Service } from '../../../apimachinery/types/core-v1.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
 import { requestText, targetOf } from '../../../transport/http/client.ts';
+import { type Dialer, DialingAgent } from '../../../transport/http/dialer.ts';
 import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
 import { keepAliveOptions } from '../../../transport/http/stale-connection.ts';
+import type { Egress } from '../../egress/egress.ts';
 import { goNetworkError } from '../../http/network-error.ts';
 import type { Registry } from '../../registry/registry.ts';
 
@@ -19,6 +21,7 @@ interface Target {
   readonly servername: string;
   /** Whether the proxy variables apply. */
   readonly isExternal: boolean;
+  readonly dialer?: Dialer | undefined;
 }
 
 /** A call that failed; the message is in the words of Go's HTTP client. */
@@ -29,9 +32,11 @@ export class WebhookCallError extends Error {
 /** Calls webhooks over HTTPS: by URL, or by the Service in front of them. Connections are kept. */
 export class WebhookClient {
   readonly #registry: Registry;
+  readonly #egress: Egress;
   readonly #agents = new Map<string, Agent>();
 
-  constructor(registry: Registry) {
+  constructor(registry: Registry, egress: Egress) {
+    this.#egress = egress;
     this.#registry = registry;
   }
 
@@ -42,7 +47,7 @@ export class WebhookClient {
 
   /** POSTs `body` and returns the parsed answer. Throws a `WebhookCallError`. */
   async post(config: WebhookClientConfig, body: object, timeoutMs: number, query = true): Promise<unknown> {
-    const { url, host, servername, isExternal } = this.#target(
+    const { url, host, servername, isExternal, dialer } = this.#target(
       config,
       query ? `?timeout=${Math.round(timeoutMs / 1000)}s` : '',
     );
@@ -52,6 +57,7 @@ export class WebhookClient {
       port,
       path,
       servername,
+      dialer,
       agent: this.#agent(config.caBundle, isExternal),
       method: 'POST',
       headers: { host: url.host, 'content-type': 'application/json', accept: 'application/json, */*' },
@@ -97,7 +103,8 @@ export class WebhookClient {
     if (host === '' || host === 'None') {
       throw new WebhookCallError(`Post ${JSON.stringify(shown)}: no endpoints available for service "${name}"`);
     }
-    return { url: new URL(shown), host, servername, isExternal: spec.type === 'ExternalName' };
+    const dialer = this.#egress.toService(object, port);
+    return { url: new URL(shown), host, servername, dialer, isExternal: spec.type === 'ExternalName' };
   }
 
   #agent(caBundle: string | undefined, isExternal: boolean): Agent {
@@ -105,7 +112,7 @@ export class WebhookClient {
     let agent = this.#agents.get(key);
     if (agent === undefined) {
       const ca = caBundle === undefined ? {} : { ca: Buffer.from(caBundle, 'base64').toString() };
-      agent = new (isExternal ? ProxyAgent : Agent)({ ...ca, ...keepAliveOptions });
+      agent = new (isExternal ? ProxyAgent : DialingAgent)({ ...ca, ...keepAliveOptions });
       this.#agents.set(key, agent);
     }
     return agent;

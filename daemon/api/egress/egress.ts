@@ -1,0 +1,125 @@
+import type { Duplex } from 'node:stream';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
+import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
+import { dialTcp } from '../../transport/dial.ts';
+import type { Dialer } from '../../transport/http/dialer.ts';
+import { commonNameOf } from '../../transport/tls/subject.ts';
+import { dialThrough, type TcpAddress } from '../../transport/tunnel/tunnel.ts';
+import type { Registry } from '../registry/registry.ts';
+import { cacheKey } from '../registry/stored-object.ts';
+import { type Attempt, DialRace } from './dial-race.ts';
+import type { NodeTunnels } from './node-tunnels.ts';
+import { readyEndpoints } from './service-endpoints.ts';
+
+interface Destination extends TcpAddress {
+  /** The node that has the address, or runs the pod that has it. */
+  readonly node: string | undefined;
+}
+
+/** How many of a Service's endpoints one dial tries. */
+const maxEndpoints = 5;
+
+const directly =
+  (address: TcpAddress): Attempt =>
+  (signal) =>
+    dialTcp(address, signal);
+
+/** Nodes at different sites can have certificates for one address. Simulated nodes share one on loopback. */
+function checkKubelet(node: string, host: string, certificate: PeerCertificate): Error | undefined {
+  const shown = /^system:node:(.+)/.exec(commonNameOf(certificate.subject) ?? '')?.[1] ?? node;
+  if (shown === node || host === '127.0.0.1') return checkServerIdentity(host, certificate);
+  return new Error(`the node ${shown} answers at ${host}, and ${node} has no tunnel to this server`);
+}
+
+/**
+ * How this server connects to nodes, pods and Services: directly where that works, else through a node's tunnel. A tunnel
+ * is chosen by the name of the node, never by an address, since a node can claim any address in its status.
+ */
+export class Egress {
+  readonly tunnels: NodeTunnels;
+  readonly #registry: Registry;
+  readonly #hasPodNetwork: boolean;
+  readonly #races = new Set<DialRace>();
+
+  constructor(registry: Registry, tunnels: NodeTunnels, hasPodNetwork: boolean) {
+    this.#registry = registry;
+    this.tunnels = tunnels;
+    this.#hasPodNetwork = hasPodNetwork;
+  }
+
+  /** To an address of a node, or of one of its pods. */
+  toNode(node: string | undefined, { host, port }: TcpAddress): Dialer {
+    return { key: ` ${node}`, dial: (signal) => this.#dial({ host, port }, [{ node, host, port }], signal) };
+  }
+
+  toKubelet(node: string, address: TcpAddress): Dialer {
+    const check = (host: string, shown: PeerCertificate): Error | undefined => checkKubelet(node, host, shown);
+    return { ...this.toNode(node, address), tls: { checkServerIdentity: check } };
+  }
+
+  /** To a port of a cluster IP. Undefined for a Service without one. */
+  toService(service: Service, port: number): Dialer | undefined {
+    const host = service.spec?.clusterIP || 'None';
+    const chosen = service.spec?.ports?.find((one) => one.port === port && (one.protocol ?? 'TCP') === 'TCP');
+    if (host === 'None' || chosen === undefined) return undefined;
+    const dial = async (signal?: AbortSignal): Promise<Duplex> => {
+      const endpoints = readyEndpoints(this.#registry, service, chosen)
+        .filter((endpoint) => endpoint.host.includes(':') === host.includes(':'))
+        .slice(0, maxEndpoints);
+      // No service proxy is there to refuse the connection.
+      if (endpoints.length === 0 && !this.#hasPodNetwork)
+        throw new Error(`no endpoints available for service "${service.metadata.name}"`);
+      return this.#dial({ host, port }, endpoints, signal);
+    };
+    return { key: '', dial };
+  }
+
+  /** The address from which a node's tunnel comes, if that is not the node's own. */
+  natAddressOf(node: string): string | undefined {
+    const source = this.tunnels.of(node)?.source;
+    return source === undefined || this.#addressesOf(node).includes(source) ? undefined : source;
+  }
+
+  stop(): void {
+    for (const race of this.#races) race.fail(new Error('the server is shutting down'));
+  }
+
+  async #dial(address: TcpAddress, destinations: readonly Destination[], signal?: AbortSignal): Promise<Duplex> {
+    const race = new DialRace(this.#attempts(address, destinations), signal);
+    // After a restart of either side, or the loss of a NAT's mapping, the way opens while the dial waits.
+    const unsubscribe = this.tunnels.onOpen((opened) => {
+      const attempts = destinations.filter(({ node }) => node === opened).flatMap((one) => this.#tunnelTo(one) ?? []);
+      for (const attempt of attempts) race.add(attempt);
+    });
+    this.#races.add(race);
+    return race.winner.finally(() => {
+      unsubscribe();
+      this.#races.delete(race);
+    });
+  }
+
+  #attempts(address: TcpAddress, destinations: readonly Destination[]): Attempt[] {
+    const tunnelled = destinations.flatMap((one) => this.#tunnelTo(one) ?? []);
+    const isBehindClusterIp = destinations.some(({ host }) => host !== address.host);
+    const hasNoProxy = isBehindClusterIp && !this.#hasPodNetwork;
+    if (tunnelled.length === 0) return [...(hasNoProxy ? destinations : []), address].map(directly);
+    const isRouted = !hasNoProxy && destinations.every((one) => this.#isRouted(one));
+    return isRouted ? [directly(address), ...tunnelled] : tunnelled;
+  }
+
+  #tunnelTo(destination: Destination): Attempt | undefined {
+    const tunnel = this.tunnels.of(destination.node ?? '');
+    return tunnel && ((signal) => dialThrough(tunnel.connection, destination, signal));
+  }
+
+  /** False if the address means nothing on this server's network, or another host. */
+  #isRouted({ node = '', host }: Destination): boolean {
+    return this.#addressesOf(node).includes(host) ? this.natAddressOf(node) === undefined : this.#hasPodNetwork;
+  }
+
+  #addressesOf(name: string): string[] {
+    const stored = this.#registry.objects.cached(this.#registry.require('', 'v1', 'nodes'), cacheKey('', name));
+    return stored === undefined ? [] : internalIpsOf(stored.object as Node);
+  }
+}

@@ -1,0 +1,106 @@
+import type { TLSSocket } from 'node:tls';
+import { type Clock, systemClock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
+import type { Http2Connection } from '../../transport/http2/connection.ts';
+import type { ClientTrust } from '../../transport/tls/client-trust.ts';
+import { acceptTunnel, keepAlive } from '../../transport/tunnel/tunnel.ts';
+import { ClientCertificateAuthenticator } from '../authentication/client-certificate.ts';
+
+export interface NodeTunnel {
+  readonly node: string;
+  readonly connection: Http2Connection;
+  readonly socket: TLSSocket;
+  /** Where it comes from: the node's own address, or that of its NAT. */
+  readonly source: string;
+  /** Of its certificate. */
+  readonly validFrom: number;
+}
+
+/** Longer than the time between an agent's pings, so that only the agent sends any. */
+const silenceIntervalMs = 15_000;
+/** A tunnel is mostly replaced because it is dead, and kept connections must not be reused on it. */
+const replacedSilenceIntervalMs = 2000;
+const revocationCheckMs = 2000;
+
+/** The tunnels that agents hold to this server, by the node that their certificate names. */
+export class NodeTunnels {
+  readonly #trust: ClientTrust;
+  readonly #logger: Logger;
+  readonly #clock: Clock;
+  readonly #newest = new Map<string, NodeTunnel>();
+  /** With those that were replaced, and still carry connections. */
+  readonly #open = new Set<NodeTunnel>();
+  readonly #listeners = new Set<(node: string) => void>();
+  #verifier: { readonly ca: string; readonly authenticator: ClientCertificateAuthenticator } | undefined;
+  #revocationCheck: Periodic | undefined;
+
+  constructor(trust: ClientTrust, logger: Logger, clock: Clock = systemClock) {
+    this.#trust = trust;
+    this.#logger = logger;
+    this.#clock = clock;
+  }
+
+  /** Takes over a connection that has asked for the tunnel protocol. */
+  accept(socket: TLSSocket): void {
+    const source = socket.remoteAddress?.replace(/^::ffff:/, '') ?? '';
+    const node = this.#nodeOf(socket);
+    if (node === undefined) {
+      this.#logger.warn({ source }, 'refused a tunnel without a valid node certificate');
+      socket.destroy();
+      return;
+    }
+    const validFrom = Date.parse(socket.getPeerCertificate().valid_from);
+    const connection = acceptTunnel(socket, () => this.#remove(tunnel));
+    const tunnel: NodeTunnel = { node, connection, socket, source, validFrom };
+    keepAlive(connection, silenceIntervalMs, this.#clock);
+    const replaced = this.#newest.get(node)?.connection;
+    this.#newest.set(node, tunnel);
+    this.#open.add(tunnel);
+    this.#revocationCheck ??= every(revocationCheckMs, { logger: this.#logger }, () => this.#closeRevoked());
+    // First, so that dials that wait on the replaced tunnel move over.
+    for (const listener of [...this.#listeners]) listener(node);
+    replaced?.retire();
+    if (replaced?.closed === false) keepAlive(replaced, replacedSilenceIntervalMs, this.#clock);
+    this.#logger.debug({ node, source }, 'a node has opened its tunnel');
+  }
+
+  /** The node's tunnel, if its certificate is still valid. */
+  of(node: string): NodeTunnel | undefined {
+    const tunnel = this.#newest.get(node);
+    if (tunnel === undefined || this.#nodeOf(tunnel.socket) === node) return tunnel;
+    tunnel.connection.close();
+    return undefined;
+  }
+
+  /** Calls back when a node opens a tunnel. Returns the function that unsubscribes. */
+  onOpen(listener: (node: string) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  stop(): void {
+    for (const { connection } of this.#open) connection.close();
+  }
+
+  #nodeOf(socket: TLSSocket): string | undefined {
+    // An authenticator verifies a connection's chain only once, and a tunnel can outlive its CA.
+    if (this.#verifier?.ca !== this.#trust.clientCa)
+      this.#verifier = { ca: this.#trust.clientCa, authenticator: new ClientCertificateAuthenticator(this.#trust) };
+    const identity = this.#verifier.authenticator.authenticate({ socket, headers: {} });
+    if (typeof identity !== 'object' || !identity.groups.includes('system:nodes')) return undefined;
+    return /^system:node:(.+)/.exec(identity.name)?.[1];
+  }
+
+  #closeRevoked(): void {
+    for (const tunnel of this.#open) if (this.#trust.isRevoked?.(tunnel)) tunnel.connection.close();
+  }
+
+  #remove(tunnel: NodeTunnel): void {
+    this.#open.delete(tunnel);
+    if (this.#newest.get(tunnel.node) === tunnel) this.#newest.delete(tunnel.node);
+    if (this.#open.size > 0) return;
+    void this.#revocationCheck?.stop();
+    this.#revocationCheck = undefined;
+  }
+}

@@ -1,0 +1,42 @@
+import type { Pod, Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
+import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import type { TcpAddress } from '../../transport/tunnel/tunnel.ts';
+import type { Registry } from '../registry/registry.ts';
+
+export interface ServiceEndpoint extends TcpAddress {
+  /** Whether the pod that the endpoint refers to really has this address. */
+  readonly isPod: boolean;
+  /** That pod's node. Unset for a pod of another namespace, since a tunnel passes its NetworkPolicies. */
+  readonly node: string | undefined;
+}
+
+/** The ready endpoints of a Service's port, beginning at a random one. */
+export function readyEndpoints(
+  registry: Registry,
+  { metadata }: Service,
+  { name = '' }: ServicePort,
+): ServiceEndpoint[] {
+  const pods = registry.require('', 'v1', 'pods');
+  const endpoints = registry.hub
+    .cacheOf(registry.require('discovery.k8s.io', 'v1', 'endpointslices'))
+    .list(metadata.namespace ?? '')
+    .map((stored) => stored.object as EndpointSlice)
+    .filter((slice) => slice.metadata.labels?.['kubernetes.io/service-name'] === metadata.name)
+    .flatMap((slice) => {
+      const port = slice.ports?.find((candidate) => (candidate.name ?? '') === name)?.port;
+      if (port === undefined || slice.addressType === 'FQDN') return [];
+      return (slice.endpoints ?? [])
+        .filter(({ conditions }) => conditions?.ready !== false)
+        .flatMap(({ addresses, targetRef: ref }) => {
+          const pod = registry.objects.cached(pods, `${ref?.namespace}/${ref?.name}`)?.object as Pod | undefined;
+          const ips = pod?.status?.podIPs?.map(({ ip }) => ip) ?? [];
+          const node = ref?.namespace === metadata.namespace ? pod?.spec?.nodeName : undefined;
+          return addresses.map((host) => {
+            const isPod = ips.includes(host);
+            return { host, port, isPod, node: isPod ? node : undefined };
+          });
+        });
+    });
+  const first = Math.floor(Math.random() * endpoints.length);
+  return [...endpoints.slice(first), ...endpoints.slice(0, first)];
+}

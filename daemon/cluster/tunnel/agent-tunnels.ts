@@ -1,0 +1,135 @@
+import type { Socket } from 'node:net';
+import { backoffMs } from '../../lib/backoff.ts';
+import { type Clock, systemClock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
+import { dialTls } from '../../transport/dial.ts';
+import { originOf } from '../../transport/http/proxy-environment.ts';
+import type { Http2Connection } from '../../transport/http2/connection.ts';
+import type { Renewals } from '../../transport/tls/renewals.ts';
+import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
+
+export interface AgentTunnelOptions {
+  /** The URLs of the API servers, as they are now. */
+  readonly servers: () => readonly string[];
+  /** Calls back when they have changed. Returns the function that unsubscribes. */
+  readonly onServers: (listener: () => void) => () => void;
+  /** The node's certificate; read at each dial. */
+  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
+  readonly renewals: Renewals;
+  readonly connect: FarEnd;
+  readonly clock?: Clock;
+  readonly logger: Logger;
+}
+
+const silenceIntervalMs = 5000;
+const connectTimeoutMs = 5000;
+const retryLimits = { initialMs: 200, maxMs: 3000 };
+/** A tunnel that ends sooner counts as a failed attempt. */
+const stableAfterMs = 5000;
+/** A server's restart takes fewer attempts. */
+const failuresBeforeWarning = 6;
+const oldServerRetryMs = 15_000;
+
+interface Server {
+  readonly url: string;
+  current?: Http2Connection | undefined;
+  failures: number;
+  /** Ends the dial in flight, or the wait for the next. */
+  cancel(): void;
+}
+
+/** Keeps a tunnel to each server, through which that can reach this node and its pods. */
+export class AgentTunnels {
+  readonly #options: AgentTunnelOptions;
+  readonly #clock: Clock;
+  readonly #servers = new Map<string, Server>();
+  /** With those that were replaced: the server closes them when their last connection ends. */
+  readonly #open = new Set<Http2Connection>();
+  readonly #subscriptions: readonly (() => void)[];
+
+  constructor(options: AgentTunnelOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+    this.#subscriptions = [
+      options.onServers(() => this.#follow(options.servers())),
+      options.renewals(() => {
+        for (const server of this.#servers.values()) inBackground(options.logger, this.#dial(server));
+      }),
+    ];
+    this.#follow(options.servers());
+  }
+
+  stop(): void {
+    for (const unsubscribe of this.#subscriptions) unsubscribe();
+    this.#follow([]);
+    for (const tunnel of this.#open) tunnel.close();
+  }
+
+  #follow(urls: readonly string[]): void {
+    for (const server of this.#servers.values()) {
+      if (urls.includes(server.url)) continue;
+      const { current } = server;
+      this.#servers.delete(server.url);
+      server.cancel();
+      server.current = undefined;
+      // A server that stops leaves the list first, and then finishes its requests.
+      current?.drain();
+    }
+    for (const url of urls.filter((each) => !this.#servers.has(each))) {
+      const server = { url, failures: 0, cancel() {} };
+      this.#servers.set(url, server);
+      inBackground(this.#options.logger, this.#dial(server));
+    }
+  }
+
+  async #dial(server: Server): Promise<void> {
+    const dialing = new AbortController();
+    server.cancel();
+    server.cancel = () => dialing.abort();
+    const { host, port } = originOf(new URL(server.url));
+    const { ca, cert, key } = this.#options.tls;
+    // A server of a release without tunnels takes the second, instead of counting a failed handshake.
+    const options = { host, port, ca, cert, key, ALPNProtocols: [tunnelAlpn, 'http/1.1'] };
+    try {
+      const socket = await dialTls(options, connectTimeoutMs, dialing.signal);
+      if (socket.alpnProtocol === tunnelAlpn && !dialing.signal.aborted) return this.#serve(server, socket);
+      socket.destroySoon();
+      if (!dialing.signal.aborted) this.#dialAfter(server, oldServerRetryMs);
+    } catch (error) {
+      if (!dialing.signal.aborted) this.#retry(server, error);
+    }
+  }
+
+  #serve(server: Server, socket: Socket): void {
+    const openedAt = this.#clock.elapsed();
+    const tunnel = serveTunnel(socket, this.#options.connect, (error) => {
+      this.#open.delete(tunnel);
+      if (server.current !== tunnel) return;
+      if (this.#clock.elapsed() - openedAt > stableAfterMs) server.failures = 0;
+      this.#retry(server, error ?? 'the server has closed it');
+    });
+    server.current = tunnel;
+    this.#open.add(tunnel);
+    keepAlive(tunnel, silenceIntervalMs, this.#clock);
+  }
+
+  #retry(server: Server, error: unknown): void {
+    const delayMs = backoffMs(server.failures++, retryLimits);
+    this.#options.logger[server.failures === failuresBeforeWarning ? 'warn' : 'debug'](
+      { server: server.url, reason: errorMessage(error) },
+      'no tunnel to a server: if it is up, open its API port to this node; a server behind NAT needs --node-external-ip',
+    );
+    // All agents lose a server at the same moment.
+    this.#dialAfter(server, delayMs * (0.5 + Math.random() / 2));
+  }
+
+  #dialAfter(server: Server, delayMs: number): void {
+    server.cancel();
+    server.cancel = this.#clock.after(
+      delayMs,
+      guarded(this.#options.logger, () => this.#dial(server)),
+    );
+  }
+}

@@ -1,0 +1,76 @@
+import { Duplex } from 'node:stream';
+import { errorCode } from '../http2/frames.ts';
+import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
+
+/** An HTTP/2 stream with as much of a TCP socket's interface as TLS and Node's HTTP agents use. */
+export class StreamSocket extends Duplex {
+  readonly #stream: Http2Stream;
+  #onDrain: (() => void) | undefined;
+  #idleTimer: NodeJS.Timeout | undefined;
+  #hasEnded = false;
+
+  readonly handler: StreamHandler = {
+    onHeaders() {},
+    onData: (bytes) => {
+      this.#idleTimer?.refresh();
+      if (!this.push(bytes)) this.#stream.pause();
+    },
+    onEnd: () => {
+      this.#hasEnded = true;
+      this.push(null);
+    },
+    onDrain: () => this.#drained(),
+    onClose: (error) => {
+      // What has arrived in full can still be read.
+      if (this.#hasEnded) this.#drained();
+      else this.destroy(error && Object.assign(new Error(`tunnel: ${error.message}`), { code: 'ECONNRESET' }));
+    },
+  };
+
+  constructor(stream: Http2Stream, allowHalfOpen: boolean) {
+    super({ allowHalfOpen });
+    this.#stream = stream;
+    stream.handler = this.handler;
+    // The stream can break before its user listens, who then finds the socket destroyed.
+    this.on('error', () => {});
+  }
+
+  override _read(): void {
+    this.#stream.resume();
+  }
+
+  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    this.#idleTimer?.refresh();
+    if (this.#stream.write(chunk, 0)) done();
+    else this.#onDrain = done;
+  }
+
+  override _final(done: () => void): void {
+    this.#stream.end();
+    done();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    clearTimeout(this.#idleTimer);
+    this.#stream.reset(errorCode.cancel);
+    done(error);
+  }
+
+  setTimeout(ms: number): this {
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = ms > 0 ? setTimeout(() => this.emit('timeout'), ms).unref() : undefined;
+    return this;
+  }
+
+  // These are settings of the connection that carries the stream.
+  readonly setKeepAlive = (): this => this;
+  readonly setNoDelay = (): this => this;
+  readonly ref = (): this => this;
+  readonly unref = (): this => this;
+
+  #drained(): void {
+    const done = this.#onDrain;
+    this.#onDrain = undefined;
+    done?.();
+  }
+}
