@@ -44,10 +44,13 @@ export async function checkWireguard(dataDir: string, isRunning: boolean): Promi
     const found = `the table ${guardTableName}, which drops plain text, is missing`;
     return [{ verdict: 'failure', found, advice: 'a running balsad restores it within 5 s' }];
   }
-  const { peers } = await readDevice();
+  const { peers: all } = await readDevice();
+  // The addresses of the others are routed through a relay.
+  const peers = all.filter(({ allowedIps }) => allowedIps.length > 0);
+  const relayed = all.length > peers.length ? `, and reaches ${all.length - peers.length} more through a relay` : '';
   const silent = peers.filter((peer) => !hasSession(peer)).map(({ endpoint }) => endpoint);
   if (silent.length === 0)
-    return [{ verdict: 'ok', found: `WireGuard has a session with each peer (${peers.length})`, advice: '' }];
+    return [{ verdict: 'ok', found: `WireGuard has a session with each peer (${peers.length})${relayed}`, advice: '' }];
   const found = `no WireGuard handshake with ${silent.length} of ${peers.length} peers: ${silent.slice(0, 5).join(', ')}`;
   const advice = `if they are up, open UDP port ${tunnels.wireguard.port} between the nodes`;
   return [{ verdict: 'warning', found, advice }];

@@ -6,6 +6,9 @@ export const encryptionSetting = { namespace: 'kube-system', name: 'balsa-networ
 /** On a Node whose WireGuard link is up. NodeRestriction lets a node write only its own. */
 export const publicKeyAnnotation = 'balsa.io/wireguard-public-key';
 
+/** On a Node that lacks a session with some peer: the nodes that it can relay through, the best first. */
+export const relaysAnnotation = 'balsa.io/wireguard-relays';
+
 /** Of the condition of a Node that should encrypt and cannot. */
 export const unavailableCondition = { type: 'NetworkUnavailable', status: 'True', reason: 'WireGuardFailed' } as const;
 

@@ -7,7 +7,7 @@ export const externalAddressesAnnotation = 'balsa.io/external-addresses';
 export const externalAddressesOn = (slices: readonly EndpointSlice[]): string =>
   slices.find(isApiSlice)?.metadata.annotations?.[externalAddressesAnnotation] ?? '';
 
-export const isApiSlice = ({ metadata }: EndpointSlice): boolean =>
+const isApiSlice = ({ metadata }: EndpointSlice): boolean =>
   metadata.namespace === 'default' && metadata.name === 'kubernetes';
 
 /** The external addresses of one server in the annotation's value. */

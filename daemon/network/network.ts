@@ -30,7 +30,7 @@ import { removeNetworkPolicy } from './policy/network-policy.ts';
 import { advertisementSysctls } from './router-advertisements.ts';
 import { removeRoutes, syncRoutes } from './routes.ts';
 import { createEncryption } from './wireguard/encryption.ts';
-import { reportOn } from './wireguard/node-report.ts';
+import { wireguardInputsOf } from './wireguard/node-report.ts';
 import { removeWireguard } from './wireguard/wireguard.ts';
 
 export interface NetworkOptions {
@@ -236,6 +236,5 @@ const pathIdentity = (node: Node): string => JSON.stringify([findingsOn(node), i
 
 /** What of a node the network depends on: nodes are updated every few seconds, and mostly it is not this. */
 function identity(node: Node): string {
-  const { publicKey, failure } = reportOn(node);
-  return `${podCidrsOf(node).join()} ${internalIpsOf(node).join()} ${publicKey} ${failure}`;
+  return `${podCidrsOf(node).join()} ${internalIpsOf(node).join()} ${wireguardInputsOf(node)}`;
 }

@@ -17,7 +17,7 @@ export function apiEndpointTranslator(
   const { lister } = informers.informer(endpointslices);
   return (recheck) => {
     const before = slice;
-    slice = lister.get({ namespace: 'default', name: 'kubernetes' });
+    slice = lister.get('default/kubernetes');
     if (slice === undefined || externalAddressesOn([slice]) === '') return;
     if (recheck || slice !== before) table.setSlice(asDialled(slice, dialledServers()));
   };

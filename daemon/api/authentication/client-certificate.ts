@@ -50,7 +50,7 @@ export class ClientCertificateAuthenticator implements Authenticator {
     this.#cas = { pem: trust.clientCa, certificates: certificatesOf(trust.clientCa) };
   }
 
-  authenticate({ socket }: Credentials): Authenticated {
+  authenticate({ socket }: Pick<Credentials, 'socket'>): Authenticated {
     if (socket === undefined) return undefined;
     let known = this.#shown.get(socket);
     if (known === undefined) {

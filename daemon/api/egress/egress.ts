@@ -25,10 +25,10 @@ const directly =
   (signal) =>
     dialTcp(address, signal);
 
-/** Nodes at different sites can have certificates for one address. Simulated nodes share one on loopback. */
+/** Nodes at different sites can have certificates for one address. */
 function checkKubelet(node: string, host: string, certificate: PeerCertificate): Error | undefined {
   const shown = /^system:node:(.+)/.exec(commonNameOf(certificate.subject) ?? '')?.[1] ?? node;
-  if (shown === node || host === '127.0.0.1') return checkServerIdentity(host, certificate);
+  if (shown === node) return checkServerIdentity(host, certificate);
   return new Error(`the node ${shown} answers at ${host}, and ${node} has no tunnel to this server`);
 }
 

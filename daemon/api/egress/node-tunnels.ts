@@ -87,7 +87,7 @@ export class NodeTunnels {
     // An authenticator verifies a connection's chain only once, and a tunnel can outlive its CA.
     if (this.#verifier?.ca !== this.#trust.clientCa)
       this.#verifier = { ca: this.#trust.clientCa, authenticator: new ClientCertificateAuthenticator(this.#trust) };
-    const identity = this.#verifier.authenticator.authenticate({ socket, headers: {} });
+    const identity = this.#verifier.authenticator.authenticate({ socket });
     if (typeof identity !== 'object' || !identity.groups.includes('system:nodes')) return undefined;
     return /^system:node:(.+)/.exec(identity.name)?.[1];
   }

@@ -1,9 +1,10 @@
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
-import { publicKeyAnnotation } from '../../apimachinery/network-encryption.ts';
+import { publicKeyAnnotation, relaysAnnotation } from '../../apimachinery/network-encryption.ts';
 import { splitKey } from '../../apimachinery/object-key.ts';
 import { routingAnnotation } from '../../apimachinery/pod-network.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import { externalAddressesAnnotation } from '../../apimachinery/server-addresses.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { TokenRequest } from '../../apimachinery/types/authentication-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -52,22 +53,23 @@ export function withoutBookkeeping(object: KubernetesObject): object {
   return { ...object, metadata };
 }
 
-function networkAnnotationsOf({ metadata }: Node): object {
-  const kept = Object.entries(metadata.annotations ?? {}).filter(([name]) =>
-    [publicKeyAnnotation, routingAnnotation].includes(name),
-  );
+function annotationsOf({ metadata }: KubernetesObject, ...names: string[]): object {
+  const kept = Object.entries(metadata?.annotations ?? {}).filter(([name]) => names.includes(name));
   return kept.length === 0 ? {} : { annotations: Object.fromEntries(kept) };
 }
 
 const trimNode = ({ apiVersion, kind, ...node }: Node): object => ({
   apiVersion,
   kind,
-  metadata: { ...identityOf(node), ...networkAnnotationsOf(node) },
+  metadata: { ...identityOf(node), ...annotationsOf(node, publicKeyAnnotation, relaysAnnotation, routingAnnotation) },
   spec: node.spec,
   status: { addresses: node.status?.addresses },
 });
 
-const trimSlice = (slice: EndpointSlice): object => ({ ...slice, metadata: identityOf(slice) });
+const trimSlice = (slice: EndpointSlice): object => ({
+  ...slice,
+  metadata: { ...identityOf(slice), ...annotationsOf(slice, externalAddressesAnnotation) },
+});
 
 /** What a NetworkPolicy can select. The environment of other nodes' pods stays off this disk. */
 const trimPeerPod = ({ apiVersion, kind, spec, status, ...pod }: Pod): object => ({

@@ -4,6 +4,7 @@ import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
 import type { KernelEvent } from '../../netlink/netlink.ts';
 import { isSameReport, type NodeReport, reportOn, writeReport } from './node-report.ts';
@@ -15,7 +16,7 @@ export interface EncryptionOptions extends WireguardOptions {
   readonly settingClient: ApiClient;
   /** May write this node's Node; undefined while the node runs from its checkpoint. */
   readonly nodeClient: ApiClient | undefined;
-  /** The setting has changed. */
+  /** The setting, or the way to a peer, has changed. */
   readonly onChange: () => void;
 }
 
@@ -61,6 +62,13 @@ export function createEncryption(options: EncryptionOptions): Encryption {
     pending = isSameReport(reportOn(own), wanted) ? undefined : { own, wanted };
     if (pending !== undefined) reports.request();
   };
+  let handshakes: Periodic | undefined;
+  const pollHandshakes = (intervalMs: number | undefined): void => {
+    void handshakes?.stop();
+    // A sync reports why the link cannot be read.
+    const poll = (): Promise<unknown> => wireguard.needsSync().then((isNeeded) => isNeeded && onChange(), onChange);
+    handshakes = intervalMs === undefined ? undefined : every(intervalMs, { logger }, poll);
+  };
 
   return {
     start: () => informers.start(),
@@ -74,6 +82,7 @@ export function createEncryption(options: EncryptionOptions): Encryption {
           await wireguard.remove();
           logger.warn('network encryption is turned off: pod traffic between nodes is in plain text');
         }
+        pollHandshakes(undefined);
         problem = undefined;
         report(own, {});
       }
@@ -85,9 +94,11 @@ export function createEncryption(options: EncryptionOptions): Encryption {
         const state = await wireguard.sync(own, all, mtu);
         if (state.problem !== undefined && state.problem !== problem) logger.warn(state.problem);
         problem = state.problem;
-        report(own, { publicKey: state.publicKey });
-        return state.peers.map(({ ip }) => ip);
+        report(own, { publicKey: state.publicKey, relays: state.relays });
+        pollHandshakes(wireguard.pollMs);
+        return [...new Set(state.peers.flatMap(({ ips }) => ips))];
       } catch (error) {
+        pollHandshakes(undefined);
         problem = `the cluster encrypts pod traffic between nodes, and this node cannot: ${errorMessage(error)}`;
         // A key that is published stays: the link may still work.
         report(own, { ...reportOn(own), failure: problem });
@@ -97,7 +108,7 @@ export function createEncryption(options: EncryptionOptions): Encryption {
     notice: (event) => wireguard.notice(event),
     problem: () => problem ?? reports.problem,
     async stop() {
-      await Promise.all([informers.stop(), reports.stop()]);
+      await Promise.all([handshakes?.stop(), informers.stop(), reports.stop()]);
     },
   };
 }

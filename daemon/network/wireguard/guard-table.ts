@@ -40,11 +40,11 @@ function create(family: IpFamily, cluster: Prefix, own: Prefix | undefined): Nft
       base: { type: 'filter', hook: hooks.postrouting, priority: priorities.filter },
       rule: [...fields.destinationWithin('equal', cluster), ...notToOwn, ...link('oifname', 'notEqual'), verdict(drop)],
     },
-    // Peers take only this node's pod addresses from the tunnel. The proxy's chain goes first, and clears its mark.
+    // Peers take only pod addresses from the tunnel, and relayed packets keep theirs. The proxy's chain goes first, and clears its mark.
     {
       chain: 'nat-postrouting',
       base: { type: 'nat', hook: hooks.postrouting, priority: priorities.sourceNat + 5 },
-      rule: [...link('oifname', 'equal'), ...notFromOwn, masquerade],
+      rule: [...link('oifname', 'equal'), ...fields.sourceWithin('notEqual', cluster), masquerade],
     },
   ] as const;
   return [

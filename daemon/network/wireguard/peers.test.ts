@@ -2,7 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
 import { publicKeyAnnotation } from '../../apimachinery/network-encryption.ts';
 import { configFromArguments } from '../../config/config.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { ensureKeyPair, keyFileOf } from './key.ts';
+import { Paths } from './paths.ts';
 import { wireguardConfig, wireguardPeers } from './peers.ts';
 import { isEncryptionOn } from './setting.ts';
 
@@ -28,7 +30,10 @@ t.test('a Node with bad values harms only itself', async (t) => {
   });
   t.same(names(blocked), names(bad));
   t.equal(
-    wireguardConfig(key(9), peers).split('\n\n').slice(1).join(),
+    wireguardConfig(key(9), new Paths(systemClock).plan(own, peers, []).peers)
+      .split('\n\n')
+      .slice(1)
+      .join(),
     `[Peer]\nPublicKey = ${key(2)}\nEndpoint = 192.0.2.2:51871\nAllowedIPs = 10.244.2.0/24, fd00:0:0:2::/64\nPersistentKeepalive = 25\n`,
   );
 });

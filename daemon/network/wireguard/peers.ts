@@ -1,5 +1,5 @@
 import { publicKeyAnnotation } from '../../apimachinery/network-encryption.ts';
-import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import { externalIpsOf, internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { formatIp, IpRange, parseCidr, parseIp } from '../../lib/ip.ts';
@@ -10,7 +10,10 @@ import type { Device } from './wg.ts';
 export interface WireguardPeer {
   readonly node: Node;
   readonly publicKey: string;
-  readonly ip: string;
+  /** Where it may be dialled, its own address first. */
+  readonly ips: readonly string[];
+  /** Absent: the kernel keeps the one that it has. */
+  readonly endpoint?: string;
   /** As the kernel prints them. */
   readonly podCidrs: readonly string[];
 }
@@ -30,24 +33,45 @@ export function canonicalPodCidrs(node: Node): string[] {
   });
 }
 
-/** Both IP families of pods share one tunnel, to the address of the same family as this node's first. */
-export function wireguardPeers(own: Node, all: readonly Node[], device: Omit<Device, 'port'>): WireguardPeers {
-  const family = parseIp(internalIpsOf(own)[0] ?? '')?.family ?? 4;
+export const endpointAt = (ip: string): string => hostPort(ip, tunnels.wireguard.port);
+
+/** Undefined if the node has no address. Both IP families of pods share one tunnel, in the family of this node's first address. */
+function dialledIpsOf(node: Node, own: Node): string[] | undefined {
+  const ownIps = internalIpsOf(own);
+  const family = parseIp(ownIps[0] ?? '')?.family ?? 4;
+  const ips = [internalIpsOf(node), externalIpsOf(node)]
+    .flatMap((texts) => texts.map(parseIp).find((ip) => ip?.family === family) ?? [])
+    .map(formatIp);
+  // A node at another site can have this node's address.
+  return ips.length === 0 ? undefined : [...new Set(ips)].filter((ip) => !ownIps.includes(ip));
+}
+
+/** `before`: the peers of the last sync. */
+export function wireguardPeers(
+  own: Node,
+  all: readonly Node[],
+  device: Omit<Device, 'port'>,
+  before: readonly WireguardPeer[] = [],
+): WireguardPeers {
   const held = new Map(device.peers.map(({ publicKey, allowedIps }) => [publicKey, allowedIps]));
+  // Of two nodes with one key the lesser claim wins, so that a copied key harms only the copier. With relays the kernel may not tell.
+  const claimOf = ({ node: { metadata }, publicKey, podCidrs }: WireguardPeer): string =>
+    [
+      !before.some((peer) => peer.publicKey === publicKey && peer.node.metadata.name === metadata.name),
+      !held.get(publicKey)?.includes(podCidrs[0]!),
+      metadata.creationTimestamp,
+    ].join();
   const byKey = new Map<string, WireguardPeer>();
   const others = all
     .filter((node) => node.metadata.name !== own.metadata.name && podCidrsOf(node).length > 0)
     .sort((a, b) => ((a.metadata.name ?? '') < (b.metadata.name ?? '') ? -1 : 1));
   for (const node of others) {
     const publicKey = node.metadata.annotations?.[publicKeyAnnotation] ?? '';
-    const ip = internalIpsOf(node)
-      .map(parseIp)
-      .find((each) => each?.family === family);
+    const ips = dialledIpsOf(node, own);
     const podCidrs = canonicalPodCidrs(node);
-    if (!isKey(publicKey) || publicKey === device.publicKey || ip === undefined || podCidrs.length === 0) continue;
-    // Of two nodes with one key, the one that the kernel has it for keeps it: a copied key harms only the copier.
-    if (byKey.has(publicKey) && !held.get(publicKey)?.includes(podCidrs[0]!)) continue;
-    byKey.set(publicKey, { node, publicKey, ip: formatIp(ip), podCidrs });
+    if (!isKey(publicKey) || publicKey === device.publicKey || ips === undefined || podCidrs.length === 0) continue;
+    const [peer, rival] = [{ node, publicKey, ips, podCidrs }, byKey.get(publicKey)];
+    if (rival === undefined || claimOf(peer) < claimOf(rival)) byKey.set(publicKey, peer);
   }
   const peers = [...byKey.values()];
   const usable = new Set(peers.map(({ node }) => node));
@@ -57,9 +81,13 @@ export function wireguardPeers(own: Node, all: readonly Node[], device: Omit<Dev
 /** For `wg syncconf`. The keepalive holds firewalls' states open, and makes a missing handshake a sign of trouble. */
 export function wireguardConfig(privateKey: string, peers: readonly WireguardPeer[]): string {
   const { port } = tunnels.wireguard;
-  const sections = peers.map(
-    ({ publicKey, ip, podCidrs }) =>
-      `[Peer]\nPublicKey = ${publicKey}\nEndpoint = ${hostPort(ip, port)}\nAllowedIPs = ${podCidrs.join(', ')}\nPersistentKeepalive = 25\n`,
+  const sections = peers.map(({ publicKey, endpoint, podCidrs }) =>
+    [
+      `[Peer]\nPublicKey = ${publicKey}\n`,
+      endpoint === undefined ? '' : `Endpoint = ${endpoint}\n`,
+      podCidrs.length === 0 ? '' : `AllowedIPs = ${podCidrs.join(', ')}\n`,
+      'PersistentKeepalive = 25\n',
+    ].join(''),
   );
   return [`[Interface]\nPrivateKey = ${privateKey}\nListenPort = ${port}\n`, ...sections].join('\n');
 }

@@ -1,4 +1,7 @@
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { errorMessage } from '../../lib/errors.ts';
+import { replaceFile } from '../../lib/replace-file.ts';
 import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { isNetlinkError, type Link, type Netlink } from '../../netlink/netlink.ts';
 
@@ -26,6 +29,19 @@ export async function wg(...args: string[]): Promise<string> {
   } catch (error) {
     if (isMissingProgram(error)) throw new Error('the program wg is missing: install wireguard-tools');
     throw new Error(errorMessage(error).trim().replaceAll('\n', ': '));
+  }
+}
+
+/** Gives the link the keys and peers of a file. Ubuntu's AppArmor profile lets `wg` open files only in `allowedDir`. */
+export async function syncDevice(file: string, allowedDir = '/etc/wireguard'): Promise<void> {
+  try {
+    await wg('syncconf', linkName, file);
+  } catch (error) {
+    if (!errorMessage(error).includes('fopen: Permission denied')) throw error;
+    // Not `.conf`, which wg-quick would take for one of its own.
+    const copy = join(allowedDir, `${linkName}.${process.pid}`);
+    replaceFile(copy, readFileSync(file, 'utf8'), 0o600, { directoryMode: 0o700 });
+    await wg('syncconf', linkName, copy).finally(() => rmSync(copy, { force: true }));
   }
 }
 

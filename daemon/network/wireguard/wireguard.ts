@@ -1,6 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
+import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
 import { touchesTable } from '../../netlink/kernel-watch.ts';
@@ -9,9 +10,11 @@ import { routeProtocol } from '../../netlink/route-changes.ts';
 import { tunnels } from '../../netlink/tunnels.ts';
 import { replaceRoutes } from '../routes.ts';
 import { guardTableName, hasGuardTable, removeGuardTable, writeGuardTable } from './guard-table.ts';
-import { ensureKeyPair, keyFileOf } from './key.ts';
+import { ensureKeyPair, type KeyPair, keyFileOf } from './key.ts';
+import { type PathPlan, Paths } from './paths.ts';
 import { canonicalPodCidrs, isConfigured, type WireguardPeer, wireguardConfig, wireguardPeers } from './peers.ts';
-import { type Device, ensureLink, findLink, hasSession, readDevice, removeLink, wg } from './wg.ts';
+import { isReady } from './relays.ts';
+import { type Device, ensureLink, findLink, linkName, readDevice, removeLink, syncDevice, wg } from './wg.ts';
 
 export interface WireguardOptions {
   readonly netlink: Netlink;
@@ -23,17 +26,12 @@ export interface WireguardOptions {
 export interface WireguardState {
   readonly publicKey: string;
   readonly peers: readonly WireguardPeer[];
+  readonly relays: string | undefined;
   /** Why the pods of some Ready nodes cannot be reached. */
   readonly problem: string | undefined;
 }
 
-/** How long a new peer may be without a handshake before that is a problem. */
-const handshakeTimeoutMs = 30_000;
-
 const configFileOf = (dataDir: string): string => path.join(dataDir, 'cni/wireguard.conf');
-
-const isReady = (node: Node): boolean =>
-  node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
 
 function describe(nodes: readonly Node[], what: (names: string) => string): string[] {
   const names = nodes.filter(isReady).map(({ metadata }) => metadata.name);
@@ -46,9 +44,8 @@ export class Wireguard {
   readonly #options: WireguardOptions;
   /** The pod CIDRs in the guard table; undefined: it has to be written. */
   #guarded: string | undefined;
-  #appliedConfig: string | undefined;
-  /** Since when each peer, by its key, has had no session. */
-  #silentSince = new Map<string, number>();
+  readonly #paths = new Paths(systemClock);
+  #last: { readonly own: Node; readonly peers: readonly WireguardPeer[]; readonly plan: PathPlan } | undefined;
 
   constructor(options: WireguardOptions) {
     this.#options = options;
@@ -79,13 +76,11 @@ export class Wireguard {
     const { privateKey, publicKey } = ensureKeyPair(dataDir);
     const { index, ...link } = await ensureLink(netlink);
     const device = await readDevice();
-    const { peers, blocked } = wireguardPeers(own, all, { ...device, publicKey });
-    const config = wireguardConfig(privateKey, peers);
-    if (config !== this.#appliedConfig || !isConfigured(device, publicKey, peers)) {
-      replaceFile(configFileOf(dataDir), config, 0o600);
-      await wg('syncconf', link.name, configFileOf(dataDir));
-      this.#appliedConfig = config;
-    }
+    const { peers, blocked } = wireguardPeers(own, all, { ...device, publicKey }, this.#last?.peers);
+    const plan = this.#paths.plan(own, peers, device.peers);
+    await this.#write({ privateKey, publicKey }, device, plan);
+    this.#paths.applied(plan);
+    this.#last = { own, peers, plan };
     if (link.mtu !== mtu || (link.flags & 1) === 0)
       await netlink.linkSet({ index, mtu, up: true }).catch((error: unknown) => {
         if (!isNetlinkError(error, 'EADDRINUSE')) throw error;
@@ -106,17 +101,38 @@ export class Wireguard {
     const problems = [
       ...describe(blocked, (names) => `pod traffic with ${names} is blocked: no usable WireGuard key on the Node`),
       ...describe(
-        this.#silentPeers(peers, device),
+        plan.unreachable,
         (names) => `no WireGuard handshake with ${names}: open UDP port ${tunnels.wireguard.port} between the nodes`,
       ),
     ];
-    return { publicKey, peers, problem: problems.join('; ') || undefined };
+    return { publicKey, peers, relays: plan.relays, problem: problems.join('; ') || undefined };
+  }
+
+  /** In how long `needsSync` should be asked; undefined: not at all. */
+  get pollMs(): number | undefined {
+    return this.#last?.plan.pollMs;
+  }
+
+  /** Whether a handshake, or the time without one, has changed what the last sync decided. */
+  async needsSync(): Promise<boolean> {
+    const device = await readDevice();
+    if (this.#last === undefined) return false;
+    const { own, peers, plan: applied } = this.#last;
+    const plan = this.#paths.plan(own, peers, device.peers);
+    const summaryOf = ({ relays, unreachable, pollMs }: PathPlan): string =>
+      `${relays} ${unreachable.length} ${pollMs}`;
+    return (
+      summaryOf(plan) !== summaryOf(applied) ||
+      plan.peers.some(({ endpoint }) => endpoint !== undefined) ||
+      !isConfigured(device, device.publicKey, plan.peers)
+    );
   }
 
   /** Also removes the key. */
   async remove(): Promise<void> {
     const { netlink, dataDir } = this.#options;
     this.#guarded = undefined;
+    this.#last = undefined;
     await removeWireguard(netlink);
     removeWireguardFiles(dataDir);
   }
@@ -138,13 +154,16 @@ export class Wireguard {
     for (const stale of held.filter(({ address }) => !wanted.includes(address))) await netlink.addressDelete(stale);
   }
 
-  #silentPeers(peers: readonly WireguardPeer[], device: Device): Node[] {
-    const now = performance.now();
-    const heard = new Set(device.peers.filter(hasSession).map(({ publicKey }) => publicKey));
-    const silent = peers.filter(({ publicKey, node }) => !heard.has(publicKey) && isReady(node));
-    const since = (key: string): number => this.#silentSince.get(key) ?? now;
-    this.#silentSince = new Map(silent.map(({ publicKey }) => [publicKey, since(publicKey)]));
-    return silent.filter(({ publicKey }) => now - since(publicKey) > handshakeTimeoutMs).map(({ node }) => node);
+  async #write({ privateKey, publicKey }: KeyPair, device: Device, { peers }: PathPlan): Promise<void> {
+    const file = configFileOf(this.#options.dataDir);
+    // The addresses of a peer that cannot be dialled take turns for ever, which must not wear the disk.
+    if (isConfigured(device, publicKey, peers)) {
+      const moves = peers.flatMap((peer) => (peer.endpoint ? ['peer', peer.publicKey, 'endpoint', peer.endpoint] : []));
+      if (moves.length > 0) await wg('set', linkName, ...moves);
+      return;
+    }
+    replaceFile(file, wireguardConfig(privateKey, peers), 0o600);
+    await syncDevice(file);
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Namespace } from '../../../harness/namespace.ts';
 import type { Programs } from '../../../harness/test-node.ts';
 import type { Cluster } from './cluster.ts';
+import { natNetworks } from './nat-networks.ts';
 import { breakAndMendPaths, expectRoutes, filterForcedRoute, lowerMtuAsAdvised } from './path-faults.ts';
 import { filterFrames, sh, type Topology } from './topology.ts';
 import { inVpn, sourceFilter } from './underlays.ts';
@@ -40,6 +41,7 @@ function twoSites(topology: Topology, mtu?: number): Namespace[] {
 }
 
 export const networks: readonly Network[] = [
+  ...natNetworks,
   {
     name: 'source filter',
     inCi: 'dual-stack',

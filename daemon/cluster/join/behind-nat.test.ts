@@ -1,0 +1,56 @@
+import { once } from 'node:events';
+import { createServer } from 'node:tls';
+import t from 'tap';
+import { newCa, servingCertificate } from '../../api/testing/certificates.ts';
+import { asDialled, externalAddressesAnnotation } from '../../apimachinery/server-addresses.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { NodeAddresses } from './node-addresses.ts';
+import { reachableServers } from './reachable-servers.ts';
+
+t.test('a server is used at the address where it answers', async (t) => {
+  const ca = newCa('cluster');
+  const pair = servingCertificate(ca, 'IP:127.0.0.2,IP:127.0.0.3');
+  const [own, external] = [0, 1].map(() =>
+    createServer(pair, (socket) => socket.on('error', () => {}).resume()).unref(),
+  );
+  await once(own.listen(0, '127.0.0.2'), 'listening');
+  const { port } = own.address();
+  await once(external.listen(port, '127.0.0.3'), 'listening');
+  const [ownUrl, externalUrl] = [2, 3].map((last) => `https://127.0.0.${last}:${port}`);
+  const choose = (...inUse: string[]) =>
+    reachableServers({ apiServers: [ownUrl], externalAddresses: '127.0.0.2=no,127.0.0.2=127.0.0.3' }, inUse, ca.cert);
+  t.same(await choose(), [ownUrl]);
+  t.same(await choose(externalUrl), [externalUrl], 'what works stays');
+  own.setSecureContext(servingCertificate(newCa('stranger'), 'IP:127.0.0.2'));
+  t.same(await choose(ownUrl), [externalUrl], 'another host has the private address here');
+  external.close();
+  t.same(await choose(externalUrl), [externalUrl], 'a server that is down keeps its address');
+});
+
+t.test('pods reach the API where their node does', async (t) => {
+  const annotations = {
+    [externalAddressesAnnotation]: '10.0.0.1=203.0.113.1,10.0.0.2=2001:db8::2,10.0.0.2=203.0.113.2',
+  };
+  const endpoints = [1, 2, 3].map((last) => ({ addresses: [`10.0.0.${last}`] }));
+  const slice = { metadata: { namespace: 'default', name: 'kubernetes', annotations }, endpoints };
+  const addresses = (...dialled: string[]) => asDialled(slice, dialled).endpoints.flatMap((each) => each.addresses);
+  t.same(addresses('10.0.0.1'), ['10.0.0.1', '10.0.0.2', '10.0.0.3']);
+  t.same(addresses('203.0.113.1'), ['203.0.113.1', '203.0.113.2', '10.0.0.3']);
+  t.same(addresses('203.0.113.1', '10.0.0.2'), ['203.0.113.1', '10.0.0.2', '10.0.0.3']);
+});
+
+t.test('a node behind NAT holds its address only at its site', async (t) => {
+  const client = new FakeClient();
+  const address = '192.168.1.2';
+  client.seed(nodes, { metadata: { name: 'a' }, status: { addresses: [{ type: 'InternalIP', address }] } });
+  client.seed(nodes, { metadata: { name: 'b' } });
+  const sites = new Map();
+  const addresses = new NodeAddresses(client, (node) => sites.get(node));
+  t.equal(await addresses.otherHolder('b', address, '203.0.113.2'), 'a', 'not behind NAT');
+  sites.set('a', '203.0.113.1');
+  t.equal(await addresses.otherHolder('b', address, '203.0.113.1'), 'a', 'the same site');
+  t.equal(await addresses.otherHolder('b', address, '203.0.113.2'), undefined);
+  t.equal(await addresses.claim('b', address, '192.168.1.9', '203.0.113.2'), undefined);
+  t.equal(await addresses.claim('a', address, address, '203.0.113.1'), undefined, 'a renews while b is off');
+});
