@@ -53,6 +53,7 @@ async function startNode(name: string) {
     const outer = connect(apiPort, '127.0.0.1');
     mappings.push([inner, outer].map((socket) => socket.on('error', () => {}).unref()));
     inner.pipe(outer).pipe(inner);
+    outer.on('close', () => inner.destroy());
   });
   const url = `https://127.0.0.1:${await portOf(nat)}`;
   const place = (address: string, Port: number) => {
