@@ -29,7 +29,7 @@ const retryLimits = { initialMs: 200, maxMs: 3000 };
 /** A tunnel that ends sooner counts as a failed attempt. */
 const stableAfterMs = 5000;
 /** A server's restart takes fewer attempts. */
-const failuresBeforeWarning = 6;
+const failuresBeforeWarning = 15;
 const oldServerRetryMs = 15_000;
 
 interface Server {

@@ -54,8 +54,9 @@ function describe({ route, state }: CheckedPath, peers: string, mtu: number): st
   const way = `${peers} over ${tunnel?.name ?? 'the direct route'}`;
   if (state === 'loses-large-packets')
     return `pod packets of ${mtu} bytes to ${way} are lost: lower the MTU of the nodes' network interfaces to what the network carries`;
+  const forNat = route === 'vxlan' ? ', or use --network-encryption wireguard if there is NAT between them' : '';
   const remedy = tunnel
-    ? `open UDP port ${tunnel.port} between the nodes`
+    ? `open UDP port ${tunnel.port} between the nodes${forNat}`
     : `let the network and the nodes' firewalls pass pods' addresses (checked on port ${probePort}), or use --pod-routing vxlan with UDP port ${tunnels.vxlan.port} open`;
   return `pod traffic does not reach ${way}: ${remedy}`;
 }

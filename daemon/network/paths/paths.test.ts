@@ -110,7 +110,10 @@ t.test('a lasting fault is reported, and stays so across a restart', async (t) =
   const first = await runTwoRounds();
   t.equal(await problem(), undefined);
   clock.advance(15_000);
-  t.equal(await until(problem), 'pod traffic does not reach n2 over VXLAN: open UDP port 8472 between the nodes');
+  t.equal(
+    await until(problem),
+    'pod traffic does not reach n2 over VXLAN: open UDP port 8472 between the nodes, or use --network-encryption wireguard if there is NAT between them',
+  );
   await first.stop();
   const before = findingsOn(await read());
   await runTwoRounds();

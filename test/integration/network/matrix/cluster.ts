@@ -87,7 +87,8 @@ export async function startCluster(t: Test, network: Network, stack: IpStack): P
   const token = await server.createToken();
   for (const [index, node] of others.entries())
     node.configure(`--join=${machines[index + 1].join ?? server.namespace.address}`, `--token=${token}`);
-  await Promise.all(others.map((node) => node.start(180_000)));
+  if (network.joinsInTurn) for (const node of others) await node.start(180_000);
+  else await Promise.all(others.map((node) => node.start(180_000)));
   const ca = await createCa('matrix', new Date());
   const cluster = { topology, server, nodes, pods: [], caBundle: btoa(ca.cert) };
   await network.prepare?.(cluster);

@@ -22,10 +22,11 @@ function translate(site: Switch, internet: Switch, last: number, exposed?: Names
   return address;
 }
 
-/** On a kernel without WireGuard, wireguard-go provides the link. It ends with the host's namespace. */
+/** On a kernel without WireGuard, wireguard-go provides a new link at each start. It ends with the host's namespace. */
 function withWireguard(machine: Machine): Machine {
   if (kernelHasWireguard()) return machine;
-  const start = ['sh', '-c', 'wireguard-go balsa-wg >/dev/null 2>&1 && exec "$@"', 'sh', ...builtPrograms.balsad];
+  const script = '{ ip link delete balsa-wg; wireguard-go balsa-wg; } >/dev/null 2>&1 && exec "$@"';
+  const start = ['sh', '-c', script, 'sh', ...builtPrograms.balsad];
   return { ...machine, programs: { ...builtPrograms, balsad: withOwnWireguardSockets(start) } };
 }
 
@@ -61,6 +62,7 @@ export const natNetworks: readonly Network[] = [
   },
   {
     name: 'agents with one private address at two sites',
+    joinsInTurn: true,
     inCi: 'dual-stack',
     build(topology) {
       const { internet, server, join } = cloudServer(topology);

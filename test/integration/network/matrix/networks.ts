@@ -23,6 +23,8 @@ export interface Network {
   readonly name: string;
   /** The stack with which CI runs this row. */
   readonly inCi?: IpStack;
+  /** Each agent joins once the one before is Ready, so that the server knows that one's address. */
+  readonly joinsInTurn?: boolean;
   /** Returns the machines, the server first. The webhook and the aggregated API run on the last. */
   build(topology: Topology): readonly Machine[] | Promise<readonly Machine[]>;
   /** Runs once all nodes have started, before any pod. */
