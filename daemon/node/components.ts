@@ -28,7 +28,7 @@ import type { PluginHost } from '../plugins/plugin-host.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
 import * as checkpoint from './checkpoint.ts';
-import { deleteObjectsOfDisabledParts, removeDisabledParts } from './disabled-parts.ts';
+import { deleteObjectsOfDisabledParts, removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
 import * as leader from './leader.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
 import { prepareNetworkEncryption, setNetworkEncryption } from './network-encryption.ts';
@@ -345,6 +345,12 @@ export const nodeComponents = {
     needs: ['access'],
     start: (needs, context) => agent.startPodNetwork(needs, context),
     health: (network) => network.problem(),
+  }),
+  'disabled-network': on('agent', {
+    when: (config) => isDisabled(config, 'network'),
+    mode: 'parallel',
+    needs: ['access'],
+    start: withdrawNetworkReports,
   }),
   proxy: on('agent', {
     part: 'proxy',

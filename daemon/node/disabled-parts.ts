@@ -11,6 +11,7 @@ import {
   configmaps,
   endpoints,
   ingressclasses,
+  nodes,
   services,
   storageclasses,
 } from '../apimachinery/types/resources.ts';
@@ -29,12 +30,16 @@ import { withdrawNodeAddresses } from '../loadbalancer/node-balancer-controller.
 import { loadNetlink } from '../netlink/netlink.ts';
 import { removeServiceAddress, removeServiceAddressesIn } from '../netlink/service-address.ts';
 import { applySysctls, forwardingSysctls } from '../netlink/sysctls.ts';
+import { uplinkOf } from '../netlink/uplink.ts';
 import { ownCniConfigPath } from '../network/cni-config.ts';
 import { provideCniPlugins } from '../network/external-cni.ts';
 import { removePodNetwork } from '../network/network.ts';
 import { readNetworkRecord } from '../network/network-record.ts';
+import { writeFindings } from '../network/paths/node-writer.ts';
 import { removeNetworkPolicy } from '../network/policy/network-policy.ts';
+import { advertisementSysctls } from '../network/router-advertisements.ts';
 import { keyFileOf } from '../network/wireguard/key.ts';
+import { writeReport } from '../network/wireguard/node-report.ts';
 import { removeWireguardFiles } from '../network/wireguard/wireguard.ts';
 import { cleanupBackends } from '../proxy/backends.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
@@ -51,12 +56,14 @@ const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<u
     const wasIptables = (await readNetworkRecord(runDir))?.proxyMode === 'iptables';
     await cleanupBackends(loadNetlink(), logger, wasIptables ? [] : ['iptables']);
   },
-  async network({ dataDir, podCidr, cniBinDir, externalCniBinDir }, logger) {
+  async network({ dataDir, podCidr, nodeIp, cniBinDir, externalCniBinDir }, logger) {
     if (existsSync(keyFileOf(dataDir))) logger.warn('--disable network ends the encryption of pod traffic by Balsa');
     await removePodNetwork(loadNetlink());
     await removeServiceAddressesIn(podCidr.split(','));
     removeWireguardFiles(dataDir);
     await rm(ownCniConfigPath(dataDir), { force: true });
+    if (podCidr.includes(':'))
+      applySysctls(await advertisementSysctls(loadNetlink(), await uplinkOf(loadNetlink(), [nodeIp])));
     applySysctls(forwardingSysctls(podCidr.split(',')));
     await provideCniPlugins(cniBinDir, externalCniBinDir).catch((err: unknown) =>
       logger.warn({ err }, `cannot copy the standard CNI plugins to ${externalCniBinDir}; your network may need them`),
@@ -71,6 +78,22 @@ export async function removeDisabledParts(
   { config, logger }: Pick<NodeContext, 'config' | 'logger'>,
 ): Promise<void> {
   for (const part of partNames) if (isDisabled(config, part)) await onNode[part]?.(config, logger);
+}
+
+/** The conditions that Balsa's pod network has left on the Node would keep it unhealthy, or tainted. */
+export async function withdrawNetworkReports(
+  { access }: NodeNeeds<'access'>,
+  { config, logger }: NodeContext,
+): Promise<void> {
+  const client = access.clients.kubelet;
+  try {
+    const node = await client.get(nodes, { name: config.nodeName });
+    await writeFindings(client, node, { routing: undefined, problem: undefined });
+    await writeReport(client, node, {});
+  } catch (err) {
+    if (!isApiError(err, 'NotFound'))
+      logger.warn({ err }, "cannot remove the pod network's conditions from the Node; a restart tries again");
+  }
 }
 
 type Removal = (client: ApiClient, logger: Logger) => Promise<void>;

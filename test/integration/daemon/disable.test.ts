@@ -56,6 +56,21 @@ await t.test('--disable takes away their objects, rules and processes', async (t
   await eventuallyMatches(t, () => node.kubectl(['get', 'nodes']), /NotReady/);
 });
 
+await t.test("the Node loses the conditions of Balsa's network", async (t) => {
+  const conditions = [
+    { type: 'PodNetworkDegraded', status: 'True', message: 'left behind' },
+    { type: 'NetworkUnavailable', status: 'True', reason: 'WireGuardFailed', message: 'left behind' },
+  ];
+  const patch = ['--subresource=status', '-oyaml', '-p', JSON.stringify({ status: { conditions } })];
+  t.match(await node.kubectl(['patch', 'node', node.name, ...patch]), 'left behind');
+  await node.stop();
+  await node.start();
+  await eventually(
+    'they are gone',
+    async () => !(await node.kubectl(['get', 'nodes', '-oyaml'])).includes('left behind'),
+  );
+});
+
 await t.test('a DaemonSet installs the network', async (t) => {
   const ipam = { type: 'host-local', subnet: '10.88.0.0/24', dataDir: join(node.directory, 'ipam') };
   const routed = { ...ipam, routes: [{ dst: '0.0.0.0/0' }] };
