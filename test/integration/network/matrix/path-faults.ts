@@ -54,9 +54,11 @@ export async function breakAndMendPaths(cluster: Cluster): Promise<void> {
 
 /** Between two subnets, behind a link that drops large packets without a word: the advice in the report works. */
 export async function lowerMtuAsAdvised(cluster: Cluster): Promise<void> {
-  filterFrames(cluster.topology.subnets[0], 'ip frag-off & 0x3fff != 0 drop');
+  // A veth pair passes TCP segments in batches, which the filter would take for large packets.
+  for (const { namespace } of cluster.nodes) sh(namespace, 'ip link set eth0 gso_max_segs 1');
+  filterFrames(cluster.topology.subnets[0], 'udp dport 8472 ip length > 1340 drop');
   await expectText(async () => (await cluster.server.balsactl('status')).stdout, /are lost: lower the MTU/);
-  for (const { namespace } of cluster.nodes) sh(namespace, 'ip link set eth0 mtu 1360');
+  for (const { namespace } of cluster.nodes) sh(namespace, 'ip link set eth0 mtu 1340');
   await expectHealthy(cluster);
   await checks['pod to pod'](cluster);
 }
