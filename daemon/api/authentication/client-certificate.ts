@@ -1,10 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
-import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import type { ClientTrust, HeldCertificate } from '../../transport/tls/client-trust.ts';
+import { peerChainOf } from '../../transport/tls/peer-chain.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import {
   type Authenticated,
@@ -65,9 +66,8 @@ export class ClientCertificateAuthenticator implements Authenticator {
 
   #read(socket: TLSSocket): ShownCertificate {
     const none = { node: undefined, validFrom: 0, validTo: 0, chain: { from: 0, to: 0 } };
-    const peer = socket.getPeerCertificate(true) as DetailedPeerCertificate | Record<string, never>;
-    if (peer === null || peer['raw'] === undefined) return { ...none, identity: undefined };
-    const certificate = peer as DetailedPeerCertificate;
+    const certificate = peerChainOf(socket);
+    if (certificate === undefined) return { ...none, identity: undefined };
     const { clientCa } = this.#trust;
     if (clientCa !== this.#cas.pem) this.#cas = { pem: clientCa, certificates: certificatesOf(clientCa) };
     const chain = chainValidity(certificate, this.#cas.certificates, socket.authorized);

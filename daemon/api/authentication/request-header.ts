@@ -1,5 +1,6 @@
-import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
+import { peerChainOf } from '../../transport/tls/peer-chain.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
 import { chainValidity, isWithin, type Validity } from './certificate-chain.ts';
@@ -46,9 +47,8 @@ export class RequestHeaderAuthenticator implements Authenticator {
   }
 
   #validityAsProxy(socket: TLSSocket): Validity | undefined {
-    const peer = socket.getPeerCertificate(true) as DetailedPeerCertificate | Record<string, never>;
-    if (peer === null || peer['raw'] === undefined) return undefined;
-    const certificate = peer as DetailedPeerCertificate;
+    const certificate = peerChainOf(socket);
+    if (certificate === undefined) return undefined;
     if (!this.#names.includes(commonNameOf(certificate.subject) ?? '')) return undefined;
     return chainValidity(certificate, certificatesOf(this.#trust.requestHeaderCa ?? ''), socket.authorized);
   }

@@ -11,6 +11,7 @@ import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
+import { keepPeerChains } from '../../transport/tls/peer-chain.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
 import { tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
@@ -133,6 +134,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       keepAlive: true,
     }),
   );
+  keepPeerChains(tls);
   followRenewals(tls, options.tls.renewals, context);
   /** Those too that have not said yet who they are: their host may never be heard of again. */
   const connections = new Set<Socket>();
