@@ -12,6 +12,9 @@ export interface Snapshot {
   readonly isLayer: boolean;
 }
 
+/** Of the temporary snapshots by which `shrunkenLayers` finds the layers' directories. */
+export const checkPrefix = 'balsa-check-';
+
 const EXT4_SUPER_MAGIC = 0xef53;
 const slowDiskTimeoutMs = 600_000;
 const rowsOf = (table: string): string[][] =>
@@ -61,18 +64,19 @@ export class ContainerdStore {
     const recorded = new Map(usage.map(([key, bytes]) => [key, Number(bytes) * share]));
     const shrunken: string[] = [];
     for (const chain of chains) {
-      const view = `balsa-check-${randomUUID()}`;
-      const output = await this.#ctr('snapshots', 'view', '--mounts', view, chain[0]!);
+      const check = `${checkPrefix}${randomUUID()}`;
+      // Not a view: containerd may collect one at once, and then refuses to remove its parent.
+      const output = await this.#ctr('snapshots', 'prepare', '--mounts', check, chain[0]!);
       try {
-        const [mount] = JSON.parse(output) as { Type: string; Source: string; Options: string[] }[];
+        const [mount] = JSON.parse(output) as { Options: string[] }[];
         const lower = mount?.Options.find((option) => option.startsWith('lowerdir='));
-        const paths = lower?.slice('lowerdir='.length).split(':') ?? (mount?.Type === 'bind' ? [mount.Source] : []);
+        const paths = lower?.slice('lowerdir='.length).split(':') ?? [];
         const { sizes } = await measureDirectories(paths, 'bytes');
         shrunken.push(
           ...chain.filter((key, i) => i < paths.length && (sizes.get(paths[i]!) ?? 0) < (recorded.get(key) ?? 0)),
         );
       } finally {
-        await this.removeSnapshot(view);
+        await this.removeSnapshot(check);
       }
     }
     return shrunken;

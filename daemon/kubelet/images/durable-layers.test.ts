@@ -76,3 +76,12 @@ t.test('a damaged layer is repaired once no container runs on it', async (t) => 
   await node.start();
   t.same(node.calls, ['remove container', 'remove base', 'unpack']);
 });
+
+t.test('the snapshot of an interrupted check is removed at the next start', async (t) => {
+  const node = fakeNode(t);
+  await node.start();
+  await node.add('balsa-check-1', 'base', false);
+  await node.add('container', 'base', false);
+  await node.start();
+  t.same(node.calls, ['remove balsa-check-1']);
+});

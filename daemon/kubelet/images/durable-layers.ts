@@ -6,7 +6,7 @@ import { isDiskFull, replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
-import type { ContainerdStore, Snapshot } from './containerd-store.ts';
+import { type ContainerdStore, checkPrefix, type Snapshot } from './containerd-store.ts';
 
 export interface DurableLayersOptions {
   readonly store: ContainerdStore;
@@ -58,6 +58,7 @@ export class DurableLayers {
     const doubted = vital === undefined || isUnpacking ? undefined : await runtime.imageLayers(vital);
     this.#synced = new Set(synced.filter((key) => key !== doubted));
     const snapshots = await store.snapshots();
+    for (const { key } of snapshots) if (key.startsWith(checkPrefix)) await store.removeSnapshot(key);
     const unknown = layersOf(snapshots).filter((key) => !this.#synced.has(key));
     if (unknown.length === 0 && !isUnpacking) return;
     // Others unpack too, such as nerdctl and earlier releases.
