@@ -139,6 +139,7 @@ export function startPodNetwork({ access }: Needs, { config, logger }: Context, 
 export function startPolicyEnforcement({ access }: Needs, { config, logger }: Context): Promise<NetworkPolicyEnforcer> {
   return startNetworkPolicy({
     client: access.clients['balsa-network'],
+    nodesClient: isDisabled(config, 'network') ? undefined : access.clients['kube-proxy'],
     nodeName: config.nodeName,
     logger,
   });

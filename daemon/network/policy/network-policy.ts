@@ -11,6 +11,7 @@ import { SyncLoop } from '../../lib/sync-loop.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';
 import { touchesTable, watchKernel } from '../../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../../netlink/netlink.ts';
+import { PeerNodes } from './peer-nodes.ts';
 import { policyRules } from './policy-rules.ts';
 import { PolicyTable, tableName } from './policy-table.ts';
 import { StartingPods } from './starting-pods.ts';
@@ -20,6 +21,8 @@ export interface NetworkPolicyOptions {
   readonly client: ApiClient;
   /** Shared with the other parts of this process; absent: informers of its own. */
   readonly informers?: SharedInformers;
+  /** May watch all Nodes. Absent with another pod network, where nodes have no address in their pod CIDRs. */
+  readonly nodesClient?: ApiClient | undefined;
   readonly nodeName: string;
   readonly netlink?: Netlink;
   readonly logger: Logger;
@@ -52,6 +55,8 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
   const namespaceInformer = informers.informer(namespaces);
   const policyInformer = informers.informer(networkpolicies);
   const tables = ipFamilies().map((family) => new PolicyTable(netlink, family));
+  const peerNodes =
+    options.nodesClient && new PeerNodes(createSharedInformers(options.nodesClient, logger), () => loop.request());
   const starting = new StartingPods();
   let ready = false;
   let changedByOthers = false;
@@ -64,6 +69,7 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     if (!ready) return;
     const rules = policyRules({
       nodeName,
+      nodes: await peerNodes?.listFor(policyInformer.lister.list()),
       policies: policyInformer.lister.list(),
       pods: starting.applyTo(podInformer.lister.list()),
       namespaces: namespaceInformer.lister.list(),
@@ -125,6 +131,7 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
       if (options.informers === undefined) await informers.stop();
       await started;
       await loop.stop();
+      await peerNodes?.stop();
     },
   };
 }

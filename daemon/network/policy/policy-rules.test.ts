@@ -96,3 +96,25 @@ t.test('named ports belong to the destination: the selected pods, or the peers',
   t.same(ingress.groups.get('default/p')?.[0]?.ports?.named, [{ ip: '10.0.0.1', protocol: 'TCP', port: 80 }]);
   t.same(egress.groups.get('default/p')?.[0]?.ports?.named, [{ ip: '10.0.0.2', protocol: 'TCP', port: 90 }]);
 });
+
+t.test("a block that admits a node's address admits its address in the pod range, for ingress only", async (t) => {
+  const nodes = [1, 2].map((n) => ({
+    spec: { podCIDRs: [`10.244.${n}.0/24`, `fd00:${n}::/64`] },
+    status: { addresses: [`192.0.2.${n}`, `2001:db8::${n}`].map((address) => ({ type: 'InternalIP', address })) },
+  }));
+  for (const [ipBlock, admitted] of [
+    [{ cidr: '192.0.2.0/24', except: ['192.0.2.2/32'] }, ['10.244.1.0']],
+    [{ cidr: '0.0.0.0/0', except: ['10.244.0.0/16'] }, ['10.244.1.0', '10.244.2.0']],
+    [{ cidr: '2001:db8::2/128' }, ['fd00:2::']],
+    [{ cidr: '198.51.100.0/24' }, []],
+  ]) {
+    const policies = [policy('p', { ingress: [{ from: [{ ipBlock }] }], egress: [{ to: [{ ipBlock }] }] })];
+    const pods = [podWithIp('web', '10.244.0.2')];
+    const { ingress, egress } = policyRules({ nodeName: 'here', policies, pods, namespaces, nodes });
+    t.same(
+      [ingress, egress].map(({ groups }) => groups.get('default/p')[0].peers.ips),
+      [admitted, []],
+      ipBlock.cidr,
+    );
+  }
+});

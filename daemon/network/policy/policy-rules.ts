@@ -1,6 +1,8 @@
 import { type Labels, labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
-import type { Namespace, Pod } from '../../apimachinery/types/core-v1.ts';
+import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import type { Namespace, Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../apimachinery/types/networking-v1.ts';
+import { nthAddress, parsePrefix, prefixContains } from '../../lib/ip.ts';
 
 export type Direction = 'ingress' | 'egress';
 
@@ -57,6 +59,7 @@ export interface PolicyInput {
   readonly policies: readonly NetworkPolicy[];
   readonly pods: readonly Pod[];
   readonly namespaces: readonly Namespace[];
+  readonly nodes?: readonly Node[] | undefined;
 }
 
 const allPorts = { first: 0, last: 65_535 };
@@ -65,7 +68,7 @@ const allPorts = { first: 0, last: 65_535 };
 export function policyRules(input: PolicyInput): PolicyRules {
   const pods = input.pods.flatMap((pod) => knownPod(pod, input.nodeName));
   const namespaces = new Map(input.namespaces.map((one) => [one.metadata?.name ?? '', one.metadata?.labels ?? {}]));
-  const ingress = directionRules('ingress', input.policies, pods, namespaces);
+  const ingress = directionRules('ingress', input.policies, pods, namespaces, input.nodes);
   const egress = directionRules('egress', input.policies, pods, namespaces);
   return { ingress, egress, isolated: [...new Set([...ingress.pods.keys(), ...egress.pods.keys()])].sort() };
 }
@@ -75,6 +78,7 @@ function directionRules(
   policies: readonly NetworkPolicy[],
   pods: readonly KnownPod[],
   namespaces: ReadonlyMap<string, Labels>,
+  nodes: readonly Node[] = [],
 ): DirectionRules {
   const selecting = new Map<KnownPod, NetworkPolicy[]>();
   const applicable = policies.filter((policy) => appliesTo(policy, direction));
@@ -89,7 +93,7 @@ function directionRules(
   const rulesOf = (policy: NetworkPolicy): PolicyRule[] => {
     const known = resolved.get(policy);
     if (known !== undefined) return known;
-    const rules = resolve(direction, policy, pods, namespaces);
+    const rules = resolve(direction, policy, pods, namespaces).map((rule) => withNodes(rule, nodes));
     resolved.set(policy, rules);
     return rules;
   };
@@ -102,6 +106,24 @@ function directionRules(
     for (const ip of pod.ips) byIp.set(ip, group);
   }
   return { pods: byIp, groups };
+}
+
+/** A block that admits a node also admits the first address of its pod CIDR, from which its Ingress proxy and its tunnels connect. */
+function withNodes(rule: PolicyRule, nodes: readonly Node[]): PolicyRule {
+  const { peers } = rule;
+  if (!peers?.blocks.length) return rule;
+  const holds = (cidr: string, ip: string): boolean => {
+    const prefix = parsePrefix(cidr);
+    return prefix !== undefined && prefixContains(prefix, ip);
+  };
+  const isAdmitted = (ip: string): boolean =>
+    peers.blocks.some(({ cidr, except }) => holds(cidr, ip) && !except.some((hole) => holds(hole, ip)));
+  const admitted = nodes.flatMap((node) =>
+    podCidrsOf(node)
+      .filter((cidr) => internalIpsOf(node).some((ip) => ip.includes(':') === cidr.includes(':') && isAdmitted(ip)))
+      .map((cidr) => nthAddress(cidr, 0)),
+  );
+  return { ...rule, peers: { ...peers, ips: [...new Set([...peers.ips, ...admitted])].sort() } };
 }
 
 function appliesTo(policy: NetworkPolicy, direction: Direction): boolean {
