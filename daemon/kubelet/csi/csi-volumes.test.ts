@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { csidrivers, csinodes, nodes, persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
@@ -9,6 +9,7 @@ import { Capability, CsiDriver } from './csi-driver.ts';
 import { CsiDrivers } from './csi-drivers.ts';
 import { CsiNodeObject } from './csi-node.ts';
 import { CsiVolumes } from './csi-volumes.ts';
+import { stagingPath } from './volume-data.ts';
 
 let calls: Record<string, unknown>[] = [];
 let maxVolumesPerNode = 1n;
@@ -38,7 +39,16 @@ async function started(t: Test, spec: object | undefined, seLinux = false) {
   t.teardown(() => drivers.close());
   const events = { pod() {}, claim() {} };
   const hasSeLinux = async () => seLinux;
-  const volumes = new CsiVolumes({ client, nodeName: 'n', paths, drivers, logger, events, hasSeLinux } as never);
+  const volumes = new CsiVolumes({
+    client,
+    nodeName: 'n',
+    paths,
+    drivers,
+    logger,
+    events,
+    hasSeLinux,
+    reportNode() {},
+  } as never);
   const sources = {
     secret: async (namespace: string, name: string) => ({ data: { from: btoa(`${namespace}/${name}`) } }),
     serviceAccountToken: async (_, audience, seconds) => ({ token: `${audience} ${seconds}` }),
@@ -172,4 +182,28 @@ t.test('teardown waits for a driver that has published the volume, also when the
   await setUp(inline());
   await drivers.deregister('disk');
   await t.rejects(volumes.tearDown(directory), /Unmounter.TearDownAt failed to get CSI client/);
+});
+
+t.test('a damaged record holds up only its own volume, and is repaired from what is known', async (t) => {
+  const { client, setUp, volumes, driver, directory } = await started(t, {});
+  const paths = { root: dirname(directory), podLogs: '' };
+  Object.assign(driver, { unpublish: async () => {}, unstage: async () => {} });
+  const inPod = (name: string) => `pods/u/volumes/kubernetes.io~csi/${name}`;
+  const staged = (name: string) => dirname(stagingPath(paths, 'disk', name));
+  const names = ['a', 'b', 'c'];
+  for (const name of names)
+    await setUp({ persistent: { ...bound({ volumeHandle: name }).persistent, metadata: { name } } }, {}, inPod(name));
+  writeFileSync(join(paths.root, inPod('a'), 'vol_data.json'), '');
+  writeFileSync(join(staged('b'), 'vol_data.json'), 'null');
+  const volumesInUse = ['kubernetes.io/csi/disk^b', 'kubernetes.io/csi/disk^gone'];
+  await client.patch(nodes, { name: 'n' }, { status: { volumesInUse } }, { type: 'merge', subresource: 'status' });
+  t.same(await volumes.inUse(), [volumesInUse[0]]);
+  for (const [name, left] of Object.entries({ c: ['a', 'b'], b: ['a'], a: [] })) {
+    await volumes.tearDown(join(paths.root, inPod(name)));
+    await volumes.releaseUnused();
+    t.same(
+      names.filter((one) => existsSync(staged(one))),
+      left,
+    );
+  }
 });

@@ -1,6 +1,7 @@
 import { mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type NodeGetVolumeStatsResponse, VolumeUsage_Unit as Unit } from '../../../proto/generated/csi/v1/csi.ts';
+import { isApiError } from '../../apimachinery/api-error.ts';
 import { attachedVolumeName, volumeAttachmentName } from '../../apimachinery/attached-volume.ts';
 import type { SecretReference } from '../../apimachinery/types/core-v1.ts';
 import { nodes, volumeattachments } from '../../apimachinery/types/resources.ts';
@@ -33,11 +34,14 @@ import { type CsiSource, capabilityOf, checkLifecycleMode, sourceOf, withSeLinux
 import { NodeExpansion } from './node-expansion.ts';
 import { podAttributes, tokenAttributes } from './pod-attributes.ts';
 import {
+  ifDamaged,
+  isUsed,
   type KeptVolume,
   pluginName,
   podVolumes,
   readVolumeData,
   removeVolumeData,
+  repairVolumeData,
   stagedVolumes,
   stagingPath,
   type VolumeData,
@@ -46,6 +50,7 @@ import {
 
 interface PublishedVolume {
   readonly source: CsiSource;
+  readonly data: VolumeData;
   readonly path: string;
   readonly user: Pick<VolumeUsage, 'podUid' | 'volume' | 'claim'>;
   readonly expansion: NodeExpansion;
@@ -115,10 +120,7 @@ export class CsiVolumes implements VolumePlugin {
       volumeLifecycleMode: source.ephemeral ? 'Ephemeral' : 'Persistent',
     };
     return this.#locks.run(keyOf(data), async () => {
-      const before = await readVolumeData(directory).catch((error: Error) => {
-        // A damaged record is written again.
-        if (!(error.cause instanceof SyntaxError)) throw error;
-      });
+      const before = await readVolumeData(directory).catch(ifDamaged(undefined));
       if (before === undefined) await writeVolumeData(directory, data);
       const isReady = this.#published.has(directory) || (await isPublished(directory));
       const record = (publication: VolumeData['publication']) => writeVolumeData(directory, { ...data, publication });
@@ -127,6 +129,7 @@ export class CsiVolumes implements VolumePlugin {
       const claim = request.claim && { namespace, name };
       this.#published.set(directory, {
         source,
+        data: { ...data, publication: 'done' },
         path,
         user: { podUid: uidOf(request.pod), volume: request.volume.name, claim },
         expansion: this.#published.get(directory)?.expansion ?? new NodeExpansion(this.#options),
@@ -193,7 +196,11 @@ export class CsiVolumes implements VolumePlugin {
     if (!(await driver.can(Capability.STAGE_UNSTAGE_VOLUME))) return '';
     const path = stagingPath(this.#options.paths, source.driver, source.handle);
     if (this.#staged.has(path)) return path;
-    await writeVolumeData(dirname(path), { driverName: source.driver, volumeHandle: source.handle });
+    await writeVolumeData(dirname(path), {
+      driverName: source.driver,
+      volumeHandle: source.handle,
+      specVolID: source.name,
+    });
     await mkdir(path, { recursive: true, mode: 0o750 });
     const ownsFiles = await driver.can(Capability.VOLUME_MOUNT_GROUP);
     const mountGroup = ownsFiles ? request.pod.spec.securityContext?.fsGroup : undefined;
@@ -275,11 +282,14 @@ export class CsiVolumes implements VolumePlugin {
   }
 
   async tearDown(directory: string): Promise<void> {
+    const known = this.#published.get(directory)?.data;
+    if (known !== undefined) await repairVolumeData(directory, known);
     const data = await readVolumeData(directory);
     if (data === undefined) return;
     await this.#locks.run(keyOf(data), async () => {
       const path = join(directory, 'mount');
-      const { drivers } = this.#options;
+      const { drivers, paths } = this.#options;
+      await repairVolumeData(dirname(stagingPath(paths, data.driverName, data.volumeHandle)), data);
       // Forgotten first: a teardown that fails may have unmounted it all the same.
       this.#published.delete(directory);
       // A driver that has not registered again yet must still delete what it made. One that was never asked, or is uninstalled, cannot.
@@ -305,15 +315,19 @@ export class CsiVolumes implements VolumePlugin {
   async releaseUnused(): Promise<void> {
     const { paths, logger } = this.#options;
     const staged = await stagedVolumes(paths);
-    if (staged.length === 0) return;
-    const usedKeys = async () => (await podVolumes(paths)).map(({ data }) => keyOf(data));
-    const used = await usedKeys();
-    const releases = staged.map(async (volume) => {
+    for (const directory of staged.damaged)
+      logger.warn(
+        { directory },
+        'the vol_data.json of a staged CSI volume is damaged: once no pod uses the volume, unmount it and remove the file',
+      );
+    if (staged.whole.length === 0) return;
+    const ofPods = await podVolumes(paths);
+    const releases = staged.whole.map(async (volume) => {
       const key = keyOf(volume.data);
       // A volume in use may hold its lock for as long as its server is down.
-      if (used.includes(key)) return;
+      if (isUsed(volume.data, ofPods)) return;
       const release = async (): Promise<void> => {
-        if (!(await usedKeys()).includes(key)) await this.#unstage(volume);
+        if (!isUsed(volume.data, await podVolumes(paths))) await this.#unstage(volume);
       };
       await this.#locks.run(key, release).catch((err: unknown) => {
         logger.warn({ err, volume: key }, 'cannot release a CSI volume; will retry');
@@ -336,14 +350,27 @@ export class CsiVolumes implements VolumePlugin {
   /** Volumes that must not be detached from this node now, as its status lists them. */
   async inUse(): Promise<string[]> {
     const { paths } = this.#options;
-    const all: KeptVolume[] = [...(await podVolumes(paths)), ...(await stagedVolumes(paths))];
+    const [ofPods, staged] = [await podVolumes(paths), await stagedVolumes(paths)];
+    const all = [...ofPods.whole, ...staged.whole, ...this.#published.values()];
     const persistent = all.filter(({ data }) => data.volumeLifecycleMode !== 'Ephemeral');
     const attachable = new Map<string, boolean>();
     for (const name of new Set(persistent.map(({ data }) => data.driverName)))
       attachable.set(name, (await this.#options.drivers.objectOf(name))?.spec.attachRequired !== false);
-    return [
-      ...new Set(persistent.filter(({ data }) => attachable.get(data.driverName)).map(({ data }) => keyOf(data))),
-    ].sort();
+    const keys = persistent.filter(({ data }) => attachable.get(data.driverName)).map(({ data }) => keyOf(data));
+    return [...new Set([...keys, ...(await this.#attachedAt(staged.damaged))])].sort();
+  }
+
+  /** The attached volumes that are staged in these directories, whose names are hashes of the handles. */
+  async #attachedAt(directories: readonly string[]): Promise<string[]> {
+    if (directories.length === 0) return [];
+    const { client, nodeName, paths } = this.#options;
+    const node = await client.get(nodes, { name: nodeName }).catch((error: unknown) => {
+      if (!isApiError(error, 'NotFound')) throw error;
+    });
+    return (node?.status?.volumesInUse ?? []).filter((name) => {
+      const [, driver = '', handle = ''] = /^kubernetes\.io\/csi\/([^^]+)\^(.*)$/s.exec(name) ?? [];
+      return directories.includes(dirname(stagingPath(paths, driver, handle)));
+    });
   }
 }
 

@@ -26,6 +26,12 @@ export interface KeptVolume {
   readonly data: VolumeData;
 }
 
+export interface VolumeRecords {
+  readonly whole: readonly KeptVolume[];
+  /** The directories of those that name no volume. */
+  readonly damaged: readonly string[];
+}
+
 const fileName = 'vol_data.json';
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
@@ -50,17 +56,26 @@ async function entries(directory: string): Promise<string[]> {
   }
 }
 
-export async function readVolumeData(directory: string): Promise<VolumeData | undefined> {
-  try {
-    return JSON.parse(await readFile(join(directory, fileName), 'utf8')) as VolumeData;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    if (error instanceof SyntaxError)
-      throw new Error(`${join(directory, fileName)} is damaged: unmount the volume beside it, then remove the file`, {
-        cause: error,
-      });
+class DamagedRecordError extends Error {}
+
+/** For `catch`: a damaged record returns `fallback`; any other error is thrown again. */
+export const ifDamaged =
+  <T>(fallback: T) =>
+  (error: unknown): T => {
+    if (error instanceof DamagedRecordError) return fallback;
     throw error;
+  };
+
+export async function readVolumeData(directory: string): Promise<VolumeData | undefined> {
+  const file = join(directory, fileName);
+  try {
+    const data = JSON.parse(await readFile(file, 'utf8')) as VolumeData | null;
+    if (typeof data?.driverName === 'string' && typeof data.volumeHandle === 'string') return data;
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    if (!(error instanceof SyntaxError)) throw error;
   }
+  throw new DamagedRecordError(`${file} is damaged: unmount the volume beside it, then remove the file`);
 }
 
 /** Also removes the draft that a crash may have left, which would keep the directory from being removed. */
@@ -72,15 +87,23 @@ export async function writeVolumeData(directory: string, data: VolumeData): Prom
   await replaceFileAsync(join(directory, fileName), JSON.stringify(data), 0o644, { directoryMode: 0o750 });
 }
 
-async function keptIn(directories: readonly string[]): Promise<KeptVolume[]> {
+/** Writes a record again if it is damaged. */
+export async function repairVolumeData(directory: string, data: VolumeData): Promise<void> {
+  if ((await readVolumeData(directory).catch(ifDamaged(null))) === null) await writeVolumeData(directory, data);
+}
+
+async function keptIn(directories: readonly string[]): Promise<VolumeRecords> {
   const all = await Promise.all(
-    directories.map(async (directory) => ({ directory, data: await readVolumeData(directory) })),
+    directories.map(async (directory) => ({ directory, data: await readVolumeData(directory).catch(ifDamaged(null)) })),
   );
-  return all.filter((one): one is KeptVolume => one.data !== undefined);
+  return {
+    whole: all.flatMap(({ directory, data }) => (data ? [{ directory, data }] : [])),
+    damaged: all.filter(({ data }) => data === null).map(({ directory }) => directory),
+  };
 }
 
 /** Volumes that are mounted for a pod, or shall be, or were. */
-export async function podVolumes(paths: KubeletPaths): Promise<KeptVolume[]> {
+export async function podVolumes(paths: KubeletPaths): Promise<VolumeRecords> {
   const pods = await entries(podsDirectory(paths));
   const kind = pluginName.replaceAll('/', '~');
   const found = await Promise.all(pods.map((pod) => entries(join(volumesDirectory(paths, basename(pod)), kind))));
@@ -88,7 +111,13 @@ export async function podVolumes(paths: KubeletPaths): Promise<KeptVolume[]> {
 }
 
 /** Volumes that are mounted, or were to be, for all pods of the node. */
-export async function stagedVolumes(paths: KubeletPaths): Promise<KeptVolume[]> {
+export async function stagedVolumes(paths: KubeletPaths): Promise<VolumeRecords> {
   const drivers = await entries(join(pluginsDirectory(paths), pluginName));
   return keptIn((await Promise.all(drivers.map(entries))).flat());
 }
+
+/** Whether a pod has a staged volume. Where its record is damaged, the directory still has the PersistentVolume's name. */
+export const isUsed = ({ driverName, volumeHandle, specVolID }: VolumeData, ofPods: VolumeRecords): boolean =>
+  ofPods.whole.some(({ data }) => data.driverName === driverName && data.volumeHandle === volumeHandle) ||
+  // Earlier releases recorded no name when they staged a volume, so it could be any.
+  ofPods.damaged.some((directory) => specVolID === undefined || specVolID === basename(directory));
