@@ -16,11 +16,14 @@ export const orderedVolumesAnnotation = 'balsa.io/volumes-to-delete';
 /** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
 export const orphansAnnotation = 'balsa.io/orphaned-volumes';
 
-const localVolumesAnnotation = 'balsa.io/makes-local-volumes';
-/** Annotations of a Node that makes the directory of a `local` volume. Release 0.1.0 makes only that of a `hostPath` one. */
-export const localVolumesMark = { [localVolumesAnnotation]: 'true' };
-export const makesLocalVolumes = ({ metadata }: Node): boolean =>
-  metadata.annotations?.[localVolumesAnnotation] === 'true';
+/** Annotation of a Node: where its volumes go unless their class names a `path`. */
+export const localPathRootAnnotation = 'balsa.io/local-path-root';
+
+/** Undefined for a node of release 0.1.0, which also makes the directory of a `hostPath` volume only. */
+export function localPathRootOf({ metadata }: Node): string | undefined {
+  const root = metadata.annotations?.[localPathRootAnnotation] ?? '';
+  return isAbsolute(root) ? root : undefined;
+}
 
 /** The source that a volume has in its spec. Backup agents skip `hostPath` volumes. */
 export type VolumeType = 'hostPath' | 'local';

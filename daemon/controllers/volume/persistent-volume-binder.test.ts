@@ -4,7 +4,7 @@ import {
   hasDeleteOrder,
   localPathFinalizer,
   localPathObject,
-  localVolumesMark,
+  localPathRootAnnotation,
   orderedVolumesAnnotation,
 } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -354,7 +354,11 @@ t.test('a local-path volume has the type that is asked for, if its node can make
     wrong: { [selectedNode]: 'new', volumeType: 'tape' },
   };
   const cluster = await started(({ client }) => {
-    client.seed(nodes, { metadata: { name: 'old' } }, { metadata: { name: 'new', annotations: localVolumesMark } });
+    client.seed(
+      nodes,
+      { metadata: { name: 'old' } },
+      { metadata: { name: 'new', annotations: { [localPathRootAnnotation]: '/own' } } },
+    );
     client.seed(storageclasses, {
       metadata: { name: 'c', annotations: { defaultVolumeType: 'local' } },
       provisioner: 'balsa.io/local-path',
@@ -368,6 +372,8 @@ t.test('a local-path volume has the type that is asked for, if its node can make
   const { items } = await cluster.client.list(persistentvolumes);
   const types = items.map(({ spec }) => `${spec.claimRef.name} ${['local', 'hostPath'].filter((type) => spec[type])}`);
   t.same(types.sort(), ['chosen hostPath', 'mixed hostPath', 'plain local']);
+  const roots = items.map(({ spec }) => (spec.local ?? spec.hostPath).path.split('/pvc-')[0]);
+  t.same(roots.sort(), ['/own', '/own', '/var/lib/balsa/local-path'], 'in the directory that its node names');
   const events = (await cluster.eventTexts()).join('\n');
   t.match(events, /FieldIgnored .*upgrade node old/);
   t.match(events, /ProvisioningFailed .*must be "local" or "hostPath"/);

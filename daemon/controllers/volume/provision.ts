@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { localPathProvisioner, makesLocalVolumes } from '../../apimachinery/local-path.ts';
+import { localPathProvisioner, localPathRootOf } from '../../apimachinery/local-path.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -63,8 +63,9 @@ async function provisionLocalPath(
       'the annotations volumeType of the claim and defaultVolumeType of its class must be "local" or "hostPath"';
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
   }
-  const type = node === undefined || makesLocalVolumes(node) ? wanted : 'hostPath';
-  const volume = localPathVolume(claim, storageClass, context.settings.localPathDirectory, type);
+  const root = node && localPathRootOf(node);
+  const type = node === undefined || root !== undefined ? wanted : 'hostPath';
+  const volume = localPathVolume(claim, storageClass, root ?? context.settings.localPathDirectory, type);
   if (volume === undefined) {
     const message = 'configuration error, no node was specified: the class must wait for the first consumer';
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kubernetesVersion } from '../../lib/version.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
@@ -6,6 +7,7 @@ import { NodeLease } from '../node/node-lease.ts';
 import { NodeRegistration } from '../node/node-registration.ts';
 import type { Image } from '../runtime.ts';
 import { noFeatures } from '../runtime-features.ts';
+import { defaultVolumesDirectory } from '../volumes/local-path-directories.ts';
 
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
@@ -41,6 +43,7 @@ export function createNodeParts(
     client,
     nodeName,
     labels: options.nodeLabels ?? {},
+    localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
     taints: options.taints ?? [],
     events,
     logger,

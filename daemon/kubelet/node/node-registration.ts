@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { localVolumesMark, makesLocalVolumes } from '../../apimachinery/local-path.ts';
+import { localPathRootAnnotation, localPathRootOf } from '../../apimachinery/local-path.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
@@ -27,6 +27,7 @@ export interface RegistrationOptions {
   /** null: the node shall not have it. */
   readonly labels: Readonly<Record<string, string | null>>;
   readonly taints: readonly Taint[];
+  readonly localPathRoot: string;
   readonly facts: () => Promise<NodeFacts>;
   readonly podRanges: PodRanges;
   readonly duplicates: DuplicateMachineGuard | undefined;
@@ -133,19 +134,24 @@ export class NodeRegistration {
   }
 
   async #register(signal?: AbortSignal): Promise<void> {
-    const { client, nodeName, labels, taints, podRanges, duplicates, logger } = this.#options;
+    const { client, nodeName, labels, taints, podRanges, duplicates, logger, localPathRoot } = this.#options;
     const wanted = { ...labels, ...this.#standardLabels() };
     try {
       const node = await client.get(nodes, { name: nodeName });
       if (!this.#isOurs) await duplicates?.waitUntilFree(node, signal);
       const missing = Object.entries(wanted).filter(([key, value]) => (node.metadata?.labels?.[key] ?? null) !== value);
       this.#node =
-        missing.length === 0 && makesLocalVolumes(node)
+        missing.length === 0 && localPathRootOf(node) === localPathRoot
           ? node
           : await client.patch(
               nodes,
               { name: nodeName },
-              { metadata: { labels: Object.fromEntries(missing), annotations: localVolumesMark } },
+              {
+                metadata: {
+                  labels: Object.fromEntries(missing),
+                  annotations: { [localPathRootAnnotation]: localPathRoot },
+                },
+              },
               { type: 'merge' },
             );
       return;
@@ -163,7 +169,7 @@ export class NodeRegistration {
         ),
         annotations: {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
-          ...localVolumesMark,
+          [localPathRootAnnotation]: localPathRoot,
           ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),
         },
       },
