@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { refuseMountsBelow } from '../../daemon/kubelet/mount-table.ts';
 import { realCluster } from './real/real-cluster.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
 import { ClusterState, clusterNames, type Shape, withLock } from './state.ts';
@@ -14,6 +15,7 @@ export const describeShape = ({ nodes, real }: Shape): string =>
 async function remove(state: ClusterState): Promise<void> {
   await simulatedCluster.stop(state);
   if (isRoot()) await realCluster.stop(state);
+  await refuseMountsBelow(state.directory);
   state.remove();
 }
 

@@ -42,8 +42,9 @@ async function removeExcept(directory: string, kept: readonly string[]): Promise
   for (const name of await namesIn(directory)) {
     const path = join(directory, name);
     if (kept.includes(path)) continue;
-    if (kept.some((one) => isBelow(one, path))) await removeExcept(path, kept);
-    else await removeTree(path);
+    if (!kept.some((one) => isBelow(one, path))) await removeTree(path);
+    // A disk that stays mounted for a volume keeps its other files too.
+    else if (!(await isMountPoint(path))) await removeExcept(path, kept);
   }
   if ((await namesIn(directory)).length === 0 && !(await isMountPoint(directory)))
     await rmdir(directory).catch(ifMissing(undefined));
@@ -63,6 +64,8 @@ export async function removeState(
   // A link to, or a mount of, the administrator's disk for volumes.
   const parent = defaultVolumesDirectory(root);
   if ((await isMountPoint(parent)) || (await realPathOf(parent)) !== parent) kept.push(parent);
+  // Where `kubelet` is a link, only the link goes. Whoever then deletes its target must find no volume mounted in it.
+  if (isOurs('kubelet')) for (const name of ['pods', 'plugins']) await unmountBelow(join(root, 'kubelet', name));
   const inRoot = kept.filter((path) => isBelow(path, root));
   await unmountBelow(
     root,

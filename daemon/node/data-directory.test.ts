@@ -7,8 +7,12 @@ import { makePrivateDataDirectory } from './data-directory.ts';
 t.test("an open data directory is closed, but not other programs' files", async (t) => {
   const root = t.testdir({ own: { 'lost+found': {}, 'notes.txt': '' }, shared: { www: {}, kubelet: {} } });
   for (const path of ['own', 'shared', 'shared/www', 'shared/kubelet']) chmodSync(join(root, path), 0o755);
-  for (const path of ['own', 'shared']) makePrivateDataDirectory(join(root, path), createLogger('test', 'silent'));
+  for (const path of ['own', 'shared'])
+    await makePrivateDataDirectory(join(root, path), createLogger('test', 'silent'));
   const mode = (path: string): number => statSync(join(root, path)).mode & 0o777;
   for (const path of ['own', 'shared/kubelet', 'shared/local-path']) t.equal(mode(path), 0o700, path);
   for (const path of ['shared', 'shared/www']) t.equal(mode(path), 0o755, path);
+  chmodSync(join(root, 'shared/local-path'), 0o755);
+  await makePrivateDataDirectory(join(root, 'shared'), createLogger('test', 'silent'));
+  t.equal(mode('shared/local-path'), 0o700, 'an existing directory of volumes');
 });

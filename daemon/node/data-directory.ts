@@ -1,5 +1,7 @@
-import { chmodSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../lib/logger.ts';
 import { makeDurableDirectory } from '../lib/replace-file.ts';
 
@@ -30,28 +32,29 @@ const podDirectories = ['kubelet', 'local-path', 'logs'];
  * Makes the data directory, or closes an existing one to the host's other users. Where other programs have directories in it, as
  * at the top of a shared disk, only balsad's own are closed.
  */
-export function makePrivateDataDirectory(dataDir: string, logger: Logger): void {
-  const close = (directory: string): void => {
+export async function makePrivateDataDirectory(dataDir: string, logger: Logger): Promise<void> {
+  const close = async (directory: string, isThere: boolean): Promise<void> => {
     try {
-      makeDurableDirectory(directory, 0o700);
-      const { mode } = statSync(directory);
-      if ((mode & 0o077) !== 0) chmodSync(directory, mode & 0o7700);
+      if (!isThere) return makeDurableDirectory(directory, 0o700);
+      // The directory of volumes may be a share that hangs.
+      const files = directory === join(dataDir, 'local-path') ? isolatedFiles(directory) : { stat, chmod };
+      const { mode } = await files.stat(directory);
+      if ((mode & 0o077) !== 0) await files.chmod(directory, mode & 0o7700);
     } catch (err) {
       logger.warn({ err }, `other users of this host may reach Secrets and volumes: run chmod 700 ${directory}`);
     }
   };
   makeDurableDirectory(dataDir, 0o700);
   if ((statSync(dataDir).mode & 0o077) === 0) return;
-  const names = readdirSync(dataDir, { withFileTypes: true })
+  const entries = readdirSync(dataDir, { withFileTypes: true });
+  const names = entries
     .filter((entry) => entry.isDirectory() && !expectedEntries.includes(entry.name))
     .map(({ name }) => name);
   const ours = names.filter((name) => ownEntries.test(name));
-  if (ours.length === names.length && !sharedDirectories.includes(realpathSync(dataDir))) {
-    close(dataDir);
-    return;
-  }
+  if (ours.length === names.length && !sharedDirectories.includes(realpathSync(dataDir))) return close(dataDir, true);
   logger.warn(
     `${dataDir} holds other directories too, so only balsad's own are closed to other users: prefer a --data-dir of its own`,
   );
-  for (const name of new Set([...ours, ...podDirectories])) close(join(dataDir, name));
+  const present = entries.map(({ name }) => name);
+  for (const name of new Set([...ours, ...podDirectories])) await close(join(dataDir, name), present.includes(name));
 }

@@ -58,7 +58,7 @@ export async function startNode(
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   collectProcessMetrics(metrics);
-  makePrivateDataDirectory(configured.dataDir, logger);
+  await unlessAborted(makePrivateDataDirectory(configured.dataDir, logger), stopping);
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);

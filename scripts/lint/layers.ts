@@ -60,7 +60,7 @@ const ctlLayers: Layers = {
   // These two run the daemon's own rules, so that their verdict cannot differ from the daemon's.
   why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy')],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
-  dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet/container'],
+  dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
   kubeconfig: belowFeatures,
   trace: [...belowFeatures, 'history'],
   history: [...belowFeatures, 'daemon/cluster'],

@@ -113,6 +113,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
     },
   );
 
+  t.test('a disk that holds a volume keeps all its files, and a linked kubelet directory no mount', async (t) => {
+    const { at, file, disk, mount } = sandbox(t);
+    disk('data/disk');
+    const [volume, other] = [dirname(file('data/disk/pvc-1_default_a/file')), file('data/disk/photos/holiday')];
+    mount('moved/pods/uid/pv', '--bind', volume);
+    symlinkSync(at('moved'), at('data/kubelet'));
+    await removeState(at('data'), [volume]);
+    t.same([join(volume, 'file'), other, at('moved/pods/uid/pv/file')].map(existsSync), [true, true, false]);
+  });
+
   t.test('a pinned subPath stays what it was, and a link out of the volume is refused', async (t) => {
     const { at, file } = sandbox(t);
     file('volume/sub/own');
