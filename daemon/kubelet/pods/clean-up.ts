@@ -10,7 +10,7 @@ import type { PodState } from './pod-state.ts';
 export async function releasePod(context: KubeletContext, pod: Pod): Promise<void> {
   context.probes.forget(uidOf(pod));
   context.forgetTokens(uidOf(pod));
-  await context.volumes.tearDown(uidOf(pod));
+  await context.volumes.tearDown(uidOf(pod), pod);
   await releaseClaims(context, pod);
 }
 

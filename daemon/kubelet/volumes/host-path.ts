@@ -39,6 +39,8 @@ export const hostPath: VolumePlugin = {
     await checkHostPath(path, type);
     return { path, readOnly: false };
   },
+  // Upstream checks the type only before the pod's first start.
+  existing: async ({ volume, paths }) => ({ path: fromCustomary(paths, volume.hostPath?.path ?? ''), readOnly: false }),
   // The host's files are not ours to remove.
   tearDown: async () => {},
 };

@@ -137,6 +137,13 @@ async function setUp(request: VolumeRequest, canMount: boolean): Promise<Mounted
   return { path: await setUpFileSystem(request, source, canMount), source, readOnly, relabel, measure: 'file-system' };
 }
 
+/** A `hostPath` volume that is used in place has its type checked only before the pod's first start, as upstream. */
+async function existing({ volume, persistent }: VolumeRequest): Promise<MountedVolume | undefined> {
+  const { hostPath, volumeMode } = persistent?.spec ?? {};
+  if (hostPath === undefined || volumeMode === 'Block' || mountOptionsOf(persistent).length > 0) return undefined;
+  return { path: hostPath.path, readOnly: volume.persistentVolumeClaim?.readOnly ?? false };
+}
+
 /** The data outlives the pod. `rmdir` cannot delete any, even if the mount table was read while it changed. */
 async function tearDown(directory: string): Promise<void> {
   await unmountBelow(directory);
@@ -155,6 +162,7 @@ export const localVolume: VolumePlugin = {
   name: 'kubernetes.io/local-volume',
   handles: (_, persistent) => persistent?.spec?.hostPath !== undefined || persistent?.spec?.local !== undefined,
   setUp: (request) => setUp(request, true),
+  existing,
   tearDown,
 };
 

@@ -48,3 +48,8 @@ t.test('a failure says what was tried and what came of it', async (t) => {
     message: `mount failed: exit status 32\nMounting command: mount\nMounting arguments: -t nfs -o hard,nfsvers=4.1 files.test:/export ${root}/volume\nOutput: mount.nfs: access denied by server\n`,
   });
 });
+
+t.test('a node without the NFS client is told what to install', async (t) => {
+  mountThat('echo "you might need a /sbin/mount.<type> helper program." >&2; exit 32');
+  await t.rejects(nfs.setUp(request(false)), /helper program.*install nfs-common/s);
+});

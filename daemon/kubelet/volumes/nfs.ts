@@ -4,6 +4,15 @@ import { isMountPoint } from '../mount-table.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import type { VolumePlugin } from './plugin.ts';
 
+/** What `mount` says without the NFS client: util-linux's words, then BusyBox's. */
+const noClient = /helper program|unknown filesystem type|didn't pass remote address|No such device/;
+
+function explainMissingClient(cause: Error): never {
+  if (!noClient.test(cause.message)) throw cause;
+  const remedy = 'The node needs mount.nfs and the kernel module nfs: install nfs-common (Debian, Ubuntu) or nfs-utils';
+  throw new Error(`${cause.message}${remedy}`, { cause });
+}
+
 /** A directory of an NFS server, for all pods that name it. The node needs the client (Debian: `nfs-common`). */
 export const nfs: VolumePlugin = {
   name: 'kubernetes.io/nfs',
@@ -19,7 +28,7 @@ export const nfs: VolumePlugin = {
         `${server}:${path}`,
         directory,
         signal,
-      );
+      ).catch(explainMissingClient);
     }
     return { path: directory, readOnly: isReadOnly, measure: 'file-system' };
   },

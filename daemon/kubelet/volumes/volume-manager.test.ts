@@ -3,10 +3,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { eventually } from '../../lib/testing/eventually.ts';
 import { volumesDirectory } from '../paths.ts';
 import { configMap } from './api-volumes.ts';
 import { hugePageSize } from './empty-dir.ts';
+import { hostPath } from './host-path.ts';
 import { unmountedLocalVolume } from './local-volume.ts';
+import { reportingUnmount } from './tear-down.ts';
 import { createVolumeManager } from './volume-manager.ts';
 
 const paths = { root: join(t.testdir(), 'kubelet'), podLogs: '' };
@@ -138,8 +141,11 @@ t.test('a stuck volume stays, and the others of its kind are torn down', async (
     if (isStuck && path.endsWith('/a')) throw new Error('the driver is down');
     rmdirSync(path);
   };
-  const manager = createVolumeManager(paths, {} as never, { pod() {} }, node, [{ name: 'kind', tearDown } as never]);
-  await t.rejects(manager.tearDown('stuck'), /the driver is down/);
+  const said: string[] = [];
+  const events = { pod: (_pod, _type, reason, message) => said.push(`${reason} ${message}`) };
+  const manager = createVolumeManager(paths, {} as never, events, node, [{ name: 'kind', tearDown } as never]);
+  await t.rejects(manager.tearDown('stuck', pod('p')), /the driver is down/);
+  t.same(said, ['FailedUnmount UnmountVolume.TearDown failed for volume "a" : the driver is down']);
   t.strictSame(readdirSync(directory), ['a']);
   isStuck = false;
   await manager.tearDown('stuck');
@@ -169,4 +175,43 @@ t.test('a running pod keeps the volumes whose sources have gone', async (t) => {
   await t.resolves(start().setUp(podWith(map), facts, undefined, true), 'after a restart of the kubelet');
   await t.rejects(start().setUp(podWith(map), facts), /not found/, 'after a reboot the files may not be whole');
   await t.rejects(manager.setUp(podWith({ ...map, name: 'never-written' }), facts), /not found/);
+});
+
+t.test('an unmount that hangs is reported while it does', async (t) => {
+  const said: string[] = [];
+  const hang = async () => void (await eventually('the warning', () => said.length > 0));
+  await reportingUnmount('volume "a"', (message) => said.push(message), hang, 10);
+  t.match(said, [/has not finished for volume "a"/]);
+});
+
+t.test('a hostPath of the wrong type holds up only a pod that has not started', async (t) => {
+  const spec = { hostPath: { path: join(paths.root, '../gone'), type: 'File' } };
+  const sources = {
+    claim: async () => ({ metadata: {}, spec: { volumeName: 'pv' }, status: { phase: 'Bound' } }),
+    volume: async () => ({ metadata: { name: 'pv' }, spec }),
+  };
+  for (const source of [spec, { persistentVolumeClaim: { claimName: 'c' } }]) {
+    const manager = createVolumeManager(paths, sources, { pod() {} }, node, [hostPath, unmountedLocalVolume]);
+    const user = { metadata: { uid: 'typed' }, spec: { volumes: [{ name: 'v', ...source }] } };
+    await t.rejects(manager.setUp(user, facts), /is not a file/);
+    t.equal((await manager.setUp(user, facts, undefined, true)).get('v')?.path, spec.hostPath.path);
+  }
+});
+
+t.test('a pod that bypassed the scheduler is told why its claim is not bound', async (t) => {
+  const manager = createVolumeManager(paths, { claim: async () => ({ metadata: {}, spec: {} }) }, { pod() {} }, node);
+  const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }];
+  await t.rejects(
+    manager.setUp({ metadata: { uid: 'named' }, spec: { volumes } }, facts),
+    /spec.nodeName .* use a nodeSelector/,
+  );
+});
+
+t.test("a volume at /run/secrets has a mount point for the service account's token", async (t) => {
+  const volumeMounts = [
+    { name: 'v', mountPath: '/run/secrets' },
+    { name: 'token', mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' },
+  ];
+  const { path } = await setUp({ configMap: { name: 'm' } }, {}, { containers: [{ volumeMounts }] });
+  t.ok(existsSync(join(path, 'kubernetes.io/serviceaccount')));
 });

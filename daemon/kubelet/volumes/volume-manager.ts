@@ -1,19 +1,10 @@
-import { join } from 'node:path';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import { namesIn, removeTree } from '../files.ts';
-import { unmountBelow } from '../mount-table.ts';
-import {
-  type KubeletPaths,
-  subPathsDirectory,
-  volumeDevicesDirectory,
-  volumeDirectory,
-  volumesDirectory,
-} from '../paths.ts';
+import { type KubeletPaths, volumeDirectory } from '../paths.ts';
 import { configMap, downwardApi, projected, secret } from './api-volumes.ts';
 import { type ClaimedVolume, claimedVolume } from './claimed-volume.ts';
 import { linkDevice } from './device-link.ts';
@@ -31,6 +22,7 @@ import {
   type VolumeSources,
   type VolumeUsage,
 } from './plugin.ts';
+import { tearDownAll } from './tear-down.ts';
 import { groupOf } from './volume-groups.ts';
 import { VolumeMetrics } from './volume-metrics.ts';
 import { measureVolume } from './volume-usage.ts';
@@ -57,8 +49,8 @@ export interface VolumeManager {
     signal?: AbortSignal,
     hasSandbox?: boolean,
   ): Promise<ReadonlyMap<string, MountedVolume>>;
-  /** Takes away all volumes of a pod by what is on disk. */
-  tearDown(uid: string): Promise<void>;
+  /** Takes away all volumes of a pod by what is on disk. `pod` gets an event for each that fails or hangs. */
+  tearDown(uid: string, pod?: Pod): Promise<void>;
   /** How full volumes are, as far as those who keep them say. */
   usage(): Promise<VolumeUsage[]>;
 }
@@ -93,37 +85,6 @@ async function setUpOrKeep(
     request.warn('FailedMount', setUpError(name, error).message);
     return existing;
   }
-}
-
-/** Takes away what is on disk of a pod's volumes. */
-async function tearDownAll(
-  paths: KubeletPaths,
-  plugins: readonly VolumePlugin[],
-  uid: string,
-  metrics: VolumeMetrics,
-): Promise<void> {
-  // First: they keep the volumes busy.
-  await unmountBelow(subPathsDirectory(paths, uid));
-  await removeTree(subPathsDirectory(paths, uid));
-  await removeTree(volumeDevicesDirectory(paths, uid));
-  const root = volumesDirectory(paths, uid);
-  const failures: unknown[] = [];
-  for (const kind of await namesIn(root)) {
-    const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
-    // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
-    try {
-      const earlierFailures = failures.length;
-      for (const name of await namesIn(join(root, kind)))
-        if (plugin !== undefined)
-          await metrics
-            .unmount(plugin.name, () => plugin.tearDown(join(root, kind, name)))
-            .catch((error: unknown) => failures.push(error));
-      if (failures.length === earlierFailures) await removeTree(join(root, kind));
-    } catch (error) {
-      failures.push(error);
-    }
-  }
-  if (failures.length > 0) throw failures[0];
 }
 
 export function createVolumeManager(
@@ -228,12 +189,14 @@ export function createVolumeManager(
       // A volume that was just removed, or whose server is down, has no figures.
       return all.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
     },
-    async tearDown(uid) {
+    async tearDown(uid, pod) {
       measurable.delete(uid);
       metrics.removePod(uid);
       mountedPods.delete(uid);
       claims.delete(uid);
-      await tearDownAll(paths, plugins, uid, metrics);
+      await tearDownAll(paths, plugins, uid, metrics, (message) => {
+        if (pod !== undefined) events.pod(pod, 'Warning', 'FailedUnmount', message);
+      });
     },
   };
 }

@@ -1,0 +1,66 @@
+import { join } from 'node:path';
+import { errorMessage } from '../../lib/errors.ts';
+import { runningTimeout } from '../../lib/running-timeout.ts';
+import { namesIn, removeTree } from '../files.ts';
+import { unmountBelow } from '../mount-table.ts';
+import { type KubeletPaths, subPathsDirectory, volumeDevicesDirectory, volumesDirectory } from '../paths.ts';
+import type { VolumePlugin } from './plugin.ts';
+import type { VolumeMetrics } from './volume-metrics.ts';
+
+/** `umount` and CSI drivers time out only after two minutes, and a driver's lock may be held for longer. */
+const slowUnmountMs = 30_000;
+
+type Warn = (message: string) => void;
+
+/** Runs a step of the teardown, and warns if it is slow or fails. */
+export async function reportingUnmount(
+  subject: string,
+  warn: Warn,
+  step: () => Promise<void>,
+  slowMs: number = slowUnmountMs,
+): Promise<void> {
+  const cancel = runningTimeout(slowMs, () =>
+    warn(`UnmountVolume.TearDown has not finished for ${subject} : check that its server, disk or CSI driver responds`),
+  );
+  try {
+    await step();
+  } catch (error) {
+    warn(`UnmountVolume.TearDown failed for ${subject} : ${errorMessage(error)}`);
+    throw error;
+  } finally {
+    cancel();
+  }
+}
+
+/** Takes away what is on disk of a pod's volumes. */
+export async function tearDownAll(
+  paths: KubeletPaths,
+  plugins: readonly VolumePlugin[],
+  uid: string,
+  metrics: VolumeMetrics,
+  warn: Warn,
+): Promise<void> {
+  // First: they keep the volumes busy.
+  await reportingUnmount('a subPath', warn, () => unmountBelow(subPathsDirectory(paths, uid)));
+  await removeTree(subPathsDirectory(paths, uid));
+  await removeTree(volumeDevicesDirectory(paths, uid));
+  const root = volumesDirectory(paths, uid);
+  const failures: unknown[] = [];
+  const failed = (error: unknown): void => void failures.push(error);
+  for (const kind of await namesIn(root)) {
+    const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
+    // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
+    try {
+      const earlierFailures = failures.length;
+      for (const name of await namesIn(join(root, kind)))
+        if (plugin !== undefined)
+          await reportingUnmount(`volume "${name}"`, warn, () =>
+            metrics.unmount(plugin.name, () => plugin.tearDown(join(root, kind, name))),
+          ).catch(failed);
+      if (failures.length === earlierFailures) await reportingUnmount(kind, warn, () => removeTree(join(root, kind)));
+    } catch (error) {
+      failed(error);
+    }
+  }
+  if (failures.length > 0) throw failures[0];
+}
