@@ -162,3 +162,6 @@ export function prefixContains(prefix: Prefix, address: string): boolean {
     bytes.every((byte, index) => (byte & prefix.mask[index]!) === prefix.first[index])
   );
 }
+
+export const cidrsContain = (cidrs: readonly string[], address: string): boolean =>
+  cidrs.flatMap((cidr) => parsePrefix(cidr) ?? []).some((prefix) => prefixContains(prefix, address));

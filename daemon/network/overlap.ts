@@ -1,4 +1,4 @@
-import { parsePrefix, prefixContains } from '../lib/ip.ts';
+import { cidrsContain, nthAddress, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Link, Route } from '../netlink/netlink.ts';
 import { routeProtocol } from '../netlink/route-changes.ts';
 
@@ -54,4 +54,23 @@ export function describeOverlaps(overlaps: readonly Overlap[]): { found: string;
     found: [...shown, ...(overlaps.length > shown.length ? [`${overlaps.length - shown.length} more`] : [])].join('; '),
     advice: `machines there are unreachable once a pod or Service gets their address: create the cluster with another ${options}`,
   };
+}
+
+type NodeSettings = Readonly<Record<'nodeIp' | 'podCidr' | 'serviceCidr' | 'clusterDns', string>>;
+
+/** Says how the cluster would take the node's own address or its default gateway's. Undefined if it would not. */
+export function describeLockout(
+  { nodeIp, podCidr, serviceCidr, clusterDns }: NodeSettings,
+  routes: readonly Route[],
+): string | undefined {
+  const gateways = routes.filter(({ prefixLength }) => prefixLength === 0).flatMap(({ gateway }) => gateway ?? []);
+  // Of the Service range, only the addresses in use are taken.
+  const builtInServices = [nthAddress(serviceCidr.split(',')[0]!, 1), clusterDns];
+  for (const address of [nodeIp, ...gateways]) {
+    const isPods = cidrsContain(podCidr.split(','), address);
+    if (!isPods && !builtInServices.includes(address)) continue;
+    const [option, range] = isPods ? ['--pod-cidr', podCidr] : ['--service-cidr', serviceCidr];
+    return `${option} ${range} contains this host's ${address === nodeIp ? 'address' : 'gateway'} ${address}, so the cluster could cut the host off its network: choose a ${option} that your network does not use`;
+  }
+  return undefined;
 }

@@ -18,6 +18,7 @@ import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import { version } from '../lib/version.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
+import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import { OfflineMode } from './offline.ts';
 import { adminKubeconfigPath } from './server-api.ts';
 
@@ -65,6 +66,7 @@ export async function startNode(
   // A join that is cut off can be repeated.
   const membership = await unlessAborted(joinedCluster(configured, logger.child({ component: 'join' })), stopping);
   const config = withMembership(configured, membership);
+  if (membership === undefined) await checkNewClusterRanges(config);
   for (const warning of ineffectiveOptions(config)) logger.warn(warning);
   const isServer = config.role.includes('server');
   const env: NodeEnv = {

@@ -6,7 +6,7 @@ import { asDialled, externalAddressesAnnotation } from '../../apimachinery/serve
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { NodeAddresses } from './node-addresses.ts';
-import { reachableServers } from './reachable-servers.ts';
+import { reachableServers, requireReachableServer } from './reachable-servers.ts';
 
 t.test('a server is used at the address where it answers', async (t) => {
   const ca = newCa('cluster');
@@ -24,6 +24,8 @@ t.test('a server is used at the address where it answers', async (t) => {
   t.same(await choose(externalUrl), [externalUrl], 'what works stays');
   own.setSecureContext(servingCertificate(newCa('stranger'), 'IP:127.0.0.2'));
   t.same(await choose(ownUrl), [externalUrl], 'another host has the private address here');
+  await t.rejects(requireReachableServer([ownUrl], '127.0.0.3', ca.cert), /does not answer from here.* --node-ip/);
+  await t.resolves(requireReachableServer([ownUrl, externalUrl], 'server.example', ca.cert), 'one server is enough');
   external.close();
   t.same(await choose(externalUrl), [externalUrl], 'a server that is down keeps its address');
 });

@@ -25,7 +25,7 @@ import { caOf } from './ca-check.ts';
 import { withDualStackAddress } from './dual-stack.ts';
 import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
-import { reachableServers } from './reachable-servers.ts';
+import { reachableServers, requireReachableServer } from './reachable-servers.ts';
 import { parseToken } from './token.ts';
 
 /** What a server says is read by the same rules as what a user writes. */
@@ -61,13 +61,15 @@ async function joinAsAgent(config: Config, call: Caller, token: string): Promise
     ),
   );
   if (reply.settings === undefined) throw new Error('the server names no settings of the cluster');
+  const apiServers = await reachableServers(reply.settings, [], reply.ca);
+  await requireReachableServer(apiServers, parseJoinAddress(config.join).host, reply.ca);
   writeCertificates(pkiDir(config), made, reply);
   return {
     role: config.role,
     nodeName: config.nodeName,
     nodeIp: config.nodeIp,
     settings: readSettings(reply.settings),
-    apiServers: await reachableServers(reply.settings, [], reply.ca),
+    apiServers,
     disable: reply.settings.disabledParts,
     joinPort: parseJoinAddress(config.join).port,
   };

@@ -21,8 +21,10 @@ import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
 import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/config.ts';
+import { isDisabled } from '../../config/parts.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hostOf, hostPort, httpsUrl, unbracketHost } from '../../lib/host-port.ts';
+import { cidrsContain } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
 import { skewProblem } from '../../lib/version-skew.ts';
@@ -147,8 +149,22 @@ class Joins {
     if (address === undefined)
       throw new Refusal(status.INVALID_ARGUMENT, `node address ${nodeIp} is not an IP address`);
     if (this.#ownCertificates().some((certificate) => certificate.checkIP(address) !== undefined))
-      throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is a server's: say your own with --node-ip`);
+      throw new Refusal(
+        status.ALREADY_EXISTS,
+        `the address ${nodeIp} is a server's: say your own with --node-ip. If both machines have that address, as with VirtualBox's NAT, restart the server with a --node-ip too`,
+      );
     return address;
+  }
+
+  /** A cluster whose server is itself in the pod range must be able to grow. */
+  #refusePodAddress(address: string): void {
+    const { config } = this.#options;
+    const ranges = config.podCidr.split(',');
+    if (isDisabled(config, 'network') || !cidrsContain(ranges, address) || cidrsContain(ranges, config.nodeIp)) return;
+    throw new Refusal(
+      status.FAILED_PRECONDITION,
+      `the address ${address} is in the cluster's pod range ${config.podCidr}, whose routes could cut the node off its network: move it to another network, or create the cluster with another --pod-cidr`,
+    );
   }
 
   #ownCertificates(): X509Certificate[] {
@@ -349,6 +365,7 @@ class Joins {
     if (this.#ownCertificates().some((certificate) => certificate.checkHost(nodeName) !== undefined))
       throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
     const address = this.#unlessOwn(nodeIp);
+    this.#refusePodAddress(address);
     for (const present of (await client.list(nodes)).items) {
       const ready = present.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True');
       if (present.metadata?.name === nodeName && ready)

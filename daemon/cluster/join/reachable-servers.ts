@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { externalAddressesOf } from '../../apimachinery/server-addresses.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import { dialTls } from '../../transport/dial.ts';
@@ -10,6 +11,8 @@ export interface AdvertisedServers {
 }
 
 const probeTimeoutMs = 2000;
+const joinProbes = 5;
+const joinProbeIntervalMs = 100;
 
 /** With a handshake: at this node's site, a server's private address can be another host's. */
 const answers = (host: string, port: number, ca: string, signal: AbortSignal | undefined): Promise<boolean> =>
@@ -40,4 +43,18 @@ export function reachableServers(
     return httpsUrl(hosts[0]!, port);
   };
   return Promise.all(apiServers.map(choose));
+}
+
+/** Throws if an agent joins through an address that the servers do not advertise, and reaches none that they do. */
+export async function requireReachableServer(servers: readonly string[], joinedAt: string, ca: string): Promise<void> {
+  const isSameHost = joinedAt === '127.0.0.1';
+  if (isSameHost || servers.map(hostOf).includes(joinedAt)) return;
+  const origins = servers.map((server) => originOf(new URL(server)));
+  for (let probe = 0; probe < joinProbes; probe++) {
+    if (probe > 0) await delay(joinProbeIntervalMs);
+    if ((await Promise.all(origins.map(({ host, port }) => answers(host, port, ca, undefined)))).includes(true)) return;
+  }
+  throw new Error(
+    `the cluster advertises its API at ${servers.join(', ')}, which does not answer from here: open that port, or restart the server with an address that this node reaches as --node-ip (behind NAT, as --node-external-ip)`,
+  );
 }
