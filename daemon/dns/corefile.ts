@@ -1,5 +1,6 @@
 // The syntax of CoreDNS's configuration: lines of words, each of which may open a block.
 import { InputError, normalizeText } from '../apimachinery/text-file.ts';
+import { isValidName } from './zone-format.ts';
 
 export interface Directive {
   readonly line: number;
@@ -40,3 +41,13 @@ export function parseCorefile(text: string, file: string): Directive[] {
   if (open.length > 0) throw new InputError(file, open.at(-1)?.line, 'a { that is not closed');
   return top;
 }
+
+export const quoted = (text: string): string => JSON.stringify(text.slice(0, 80));
+
+/** Returns `.a.b` for `A.b.`, `.` for the root, and undefined for what is no name. */
+export function dotted(text = ''): string | undefined {
+  const name = text.toLowerCase().replace(/\.$/, '');
+  return text === '.' || isValidName(name) ? `.${name}` : undefined;
+}
+
+export const isWithin = (name: string, zone: string): boolean => zone === '.' || name.endsWith(zone);

@@ -103,6 +103,40 @@ t.test('stub domains, hosts entries and rewrites', async (t) => {
   await gives('nas.home', '192.0.2.1');
 });
 
+t.test('templates: wildcard domains, and no AAAA', async (t) => {
+  const dns = new TestDns(t);
+  const spec = { clusterIP: '10.96.0.20', clusterIPs: ['10.96.0.20', 'fd00::20'] };
+  dns.client.seed(services, { metadata: { name: 'web', namespace: 'default' }, spec });
+  const data = {
+    'a.override': `hosts {\n 192.0.2.9 pinned.apps.example\n }
+      template IN A apps.example {\n match ^[^.]+[.]apps[.]example[.]$\n answer "{{ .Name }} 60 IN A 192.0.2.5"\n fallthrough\n }
+      template IN ANY in.example {\n match .*[.]in[.]example\n answer "{{.Name}} CNAME web.default.svc.cluster.local."\n }
+      template ANY AAAA {\n rcode NOERROR\n }
+      template ANY ANY ads.example { rcode NXDOMAIN }`,
+    'b.server':
+      'home {\n template IN A {\n match .*[.]home\n answer "{{ .Name }} 60 IN A 192.0.2.6"\n fallthrough\n }\n}',
+  };
+  dns.client.seed(configmaps, { metadata: key, data });
+  await (await dns.start({ upstreams: [`${ownAddress}#${await startUpstream(t, '192.0.2.1')}`] })).synced;
+  await soon('the rules apply', async () => (await dns.ask('ads.example')).rcode === 'NXDOMAIN');
+  for (const [name, type, expected] of [
+    ['X.apps.example', 'A', '192.0.2.5'],
+    ['pinned.apps.example', 'A', '192.0.2.5'],
+    ['y.x.apps.example', 'A', '192.0.2.1'],
+    ['apps.example', 'A', '192.0.2.1'],
+    ['x.in.example', 'A', 'web.default.svc.cluster.local,10.96.0.20'],
+    ['in.example', 'A', 'SERVFAIL'],
+    ['other.example', 'AAAA', 'NOERROR'],
+    ['web.default.svc.cluster.local', 'AAAA', 'NOERROR'],
+    ['y.x.home', 'A', '192.0.2.6'],
+    ['y.x.home', 'AAAA', 'NOERROR'],
+    ['home', 'A', 'NXDOMAIN'],
+  ]) {
+    const { rcode, answers } = await dns.ask(name, type);
+    t.equal(answers.map((answer) => answer.data).join() || rcode, expected, `${type} ${name}`);
+  }
+});
+
 t.test('what is not honoured gets an event on the ConfigMap', async (t) => {
   const client = new FakeClient();
   const check = startCustomConfigCheck({

@@ -23,9 +23,14 @@ t.test('what is not honoured is named with its key and line, and harms nothing e
   for (const [key, value, warning] of [
     [
       'a.server',
-      'a.example {\n template IN A {\n answer "{{ .Name }} 60 IN A 192.0.2.1"\n }\n}',
-      /^a.server:2: the plug-in "template"/,
+      'a.example {\n template IN A {\n answer "{{ .Name }} 60 IN A 192.0.2.{{ .Group.a }}"\n }\n}',
+      /^a.server:3: this template is ignored: answer needs/,
     ],
+    ['a.override', 'template IN A {\n match ^ip-[0-9]+[.]example\n}', /:2: this template is ignored: match needs/],
+    ['a.override', 'template CH TXT', /needs the class IN or ANY/],
+    ['a.override', 'template IN A {\n rcode NONE\n}', /rcode needs one of NOERROR/],
+    ['a.override', 'template IN A {\n match_source 10.0.0.0/8\n}', /"match_source" is not supported/],
+    ['a.override', 'template IN AAAA {\n authority "x"\n}', /the option "authority" of template/],
     ['a.server', 'a.example {\n forward . 192.0.2.1', /^a.server:1: a { that is not closed; the key is ignored/],
     ['a.server', 'forward . 192.0.2.1', /needs blocks/],
     ['a.server', 'a.example:5353 { forward . 192.0.2.1 }', /not a domain on port 53/],
@@ -46,6 +51,26 @@ t.test('what is not honoured is named with its key and line, and harms nothing e
   }
 });
 
+t.test("a template's match selects the names that the regular expression does", async (t) => {
+  const selected = {
+    exact: [true, false, false],
+    child: [false, true, false],
+    below: [false, true, true],
+    within: [true, true, true],
+  };
+  const patterns = String.raw`.*\.a\.b ^(.*)\.a\.b\.$ \w*\.(a.b\.)$ (^|[.])a[.]b[.]$ ^([^.]+)\.a\.b\.$ ^(.*\.)?a\.b\.?$ ^a\.b\.$ a.b
+    ^(?<host>[a-z0-9-]+)\.a\.b\.$ ^([\w-]+\.)+a\.b\.$ .*a.b .+.a.b`;
+  for (const pattern of patterns.split(/\s+/)) {
+    const { text } = read({ 'a.override': `template IN A {\n match "${pattern}"\n}` });
+    const scope = /^template \. 1 (\w+) \.a\.b 0$/m.exec(text)?.[1];
+    t.same(
+      selected[scope],
+      ['a.b.', 'x.a.b.', 'y.x.a.b.'].map((name) => new RegExp(pattern).test(name)),
+      pattern,
+    );
+  }
+});
+
 t.test('any text gives only well-formed rules', async () => {
   const word = fc.oneof(
     fc.constantFrom(
@@ -56,7 +81,13 @@ t.test('any text gives only well-formed rules', async () => {
     fc.string({ unit: 'binary', maxLength: 4 }),
   );
   const text = fc.array(word, { maxLength: 14, size: 'max' }).map((words) => words.join(' '));
-  const plugin = fc.constantFrom('forward', 'rewrite name', 'hosts {\n192.0.2.1');
+  const plugin = fc.constantFrom(
+    'forward',
+    'rewrite name',
+    'template IN A',
+    'template IN A {\nmatch',
+    'hosts {\n192.0.2.1',
+  );
   fc.assert(
     fc.property(text, plugin, text, (zone, name, rest) => {
       const body = `${name} ${rest}${name.includes('{') ? '\n}' : ''}`;
@@ -64,7 +95,7 @@ t.test('any text gives only well-formed rules', async () => {
         .text.split('\n')
         .slice(0, -1);
       return lines.every((line) =>
-        /^(zone|exact|suffix|below|host|ptr|forward|system|closed) \.[\w.-]*( [\w.:#-]+)*$/.test(line),
+        /^(zone|exact|suffix|below|template|host|ptr|forward|system|closed) \.[\w.-]*( [\w.:#-]+)*$/.test(line),
       );
     }),
     { numRuns: 2000 },

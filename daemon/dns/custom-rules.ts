@@ -3,8 +3,9 @@ import { isIP } from 'node:net';
 import { InputError } from '../apimachinery/text-file.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import { own } from '../lib/own-keys.ts';
-import { type Directive, parseCorefile } from './corefile.ts';
-import { isValidName, reverseNameOf } from './zone-format.ts';
+import { type Directive, dotted, isWithin, parseCorefile, quoted } from './corefile.ts';
+import { noDataRules, parseTemplate, type Template, templateRules } from './template-plugin.ts';
+import { reverseNameOf } from './zone-format.ts';
 
 export interface ClusterNames {
   readonly domain: string;
@@ -22,6 +23,7 @@ export interface CustomRules {
 /** The rules of one server block, in the order in which the responder applies them. */
 interface Server {
   readonly rewrites: string[];
+  readonly templates: Template[];
   readonly hosts: string[];
   readonly forwards: string[];
   /** It has a plug-in that may have been meant to answer, so nobody knows that a name does not exist. */
@@ -39,16 +41,7 @@ const builtIn = ['cache', 'errors', 'loop', 'loadbalance', 'reload'];
 const observers = ['log', 'debug', 'health', 'ready', 'prometheus'];
 const defaultHostsTtl = 3600;
 
-const newServer = (): Server => ({ rewrites: [], hosts: [], forwards: [], isIncomplete: false });
-const quoted = (text: string): string => JSON.stringify(text.slice(0, 80));
-
-/** Returns `.a.b` for `A.b.`, `.` for the root, and undefined for what is no name. */
-function dotted(text = ''): string | undefined {
-  const name = text.toLowerCase().replace(/\.$/, '');
-  return text === '.' || isValidName(name) ? `.${name}` : undefined;
-}
-
-const isWithin = (name: string, zone: string): boolean => zone === '.' || name.endsWith(zone);
+const newServer = (): Server => ({ rewrites: [], templates: [], hosts: [], forwards: [], isIncomplete: false });
 
 /** Returns `address#port` for `address`, `address:port` or `[address]:port`. */
 function upstreamOf(text: string): string | undefined {
@@ -155,7 +148,18 @@ function rewrite(directive: Directive, { server, warn }: Context): void {
     );
 }
 
-const plugins: Readonly<Record<string, (directive: Directive, context: Context) => void>> = { forward, hosts, rewrite };
+function template(directive: Directive, { server, warn }: Context): void {
+  const parsed = parseTemplate(directive, warn);
+  if (parsed === undefined) server.isIncomplete = true;
+  else server.templates.push(parsed);
+}
+
+const plugins: Readonly<Record<string, (directive: Directive, context: Context) => void>> = {
+  forward,
+  hosts,
+  rewrite,
+  template,
+};
 
 function addPlugins(directives: readonly Directive[], context: Context): void {
   for (const directive of directives) {
@@ -164,7 +168,10 @@ function addPlugins(directives: readonly Directive[], context: Context): void {
     if (plugin !== undefined) plugin(directive, context);
     else if (!builtIn.includes(name)) {
       context.server.isIncomplete ||= !observers.includes(name);
-      context.warn(directive, `the plug-in ${quoted(name)} is ignored: only forward, hosts and rewrite are supported`);
+      context.warn(
+        directive,
+        `the plug-in ${quoted(name)} is ignored: only forward, hosts, rewrite and template are supported`,
+      );
     }
   }
 }
@@ -188,9 +195,17 @@ function addServer(directive: Directive, servers: Map<string, Server>, context: 
   }
 }
 
-function linesOf(zone: string, { rewrites, hosts: entries, forwards, isIncomplete }: Server): string[] {
-  const rest = zone === '.' ? [] : [isIncomplete || forwards.length > 0 ? 'forward .' : 'closed .'];
-  return [`zone ${zone}`, ...rewrites, ...new Set(entries), ...forwards, ...rest];
+function linesOf(zone: string, { rewrites, templates, hosts: entries, forwards, isIncomplete }: Server): string[] {
+  const isClosed = zone !== '.' && !isIncomplete && forwards.length === 0;
+  return [
+    `zone ${zone}`,
+    ...rewrites,
+    ...templates.flatMap((one) => templateRules(one, zone)),
+    ...new Set(entries),
+    ...templates.flatMap((one) => noDataRules(one, zone, isClosed)),
+    ...forwards,
+    ...(zone === '.' ? [] : [isClosed ? 'closed .' : 'forward .']),
+  ];
 }
 
 /** Reads the keys `*.server` (blocks for domains) and `*.override` (plug-ins for all other names), as k3s does. Never throws. */

@@ -113,7 +113,8 @@ t.test('pods by address', async (t) => {
 });
 
 t.test('external names', async (t) => {
-  t.same(await ask('alias.default.svc.cluster.local', 'A'), ['CNAME www.example.com']);
+  const unresolved = await dns.ask('alias.default.svc.cluster.local');
+  t.same([unresolved.rcode, ...inOrder(unresolved.answers)], ['SERVFAIL', 'CNAME www.example.com'], 'no upstream');
   t.same(await ask('inner.default.svc.cluster.local', 'A'), ['CNAME web.default.svc.cluster.local', 'A 10.96.0.20']);
   t.equal((await dns.ask('inner.default.svc.cluster.local')).answers[1].name, 'web.default.svc.cluster.local');
   t.same(await ask('alias.default.svc.cluster.local', 'CNAME'), ['CNAME www.example.com']);

@@ -40,7 +40,9 @@ async function startUpstream(t, respond: (query, protocol: string, bytes: Buffer
     for (const response of respond(decode(message), 'udp', message)) udp.send(response, from.port, from.address);
   });
   const tcp = createServer((socket) =>
-    socket.once('data', (data) => socket.end(frame(respond(decode(data.subarray(2)), 'tcp', data.subarray(2))[0]))),
+    socket.once('data', (data) =>
+      socket.end(Buffer.concat(respond(decode(data.subarray(2)), 'tcp', data.subarray(2)).map(frame))),
+    ),
   );
   await Promise.all([once(udp.bind(port, ownAddress), 'listening'), once(tcp.listen(port, ownAddress), 'listening')]);
   t.teardown(() => {
@@ -158,6 +160,66 @@ t.test('forged, truncated and compressed responses of an upstream', async (t) =>
     { name: 'compressed.example.com', type: 'CNAME', data: 'edge.compressed.example.com' },
     { name: 'edge.compressed.example.com', type: 'A', data: '192.0.2.9' },
   ]);
+});
+
+t.test('a client gets nothing that was meant for another, nor the same first address', async (t) => {
+  const opt = (...options) => ({ type: 'OPT', name: '.', udpPayloadSize: 1232, options });
+  const cookie = { code: 10, data: Buffer.alloc(8, 1) };
+  const extendedError = { code: 15, data: Buffer.from([0, 3]) };
+  const received = [];
+  const upstream = await startUpstream(t, (query) => {
+    received.push(query);
+    return [
+      encode({
+        ...decode(responseTo(query, many.slice(0, 20), query.flags)),
+        additionals: [opt(cookie, extendedError)],
+      }),
+    ];
+  });
+  const dns = await startCluster(t, [upstream]);
+  const ask = async (flags: number, ...more) =>
+    decode(
+      await dns.udp([
+        encode({ flags, questions: [{ name: 'a.example', type: 'A' }], additionals: [opt(cookie), ...more] }),
+      ]),
+    );
+  const [checkingDisabled, authenticData] = [0x10, 0x20];
+  for (const flags of [checkingDisabled, authenticData, 0, 0])
+    t.match(await ask(flags), { flags, additionals: [{ options: { length: 1, 0: { code: 15 } } }] });
+  const firsts = new Set();
+  for (let count = 0; count < 20; count++) firsts.add((await ask(0)).answers[0].data);
+  t.ok(firsts.size > 1);
+  t.same(
+    received.map(({ additionals }) => additionals[0].options),
+    [[], [], []],
+  );
+  for (const _ of [1, 2]) await ask(0, { type: 'TSIG', name: 'key', data: Buffer.alloc(20) });
+  t.same(
+    received.slice(3).map(({ additionals }) => additionals[1].type),
+    ['TSIG', 'TSIG'],
+    'signed queries are relayed, each time',
+  );
+});
+
+t.test('a client without TCP gets the addresses that fit, from the first upstream that has any', async (t) => {
+  const failing = await Promise.all([5, 2].map((code) => startUpstream(t, (query) => [responseTo(query, [], code)])));
+  const upstream = await startUpstream(t, (query, protocol) => {
+    const [{ name }] = query.questions;
+    if (protocol === 'udp') return [responseTo(query, many.slice(0, 3), 0x200)];
+    return name === 'no-tcp.example' ? [] : [responseTo(query, many.slice(0, 25))];
+  });
+  const dns = await startCluster(t, [...failing, upstream]);
+  t.match(await dns.ask('www.example.com'), { flag_tc: true, answers: { length: 15 } });
+  t.match(await dns.ask('alias.default.svc.cluster.local'), { flag_tc: false, answers: { length: 26 } }, 'compressed');
+  t.match(await dns.ask('no-tcp.example'), { flag_tc: true, answers: { length: 3 } });
+  t.match(await dns.ask('no-tcp.example', 'A', 'tcp'), { rcode: 'SERVFAIL' });
+});
+
+t.test("an ExternalName has its target's code and SOA", async (t) => {
+  const authorities = [{ name: 'example.com', type: 'SOA', ttl: 9, data: { mname: 'a', rname: 'b', minimum: 9 } }];
+  const upstream = await startUpstream(t, (query) => [encode({ ...query, type: 'response', flags: 3, authorities })]);
+  const response = await (await startCluster(t, [upstream])).ask('alias.default.svc.cluster.local');
+  t.match(response, { rcode: 'NXDOMAIN', answers: [{ type: 'CNAME' }], authorities });
 });
 
 t.test('without an upstream that answers, outside names fail', async (t) => {

@@ -9,7 +9,9 @@ std::string KeyOf(const Query& query, size_t source) {
   std::string key = query.name;
   Append16(&key, query.type);
   Append16(&key, query.dns_class);
-  for (const bool flag : {query.has_edns, query.dnssec_ok, query.recursion_desired}) key += flag ? '1' : '0';
+  for (const bool flag :
+       {query.has_edns, query.dnssec_ok, query.recursion_desired, query.checking_disabled, query.authentic_data})
+    key += flag ? '1' : '0';
   return source == 0 ? key : key + std::to_string(source);
 }
 
@@ -18,7 +20,7 @@ std::string KeyOf(const Query& query, size_t source) {
 std::optional<std::string> Cache::Get(const Query& query, int64_t now_ms, size_t source) {
   const std::string key = KeyOf(query, source);
   const auto found = index_.find(key);
-  if (found == index_.end()) return std::nullopt;
+  if (found == index_.end() || query.is_signed) return std::nullopt;
   const Entry& entry = *found->second;
   if (now_ms >= entry.expires_at_ms) {
     Remove(key);
@@ -35,7 +37,7 @@ std::optional<std::string> Cache::Get(const Query& query, int64_t now_ms, size_t
 
 void Cache::Put(const Query& query, const std::string& message, int64_t now_ms, size_t source) {
   const auto records = ReadRecords(message);
-  if (!records || !RepeatsQuestion(query, message) || IsTruncated(message)) return;
+  if (query.is_signed || !records || !RepeatsQuestion(query, message) || IsTruncated(message)) return;
   if (CodeOf(message) != kNoError && CodeOf(message) != kNxDomain) return;
   uint32_t ttl = max_ttl_;
   bool has_soa = false;
@@ -49,7 +51,8 @@ void Cache::Put(const Query& query, const std::string& message, int64_t now_ms, 
     ttl = std::min(ttl, Read32(message, record.end - 4));
   }
   // Without an SOA nobody says how long a negative answer holds (RFC 2308).
-  if (ttl == 0 || ttl_offsets.empty() || (Read16(message, 6) == 0 && !has_soa)) return;
+  if (ttl == 0 || ttl_offsets.empty() || ((Read16(message, 6) == 0 || CodeOf(message) == kNxDomain) && !has_soa))
+    return;
   const std::string key = KeyOf(query, source);
   Remove(key);
   entries_.push_front({key, message, std::move(ttl_offsets), now_ms, now_ms + int64_t{ttl} * 1000});

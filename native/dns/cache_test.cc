@@ -13,7 +13,7 @@
 namespace balsa::dns {
 namespace {
 
-Query Ask(const char* name) { return ParseQuery(EncodeQuery(EncodeName(name).value(), kA)).value(); }
+Query Ask(const char* name) { return MakeQuery(EncodeName(name).value(), kA); }
 std::string A(uint32_t ttl) { return EncodeRecord(kQuestionPointer, kA, ttl, "\xc0\x01\x02\x01"); }
 std::string Respond(const char* name, const Response& response) { return EncodeResponse(Ask(name), response, 512); }
 

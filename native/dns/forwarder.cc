@@ -33,6 +33,9 @@ struct Forwarder::Exchange {
   std::vector<std::string> upstreams;
   int64_t deadline_ms;
   size_t attempts = 0;
+  /// The last response, and who gave it. An error or a truncated one counts only if no other follows.
+  std::optional<std::string> response{};
+  std::string respondent{};
 
   // Of the current attempt.
   std::string upstream{};
@@ -56,8 +59,11 @@ void Forwarder::Forward(const Query& query, std::string_view message, const std:
 void Forwarder::TryNextUpstream(const Shared& exchange) {
   const size_t count = exchange->upstreams.size();
   if (count == 0 || exchange->attempts >= std::max<size_t>(2, count) || NowMs() >= exchange->deadline_ms)
-    return Finish(exchange, std::nullopt);
+    return Finish(exchange);
   exchange->upstream = exchange->upstreams[exchange->attempts++ % count];
+  // With a response at hand, the client is not kept waiting for an upstream that is down, or for a second attempt.
+  if (exchange->response && (exchange->attempts > count || failed_at_ms_.contains(exchange->upstream)))
+    return Finish(exchange);
   Ask(exchange, SOCK_DGRAM);
 }
 
@@ -86,8 +92,10 @@ void Forwarder::OnDatagram(const Shared& exchange) {
   if (size < 0) return WouldBlock() ? void() : OnFailure(exchange);
   const std::string_view response(buffer, size);
   if (!IsResponseTo(exchange->query, Read16(exchange->message, 0), response)) return;
-  if (IsTruncated(response)) return Ask(exchange, SOCK_STREAM);
-  Finish(exchange, std::string(response));
+  if (!IsTruncated(response)) return OnResponse(exchange, std::string(response));
+  exchange->response = response;
+  exchange->respondent = exchange->upstream;
+  Ask(exchange, SOCK_STREAM);
 }
 
 void Forwarder::OnStream(const Shared& exchange) {
@@ -99,11 +107,22 @@ void Forwarder::OnStream(const Shared& exchange) {
   auto response = TakeFrame(&exchange->input);
   if (!response) return;
   if (!IsResponseTo(exchange->query, Read16(exchange->message, 0), *response)) return OnFailure(exchange);
-  Finish(exchange, std::move(response));
+  OnResponse(exchange, std::move(*response));
+}
+
+void Forwarder::OnResponse(const Shared& exchange, std::string response) {
+  const uint8_t code = CodeOf(response);
+  failed_at_ms_.erase(exchange->upstream);
+  exchange->response = std::move(response);
+  exchange->respondent = exchange->upstream;
+  // The host's own programs go on to the next resolver after these.
+  if (code == kServFail || code == kRefused || code == kNotImp) return TryNextUpstream(exchange);
+  Finish(exchange);
 }
 
 void Forwarder::OnFailure(const Shared& exchange) {
-  failed_at_ms_[exchange->upstream] = NowMs();
+  // One that lacks only TCP keeps its place.
+  if (exchange->upstream != exchange->respondent) failed_at_ms_[exchange->upstream] = NowMs();
   TryNextUpstream(exchange);
 }
 
@@ -113,14 +132,12 @@ void Forwarder::CloseSocket(Exchange* exchange) {
   exchange->socket = Fd();
 }
 
-void Forwarder::Finish(const Shared& exchange, std::optional<std::string> response) {
+void Forwarder::Finish(const Shared& exchange) {
   CloseSocket(exchange.get());
   in_flight_.Release(exchange->client);
-  if (response) {
-    failed_at_ms_.erase(exchange->upstream);
-    Write16(&*response, 0, exchange->query.id);
-  }
-  exchange->done(std::move(response), exchange->upstream);
+  auto& response = exchange->response;
+  if (response) Write16(&*response, 0, exchange->query.id);
+  exchange->done(std::move(response), exchange->respondent);
 }
 
 }  // namespace balsa::dns

@@ -34,9 +34,10 @@ class Forwarder {
   void Ask(const Shared& exchange, int type);
   void OnDatagram(const Shared& exchange);
   void OnStream(const Shared& exchange);
+  void OnResponse(const Shared& exchange, std::string response);
   void OnFailure(const Shared& exchange);
   void CloseSocket(Exchange* exchange);
-  void Finish(const Shared& exchange, std::optional<std::string> response);
+  void Finish(const Shared& exchange);
 
   EventLoop* const loop_;
   /// More queries fail at once instead of piling up.

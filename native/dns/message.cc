@@ -1,6 +1,7 @@
 #include "dns/message.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 namespace balsa::dns {
 namespace {
@@ -10,6 +11,10 @@ constexpr uint16_t kAuthoritativeFlag = 0x0400;
 constexpr uint16_t kTruncatedFlag = 0x0200;
 constexpr uint16_t kRecursionDesiredFlag = 0x0100;
 constexpr uint16_t kRecursionAvailableFlag = 0x0080;
+constexpr uint16_t kAuthenticDataFlag = 0x0020;
+constexpr uint16_t kCheckingDisabledFlag = 0x0010;
+constexpr uint16_t kExtendedErrorOption = 15;
+constexpr size_t kMaxPointerOffset = 0x3fff;
 constexpr uint32_t kDnssecOkFlag = 0x8000;
 constexpr size_t kMaxLabelSize = 63;
 constexpr size_t kMaxNameSize = 255;
@@ -46,6 +51,59 @@ std::optional<std::string> ExpandData(std::string_view message, const Record& re
     }
   }
   return data.append(message.substr(at, record.end - at));
+}
+
+/// Empty for a query without EDNS.
+std::string EncodeOpt(const Query& query, Code code = kNoError) {
+  if (!query.has_edns) return "";
+  const uint32_t ttl = static_cast<uint32_t>(code >> 4) << 24 | (query.dnssec_ok ? kDnssecOkFlag : 0);
+  std::string opt = EncodeRecord(std::string(1, '\0'), kOpt, ttl, "");
+  Write16(&opt, 3, kMaxUdpSize);
+  return opt;
+}
+
+/// The flags that a response repeats.
+uint16_t RepeatedFlags(const Query& query) {
+  return (query.recursion_desired ? kRecursionDesiredFlag : 0) | (query.checking_disabled ? kCheckingDisabledFlag : 0);
+}
+
+/// The size of the name that `bytes` begin with; 0 if it is compressed or malformed.
+size_t PlainNameSize(std::string_view bytes) {
+  for (size_t at = 0; at < bytes.size() && static_cast<uint8_t>(bytes[at]) <= kMaxLabelSize; at += bytes[at] + 1)
+    if (bytes[at] == 0) return at + 1;
+  return 0;
+}
+
+/// Where a message has each name and each of its parents.
+using NameOffsets = std::unordered_map<std::string_view, size_t>;
+
+void AppendName(std::string* message, std::string_view name, NameOffsets* offsets) {
+  for (; name[0] != 0; name.remove_prefix(name[0] + 1)) {
+    if (const auto known = offsets->find(name); known != offsets->end())
+      return Append16(message, 0xc000 | known->second);
+    if (message->size() <= kMaxPointerOffset) offsets->emplace(name, message->size());
+    message->append(name.substr(0, name[0] + 1));
+  }
+  *message += '\0';
+}
+
+/// Compresses the record's name and a CNAME's target. Returns false, and appends nothing, beyond `limit` bytes.
+bool AppendRecord(std::string* message, std::string_view record, size_t limit, NameOffsets* offsets) {
+  const size_t start = message->size(), name_size = PlainNameSize(record);
+  if (name_size > 0) AppendName(message, record.substr(0, name_size), offsets);
+  if (name_size == 0) message->append(record.substr(0, kQuestionPointer.size()));
+  record.remove_prefix(name_size > 0 ? name_size : kQuestionPointer.size());
+  const std::string_view data = record.substr(std::min(record.size(), kRecordFieldsSize));
+  if (!data.empty() && Read16(record, 0) == kCname && PlainNameSize(data) == data.size()) {
+    const size_t data_at = message->append(record.substr(0, kRecordFieldsSize)).size();
+    AppendName(message, data, offsets);
+    Write16(message, data_at - 2, message->size() - data_at);
+  } else {
+    message->append(record);
+  }
+  if (message->size() <= limit) return true;
+  message->resize(start);
+  return false;
 }
 
 }  // namespace
@@ -135,15 +193,26 @@ std::optional<std::vector<Record>> ReadRecords(std::string_view message) {
   return records;
 }
 
-std::vector<std::string> ExpandAnswers(std::string_view message) {
-  std::vector<std::string> answers;
+Response ExpandResponse(std::string_view message) {
   const auto records = ReadRecords(message);
-  for (size_t index = 0; records && index < Read16(message, 6); index++) {
+  if (!records || (IsTruncated(message) && Read16(message, 6) == 0)) return {kServFail};
+  Response response{static_cast<Code>(CodeOf(message))};
+  for (size_t index = 0; index < records->size(); index++) {
     const Record& record = (*records)[index];
-    if (const auto data = ExpandData(message, record))
-      answers.push_back(EncodeRecord(record.name, record.type, Read32(message, record.fields + 4), *data));
+    const bool is_answer = index < Read16(message, 6);
+    if (!is_answer && record.type != kSoa) continue;
+    const auto data = ExpandData(message, record);
+    if (!data) return {kServFail};
+    auto& section = is_answer ? response.answers : response.authorities;
+    section.push_back(EncodeRecord(record.name, record.type, Read32(message, record.fields + 4), *data));
   }
-  return answers;
+  return response;
+}
+
+std::optional<std::string> AliasTarget(const Response& response) {
+  if (response.answers.empty() || Read16(response.answers[0], kQuestionPointer.size()) != kCname) return std::nullopt;
+  size_t at = kQuestionPointer.size() + kRecordFieldsSize;
+  return ReadName(response.answers[0], &at);
 }
 
 std::optional<Query> ParseQuery(std::string_view message) {
@@ -164,7 +233,10 @@ std::optional<Query> ParseQuery(std::string_view message) {
   query.dns_class = Read16(message, at + 2);
   query.question = message.substr(kHeaderSize, name->size() + 4);
   query.recursion_desired = (flags & kRecursionDesiredFlag) != 0;
+  query.checking_disabled = (flags & kCheckingDisabledFlag) != 0;
+  query.authentic_data = (flags & kAuthenticDataFlag) != 0;
   for (const Record& record : *records) {
+    if (record.type == kTsig) query.is_signed = true;
     if (record.type != kOpt) continue;
     const uint32_t ttl = Read32(message, record.fields + 4);
     query.has_edns = true;
@@ -175,11 +247,18 @@ std::optional<Query> ParseQuery(std::string_view message) {
   return query;
 }
 
-std::string EncodeQuery(std::string_view name, uint16_t type) {
-  std::string message = Header(0, kRecursionDesiredFlag, 1).append(name);
-  Append16(&message, type);
-  Append16(&message, kClassIn);
-  return message;
+Query MakeQuery(const std::string& name, uint16_t type) {
+  Query query{
+      .name = LowerCase(name), .type = type, .dns_class = kClassIn, .question = name, .recursion_desired = true};
+  Append16(&query.question, type);
+  Append16(&query.question, kClassIn);
+  return query;
+}
+
+std::string EncodeQuery(const Query& query) {
+  std::string header = Header(query.id, RepeatedFlags(query) | (query.authentic_data ? kAuthenticDataFlag : 0), 1);
+  Write16(&header, 10, query.has_edns ? 1 : 0);
+  return header + query.question + EncodeOpt(query);
 }
 
 std::string EncodeRecord(std::string_view name, uint16_t type, uint32_t ttl, std::string_view data) {
@@ -189,21 +268,20 @@ std::string EncodeRecord(std::string_view name, uint16_t type, uint32_t ttl, std
   return record.append(data);
 }
 
+std::string WithName(const std::string& record, const std::string& name) {
+  return record.starts_with(kQuestionPointer) ? name + record.substr(kQuestionPointer.size()) : record;
+}
+
 std::string EncodeResponse(const Query& query, const Response& response, size_t limit) {
-  std::string opt;
-  if (query.has_edns) {
-    opt = EncodeRecord(std::string(1, '\0'), kOpt, static_cast<uint32_t>(response.code >> 4) << 24, "");
-    Write16(&opt, 3, kMaxUdpSize);
-  }
-  uint16_t flags = kResponseFlag | kRecursionAvailableFlag | (response.code & 0xf);
+  const std::string opt = EncodeOpt(query, response.code);
+  uint16_t flags = kResponseFlag | kRecursionAvailableFlag | RepeatedFlags(query) | (response.code & 0xf);
   if (response.authoritative) flags |= kAuthoritativeFlag;
-  if (query.recursion_desired) flags |= kRecursionDesiredFlag;
   std::string message = Header(query.id, flags, 1) + query.question;
+  NameOffsets offsets;
   size_t count_at = 6;
   for (const auto* section : {&response.answers, &response.authorities, &response.additionals}) {
     size_t count = 0;
-    for (; count < section->size() && message.size() + (*section)[count].size() + opt.size() <= limit; count++)
-      message += (*section)[count];
+    while (count < section->size() && AppendRecord(&message, (*section)[count], limit - opt.size(), &offsets)) count++;
     Write16(&message, count_at, count);
     count_at += 2;
     if (count == section->size() || section == &response.additionals) continue;
@@ -216,8 +294,42 @@ std::string EncodeResponse(const Query& query, const Response& response, size_t 
 
 std::string EncodeError(const Query& query) { return Header(query.id, kResponseFlag | query.error, 0); }
 
-std::string Truncate(const Query& query, std::string_view message) {
-  return Header(query.id, Read16(message, 2) | kTruncatedFlag, 1) + query.question;
+std::string Truncate(const Query& query, std::string_view message, size_t limit) {
+  if (message.size() <= limit) return std::string(message);
+  const auto records = ReadRecords(message);
+  if (!records) return EncodeResponse(query, {kServFail}, limit);
+  const std::string opt = EncodeOpt(query);
+  const size_t answers = Read16(message, 6), needed = answers + Read16(message, 8);
+  size_t kept = 0;
+  while (kept < needed && (*records)[kept].end + opt.size() <= limit) kept++;
+  // Compression pointers lead backwards, so they stay valid.
+  std::string cut(message.substr(0, kept == 0 ? kHeaderSize + query.question.size() : (*records)[kept - 1].end));
+  if (kept < needed || query.is_signed) Write16(&cut, 2, Read16(cut, 2) | kTruncatedFlag);
+  Write16(&cut, 6, std::min(kept, answers));
+  Write16(&cut, 8, kept - std::min(kept, answers));
+  Write16(&cut, 10, query.has_edns ? 1 : 0);
+  return cut + opt;
+}
+
+void RemoveHopOptions(std::string* message) {
+  const auto records = ReadRecords(*message);
+  if (!records) return;
+  const size_t first_additional = records->size() - Read16(*message, 10);
+  for (size_t index = first_additional; index < records->size(); index++) {
+    const Record& opt = (*records)[index];
+    if (opt.type != kOpt) continue;
+    const size_t start = opt.fields + kRecordFieldsSize;
+    std::string kept;
+    for (size_t at = start, size = 0; at + 4 <= opt.end; at += size) {
+      size = 4 + Read16(*message, at + 2);
+      if (Read16(*message, at) == kExtendedErrorOption && at + size <= opt.end) kept += message->substr(at, size);
+    }
+    if (start + kept.size() == opt.end) return;
+    // Later additional records would move, which breaks pointers among them, so they are left out.
+    message->replace(start, std::string::npos, kept);
+    Write16(message, start - 2, kept.size());
+    return Write16(message, 10, index + 1 - first_additional);
+  }
 }
 
 bool IsTruncated(std::string_view message) { return (Read16(message, 2) & kTruncatedFlag) != 0; }

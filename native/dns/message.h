@@ -19,7 +19,18 @@ constexpr size_t kMaxTcpSize = 65535;
 /// As a record's name: a compression pointer to the question's.
 constexpr std::string_view kQuestionPointer = "\xc0\x0c";
 
-enum Type : uint16_t { kA = 1, kCname = 5, kSoa = 6, kPtr = 12, kAaaa = 28, kOpt = 41, kIxfr = 251, kAxfr = 252 };
+enum Type : uint16_t {
+  kA = 1,
+  kCname = 5,
+  kSoa = 6,
+  kPtr = 12,
+  kAaaa = 28,
+  kOpt = 41,
+  kTsig = 250,
+  kIxfr = 251,
+  kAxfr = 252,
+  kAny = 255
+};
 constexpr uint16_t kClassIn = 1;
 
 enum Code : uint8_t {
@@ -41,6 +52,11 @@ struct Query {
   /// As the client wrote it. Resolvers that vary the case of letters expect it back.
   std::string question;
   bool recursion_desired = false;
+  bool checking_disabled = false;
+  /// The client wants to know whether the answer was validated (RFC 6840, section 5.7).
+  bool authentic_data = false;
+  /// A TSIG covers all bytes of the query and of its response, so neither can be changed or shared.
+  bool is_signed = false;
   bool has_edns = false;
   uint16_t udp_size = 0;
   uint8_t edns_version = 0;
@@ -83,19 +99,29 @@ std::vector<std::string_view> LabelsOf(std::string_view name);
 std::optional<std::string> ReadName(std::string_view message, size_t* at);
 /// The records of all sections of a message with one question; nothing if it is malformed.
 std::optional<std::vector<Record>> ReadRecords(std::string_view message);
-/// The answer section with all names written out, so that it can go into another message.
-std::vector<std::string> ExpandAnswers(std::string_view message);
+/// The code, the answers and the SOA of a response, with all names written out, so that they can go into another
+/// message. SERVFAIL if it is malformed, or truncated to nothing.
+Response ExpandResponse(std::string_view message);
+/// The target of the first answer, if that is a CNAME. Its name must be kQuestionPointer.
+std::optional<std::string> AliasTarget(const Response& response);
 
 /// Nothing for what gets no response: a scrap, or a response, which could start a loop.
 std::optional<Query> ParseQuery(std::string_view message);
-std::string EncodeQuery(std::string_view name, uint16_t type);
+/// A recursive query without EDNS.
+Query MakeQuery(const std::string& name, uint16_t type);
+/// Has no EDNS options: those, such as cookies, concern one hop only (RFC 6891, section 6.1.1).
+std::string EncodeQuery(const Query& query);
 std::string EncodeRecord(std::string_view name, uint16_t type, uint32_t ttl, std::string_view data);
+/// For a record that answers another name than the question's.
+std::string WithName(const std::string& record, const std::string& name);
 /// At most `limit` bytes. The client is told to retry over TCP unless only additional records are left out.
 std::string EncodeResponse(const Query& query, const Response& response, size_t limit);
 /// For a query that could not be read.
 std::string EncodeError(const Query& query);
-/// The header of `message`, with the flag that sends the client to TCP.
-std::string Truncate(const Query& query, std::string_view message);
+/// Cuts an upstream's response as EncodeResponse does. The answers that fit stay, for clients that never use TCP.
+std::string Truncate(const Query& query, std::string_view message, size_t limit);
+/// Leaves only extended errors (RFC 8914) among the EDNS options of an upstream's response.
+void RemoveHopOptions(std::string* message);
 
 bool IsTruncated(std::string_view message);
 bool RepeatsQuestion(const Query& query, std::string_view message);

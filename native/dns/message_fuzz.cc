@@ -9,14 +9,14 @@ using namespace balsa::dns;
 
 /// The resolver makes a query of a route's name.
 static void CheckRoute(const Route& route) {
-  if (ParseQuery(EncodeQuery(route.name, kA)).value().error != kNoError) abort();
+  if (ParseQuery(EncodeQuery(MakeQuery(route.name, kA))).value().error != kNoError) abort();
 }
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
   static const Zone zone(EncodeName("a").value());
   FindInZoneFile(input, EncodeName("a").value(), kA);
-  const std::vector<std::string> answers = ExpandAnswers(input);
+  const std::vector<std::string> answers = ExpandResponse(input).answers;
   CheckRoute(ApplyRules(input, EncodeName("x.a").value(), size % 2 == 0 ? kA : kPtr));
   if (size < kHeaderSize) return 0;
 
@@ -30,6 +30,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // Whatever an upstream says, what we make of it is well-formed and fits.
   const std::string response = EncodeResponse(query, {.answers = answers}, kMinUdpSize);
   if (response.size() > kMinUdpSize || !ReadRecords(response) || !IsResponseTo(query, query.id, response)) abort();
+  std::string relayed = input;
+  RemoveHopOptions(&relayed);
+  if (relayed.size() > input.size() || Truncate(query, relayed, kMinUdpSize).size() > kMinUdpSize) abort();
 
   Cache cache(1000, 30);
   cache.Put(query, input, 0);

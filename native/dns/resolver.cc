@@ -5,6 +5,8 @@
 namespace balsa::dns {
 namespace {
 
+constexpr size_t kMaxAliases = 8;
+
 std::string Label(const char* name, const std::string& value) { return std::string(",") + name + "=\"" + value + "\""; }
 
 Code RefusalOf(const Query& query) {
@@ -46,56 +48,63 @@ bool Resolver::Answer(std::string_view message, const Address& client, bool is_t
 
   const Code refusal = RefusalOf(query);
   const Route route = Zone::RouteOf(query.name, query.type);
-  auto answer = refusal == kNoError ? AnswerHere(route, query.type) : ZoneAnswer{{refusal}};
-  if (!answer && route.name == query.name) {
-    Forward(query, message, route, client,
-            [query, limit, respond](std::optional<std::string> response, const char* plugin) {
-              if (!response) return respond(EncodeResponse(query, {kServFail}, limit), plugin);
-              respond(response->size() <= limit ? *response : Truncate(query, *response), plugin);
+  if (auto answer = refusal == kNoError ? AnswerHere(route, query.type) : Response{refusal}) {
+    FollowAlias(query, std::move(*answer), {}, client,
+                [this, query, limit, respond, plugin = route.answer ? route.plugin : "kubernetes"](Response response) {
+                  Shuffle(query.type, &response);
+                  respond(EncodeResponse(query, response, limit), plugin);
+                });
+  } else if (route.name == query.name) {
+    Forward(query, query.is_signed ? std::string(message) : EncodeQuery(query), route, client,
+            [query, limit, is_tcp, respond](std::optional<std::string> response, const char* plugin) {
+              const bool has_failed = !response || (is_tcp && IsTruncated(*response));
+              respond(has_failed ? EncodeResponse(query, {kServFail}, limit) : Truncate(query, *response, limit),
+                      plugin);
             });
-  } else if (!answer) {
-    Ask(route, query.type, client,
-        [query, limit, respond, name = route.name](std::optional<std::string> response, const char* plugin) {
-          respond(EncodeResponse(query, response ? AnswersAbout(name, *response) : Response{kServFail}, limit), plugin);
-        });
-  } else if (answer->chase.empty()) {
-    Shuffle(query.type, &answer->response);
-    respond(EncodeResponse(query, answer->response, limit), route.hosts ? "hosts" : "kubernetes");
   } else {
-    Chase(answer->chase, query.type, client,
-          [query, limit, respond, aliases = answer->response](const std::vector<std::string>& records) {
-            // Without records the alias is still right, and the client may ask for its target.
-            Response whole = aliases;
-            whole.answers.insert(whole.answers.end(), records.begin(), records.end());
-            respond(EncodeResponse(query, whole, limit), "kubernetes");
-          });
+    Ask(query, route, client, [query, limit, respond](const Response& response, const char* plugin) {
+      respond(EncodeResponse(query, response, limit), plugin);
+    });
   }
   return true;
 }
 
-std::optional<ZoneAnswer> Resolver::AnswerHere(const Route& route, uint16_t type) const {
-  if (route.hosts) return ZoneAnswer{*route.hosts};
+std::optional<Response> Resolver::AnswerHere(const Route& route, uint16_t type) const {
+  if (route.answer) return route.answer;
   auto answer = zone_.Resolve(route.name, type);
-  if (!answer && route.is_closed) return ZoneAnswer{{.code = kNxDomain, .authoritative = true}};
+  if (!answer && route.is_closed) return Response{.code = kNxDomain, .authoritative = true};
   return answer;
 }
 
-void Resolver::Chase(const std::string& target, uint16_t type, const Address& client, Chased done) {
-  const Route route = Zone::RouteOf(target, type);
-  auto named = [target, done = std::move(done)](std::vector<std::string> records) {
-    for (std::string& record : records)
-      if (record.starts_with(kQuestionPointer)) record.replace(0, kQuestionPointer.size(), target);
-    done(records);
+void Resolver::FollowAlias(const Query& query, Response response, std::vector<std::string> seen, const Address& client,
+                           std::function<void(Response)> done) {
+  const auto target = query.type == kCname ? std::nullopt : AliasTarget(response);
+  // An ExternalName may lead to another, or to itself.
+  if (!target || seen.size() == kMaxAliases || std::find(seen.begin(), seen.end(), *target) != seen.end())
+    return done(std::move(response));
+  seen.push_back(*target);
+  // The code and the SOA are those of the last name (RFC 6604), so that a failure is not taken for a lack of addresses.
+  auto join = [alias = response.answers[0], name = *target, done = std::move(done)](Response rest, const char* = "") {
+    for (auto* section : {&rest.answers, &rest.additionals})
+      for (std::string& record : *section) record = WithName(record, name);
+    rest.answers.insert(rest.answers.begin(), alias);
+    rest.authoritative = true;
+    done(std::move(rest));
   };
-  if (auto answer = AnswerHere(route, type)) return named(std::move(answer->response.answers));
-  Ask(route, type, client, [named, name = route.name](std::optional<std::string> response, const char*) {
-    named(response ? AnswersAbout(name, *response).answers : std::vector<std::string>{});
-  });
+  const Route route = Zone::RouteOf(*target, query.type);
+  if (auto next = AnswerHere(route, query.type))
+    return FollowAlias(query, std::move(*next), std::move(seen), client, join);
+  Ask(query, route, client, join);
 }
 
-void Resolver::Ask(const Route& route, uint16_t type, const Address& client, Forwarded done) {
-  const std::string message = EncodeQuery(route.name, type);
-  Forward(ParseQuery(message).value(), message, route, client, std::move(done));
+void Resolver::Ask(const Query& original, const Route& route, const Address& client, Resolved done) {
+  Query query = MakeQuery(route.name, original.type);
+  query.has_edns = original.has_edns;
+  query.checking_disabled = original.checking_disabled;
+  Forward(query, EncodeQuery(query), route, client,
+          [name = route.name, done = std::move(done)](std::optional<std::string> response, const char* plugin) {
+            done(response ? AnswersAbout(name, *response) : Response{kServFail}, plugin);
+          });
 }
 
 void Resolver::Forward(const Query& query, std::string_view message, const Route& route, const Address& client,
@@ -104,6 +113,7 @@ void Resolver::Forward(const Query& query, std::string_view message, const Route
   const size_t source = route.upstreams ? std::hash<std::string>{}(*route.upstreams) : 0;
   if (auto cached = cache_.Get(query, NowMs(), source)) {
     metrics_.cache_hits.Add(labels + Label("type", CodeOf(*cached) == kNoError ? "success" : "denial"));
+    ShuffleCached(query.type, &*cached);
     return done(std::move(cached), "cache");
   }
   metrics_.cache_misses.Add(labels);
@@ -114,6 +124,7 @@ void Resolver::Forward(const Query& query, std::string_view message, const Route
                          metrics_.forward_duration.Add("proxy_name=\"forward\"" + Label("to", upstream) +
                                                            Label("rcode", CodeName(CodeOf(*response))),
                                                        NowSeconds() - start);
+                         if (!query.is_signed) RemoveHopOptions(&*response);
                          cache_.Put(query, *response, NowMs(), source);
                        }
                        done(std::move(response), "forward");
@@ -124,12 +135,29 @@ void Resolver::Shuffle(uint16_t type, Response* response) {
   if (type != kA && type != kAaaa) return;
   // Aliases stay before what they lead to.
   const auto addresses =
-      std::find_if(response->answers.begin(), response->answers.end(), [](const std::string& record) {
+      std::find_if(response->answers.begin(), response->answers.end(), [type](const std::string& record) {
         size_t at = kQuestionPointer.size();
         if (!record.starts_with(kQuestionPointer)) ReadName(record, &(at = 0));
-        return at + 2 <= record.size() && Read16(record, at) != kCname;
+        return at + 2 <= record.size() && Read16(record, at) == type;
       });
   std::shuffle(addresses, response->answers.end(), random_);
+}
+
+void Resolver::ShuffleCached(uint16_t type, std::string* message) {
+  if ((type != kA && type != kAaaa) || Read16(*message, 6) < 2) return;
+  auto records = ReadRecords(*message);
+  if (!records) return;
+  const size_t size = type == kA ? 4 : 16;
+  records->resize(Read16(*message, 6));
+  std::erase_if(*records, [&](const Record& one) {
+    return one.type != type || one.end != one.fields + kRecordFieldsSize + size;
+  });
+  // Only the addresses move: records may have names that others point to.
+  for (size_t index = 1; index < records->size(); index++) {
+    const Record &one = (*records)[index], &other = (*records)[random_() % (index + 1)];
+    if (&one == &other || one.name != other.name) continue;
+    std::swap_ranges(message->data() + one.end - size, message->data() + one.end, message->data() + other.end - size);
+  }
 }
 
 std::string Resolver::MetricsText() {

@@ -29,17 +29,19 @@ class Resolver {
  private:
   /// `plugin`: CoreDNS's name for where the response came from.
   using Forwarded = std::function<void(std::optional<std::string> response, const char* plugin)>;
-  using Chased = std::function<void(const std::vector<std::string>& records)>;
+  using Resolved = std::function<void(Response response, const char* plugin)>;
 
   /// Nothing if the question is for an upstream resolver.
-  std::optional<ZoneAnswer> AnswerHere(const Route& route, uint16_t type) const;
-  /// Finds the records of an alias's target outside the cluster.
-  void Chase(const std::string& target, uint16_t type, const Address& client, Chased done);
+  std::optional<Response> AnswerHere(const Route& route, uint16_t type) const;
+  /// Completes `response` if it is an alias. `seen`: the targets that led to it.
+  void FollowAlias(const Query& query, Response response, std::vector<std::string> seen, const Address& client,
+                   std::function<void(Response)> done);
   void Forward(const Query& query, std::string_view message, const Route& route, const Address& client, Forwarded done);
   /// Asks an upstream about `route.name`, which is not the name that the client asked for.
-  void Ask(const Route& route, uint16_t type, const Address& client, Forwarded done);
+  void Ask(const Query& original, const Route& route, const Address& client, Resolved done);
   /// Clients mostly take the first address, so each gets another order.
   void Shuffle(uint16_t type, Response* response);
+  void ShuffleCached(uint16_t type, std::string* message);
 
   const std::string domain_;
   const std::string server_label_;

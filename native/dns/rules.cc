@@ -37,18 +37,42 @@ std::optional<std::string> WireName(std::string_view dotted) {
   return dotted.starts_with('.') ? EncodeName(dotted.substr(1)) : std::nullopt;
 }
 
-/// Adds the record of a `host` or `ptr` line, if it has the type that is asked for.
-void AddHostRecord(std::string_view kind, std::string_view fields, uint16_t type, Response* response) {
-  const std::string_view ttl_text = Take(&fields, ' ');
-  uint32_t ttl = 0;
-  std::from_chars(ttl_text.data(), ttl_text.data() + ttl_text.size(), ttl);
+uint32_t TakeNumber(std::string_view* fields) {
+  const std::string_view text = Take(fields, ' ');
+  uint32_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+/// Adds a record, if `text` is data of that type.
+void AddRecord(uint16_t type, uint32_t ttl, std::string_view text, Response* response) {
   std::optional<std::string> data;
   char address[16];
-  if (kind == "ptr" && type == kPtr) data = WireName(fields);
-  if (kind == "host" && (type == kA || type == kAaaa) &&
-      inet_pton(type == kA ? AF_INET : AF_INET6, std::string(fields).c_str(), address) == 1)
+  if (type == kPtr || type == kCname) data = WireName(text);
+  if ((type == kA || type == kAaaa) &&
+      inet_pton(type == kA ? AF_INET : AF_INET6, std::string(text).c_str(), address) == 1)
     data.emplace(address, type == kA ? 4 : 16);
   if (data) response->answers.push_back(EncodeRecord(kQuestionPointer, type, ttl, *data));
+}
+
+bool IsInScope(std::string_view name, std::string_view scope, std::string_view domain) {
+  if (scope == "within") return IsWithin(name, domain);
+  if (scope == "exact") return name == domain;
+  return IsBelow(name, domain) && (scope == "below" || name.find('.', 1) == name.size() - domain.size());
+}
+
+/// The response of a `template` line, from the fields behind its zone; nothing if it is for other questions.
+std::optional<Response> FromTemplate(std::string_view fields, std::string_view dotted, uint16_t type) {
+  const uint32_t for_type = TakeNumber(&fields);
+  const std::string_view scope = Take(&fields, ' '), domain = Take(&fields, ' ');
+  if ((for_type != type && for_type != kAny) || !IsInScope(dotted, scope, domain)) return std::nullopt;
+  Response response{.code = static_cast<Code>(TakeNumber(&fields) & 0xf), .authoritative = true};
+  while (!fields.empty()) {
+    const uint32_t record_type = TakeNumber(&fields), ttl = TakeNumber(&fields);
+    const std::string_view data = Take(&fields, ' ');
+    if (record_type == type || record_type == kCname || type == kAny) AddRecord(record_type, ttl, data, &response);
+  }
+  return response;
 }
 
 /// Returns the name that a rewrite rule gives; nothing if the rule does not match, or the name would be too long.
@@ -80,8 +104,12 @@ Route ApplyRules(std::string_view rules, const std::string& name, uint16_t type)
       continue;
     } else if (kind == "host" || kind == "ptr") {
       if (dotted != subject) continue;
-      if (!route.hosts) route.hosts = Response{.authoritative = true};
-      AddHostRecord(kind, fields, type, &*route.hosts);
+      if (!route.answer) route.answer = Response{.authoritative = true};
+      const uint32_t ttl = TakeNumber(&fields);
+      if (type != kCname) AddRecord(type, ttl, fields, &*route.answer);
+    } else if (kind == "template") {
+      if (route.answer || !IsWithin(dotted, subject)) continue;
+      if (auto answer = FromTemplate(fields, dotted, type)) return {route.name, std::move(answer), "template"};
     } else if (kind == "forward" || kind == "system" || kind == "closed") {
       if (!IsWithin(dotted, subject)) continue;
       route.is_closed = kind == "closed";
@@ -98,11 +126,10 @@ Route ApplyRules(std::string_view rules, const std::string& name, uint16_t type)
 }
 
 Response AnswersAbout(std::string_view name, std::string_view message) {
-  Response response{static_cast<Code>(CodeOf(message))};
-  for (std::string& record : ExpandAnswers(message)) {
+  Response response = ExpandResponse(message);
+  for (std::string& record : response.answers) {
     if (LowerCase(std::string_view(record).substr(0, name.size())) == name)
       record.replace(0, name.size(), kQuestionPointer);
-    response.answers.push_back(std::move(record));
   }
   return response;
 }

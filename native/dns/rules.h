@@ -1,4 +1,5 @@
-// The administrator's stub domains, hosts entries and rewrites, from the file `@rules` (docs/internals/dns.md).
+// The administrator's stub domains, hosts entries, templates and rewrites, from the file `@rules`
+// (docs/internals/dns.md).
 #pragma once
 
 #include <optional>
@@ -12,8 +13,10 @@ namespace balsa::dns {
 struct Route {
   /// The name to look up: the question's, or what it is rewritten to. In wire format.
   std::string name;
-  /// From hosts entries, which go before the cluster's names.
-  std::optional<Response> hosts{};
+  /// From templates or hosts entries, which go before the cluster's names.
+  std::optional<Response> answer{};
+  /// CoreDNS's name for where `answer` came from.
+  const char* plugin = "hosts";
   /// For a name outside the cluster: it does not exist.
   bool is_closed = false;
   /// For a name outside the cluster: whom to ask, one address in a line. Absent: the host's resolvers.

@@ -60,11 +60,6 @@ bool IsHostLabel(std::string_view label) {
   return label.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos;
 }
 
-/// For a record that answers another name than the question's.
-std::string WithName(const std::string& record, const std::string& name) {
-  return record.starts_with(kQuestionPointer) ? name + record.substr(kQuestionPointer.size()) : record;
-}
-
 /// `10-244-0-1` or `fd00--1`: the address is in the name, whether or not a pod has it.
 Response FindPod(std::string_view label, uint16_t type) {
   const struct {
@@ -85,7 +80,7 @@ Response FindPod(std::string_view label, uint16_t type) {
   return {kNxDomain};
 }
 
-std::optional<ZoneAnswer> FindReverse(const std::string& name) {
+std::optional<Response> FindReverse(const std::string& name) {
   const auto labels = LabelsOf(name);
   if (labels.size() < 4 || labels.back() != "arpa") return std::nullopt;
   std::string last_byte(labels[0]);
@@ -94,7 +89,7 @@ std::optional<ZoneAnswer> FindReverse(const std::string& name) {
   Response found = FindInFile("@ptr-" + last_byte, name, kPtr);
   if (found.code == kNxDomain) return std::nullopt;
   found.authoritative = found.code == kNoError;
-  return ZoneAnswer{std::move(found)};
+  return found;
 }
 
 }  // namespace
@@ -145,41 +140,18 @@ Response Zone::Find(const std::string& name, const std::vector<std::string_view>
   return count == 3 ? FindPod(labels[0], type) : Response{kNxDomain};
 }
 
-void Zone::FollowAlias(uint16_t type, ZoneAnswer* answer) const {
-  Response& response = answer->response;
-  // An ExternalName may lead to another, or to itself.
-  std::vector<std::string> seen;
-  for (Response step = response; step.answers.size() == 1 && Read16(step.answers[0], 2) == kCname;) {
-    size_t at = kDataOffset;
-    const auto target = ReadName(step.answers[0], &at);
-    if (!target || seen.size() == 8 || std::find(seen.begin(), seen.end(), *target) != seen.end()) return;
-    seen.push_back(*target);
-    const auto labels = LabelsInDomain(*target);
-    if (!labels) {
-      answer->chase = *target;
-      return;
-    }
-    step = Find(*target, *labels, type);
-    for (const std::string& record : step.answers) response.answers.push_back(WithName(record, *target));
-    for (const std::string& record : step.additionals) response.additionals.push_back(WithName(record, *target));
-  }
-}
-
-std::optional<ZoneAnswer> Zone::Resolve(const std::string& name, uint16_t type) const {
+std::optional<Response> Zone::Resolve(const std::string& name, uint16_t type) const {
   const auto labels = LabelsInDomain(name);
   if (!labels) return type == kPtr ? FindReverse(name) : std::nullopt;
-  ZoneAnswer answer{Find(name, *labels, type)};
-  Response& response = answer.response;
+  Response response = Find(name, *labels, type);
   if (response.answers.empty()) {
     // The apex is written last. Until then nobody knows that a name does not exist, and clients would cache that.
     const Response soa = FindInFile(kApexFile, domain_, kSoa);
-    if (soa.answers.empty() || response.code == kServFail) return ZoneAnswer{{kServFail}};
+    if (soa.answers.empty() || response.code == kServFail) return Response{kServFail};
     response.authorities = {WithName(soa.answers[0], domain_)};
-  } else if (type != kCname) {
-    FollowAlias(type, &answer);
   }
   response.authoritative = true;
-  return answer;
+  return response;
 }
 
 std::string Zone::Upstreams() { return std::string(MappedFile(kUpstreamsFile).bytes()); }

@@ -9,12 +9,6 @@
 
 namespace balsa::dns {
 
-struct ZoneAnswer {
-  Response response;
-  /// The answer ends in this name outside the cluster, whose records are the upstream's to add. In wire format.
-  std::string chase{};
-};
-
 /// Reads from the working directory.
 class Zone {
  public:
@@ -22,7 +16,7 @@ class Zone {
   explicit Zone(std::string domain) : domain_(std::move(domain)) {}
 
   /// Nothing if the question is for the upstream resolvers.
-  std::optional<ZoneAnswer> Resolve(const std::string& name, uint16_t type) const;
+  std::optional<Response> Resolve(const std::string& name, uint16_t type) const;
   /// One address in a line.
   static std::string Upstreams();
   static Route RouteOf(const std::string& name, uint16_t type);
@@ -31,7 +25,6 @@ class Zone {
   /// The labels of `name` before the domain; nothing if it is outside.
   std::optional<std::vector<std::string_view>> LabelsInDomain(const std::string& name) const;
   Response Find(const std::string& name, const std::vector<std::string_view>& labels, uint16_t type) const;
-  void FollowAlias(uint16_t type, ZoneAnswer* answer) const;
 
   std::string domain_;
 };

@@ -31,6 +31,7 @@ t.test('queries, responses, zone files and rules, fuzzed', async (t) => {
   writeFileSync(join(cwd, 'corpus/query'), encode({ questions, additionals: [{ type: 'OPT', name: '.' }] }));
   writeFileSync(join(cwd, 'corpus/response'), encode({ type: 'response', questions, answers }));
   const rules = ['zone .a', 'suffix .a .b', 'exact .x.a .c', 'below .a .c', 'host .x.b 5 192.0.2.1', 'ptr .x.b 5 .c'];
+  rules.push('template .c 1 child .c 0 5 9 .d', 'template . 255 within .b 0 1 5 192.0.2.1 28 5 ::1');
   writeFileSync(join(cwd, 'corpus/rules'), [...rules, 'forward .b ::1#53', 'system .c', 'closed .'].join('\n'));
   const { stderr } = await run(
     join(built, 'message_fuzz'),
