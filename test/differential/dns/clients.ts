@@ -35,20 +35,23 @@ async function resolveInNode(name: string): Promise<string[]> {
 }
 
 export function buildLibraries(): Record<string, Client> {
-  const cAres = condaEnvironment(['c-ares=1.34']);
+  const ahost = join(condaEnvironment(['c-ares=1.34']), 'bin/ahost');
+  const cAres: Client = (name) => {
+    const { stdout, stderr } = spawnSync(ahost, ['-t', 'u', name], { encoding: 'utf8' });
+    // Each line begins with a name.
+    return (stdout + stderr)
+      .replace(/^\S+\s+/gm, '')
+      .trim()
+      .split('\n');
+  };
   installOnHost(['gcc', 'musl-tools', 'golang-go']);
   return {
     glibc: compiled('lookup.c', 'gcc'),
     musl: compiled('lookup.c', 'musl-gcc', '-static'),
     Go: compiled('lookup.go', 'go', 'build'),
-    'c-ares': compiled(
-      'lookup-c-ares.c',
-      'gcc',
-      `-I${cAres}/include`,
-      `-L${cAres}/lib`,
-      `-Wl,-rpath,${cAres}/lib,--no-as-needed`,
-      '-lcares',
-    ),
+    'c-ares': cAres,
+    // c-ares stops sending cookies after a response without one, such as the first on the search path.
+    'c-ares, absolute': (name) => cAres(`${name}.`),
     'Node.js': resolveInNode,
   };
 }
