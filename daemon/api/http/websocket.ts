@@ -7,11 +7,14 @@ import type { Exchange, ResponseStream } from './exchange.ts';
 /** Beyond this a message is a client's mistake: it would have to be held whole. */
 const maxMessageBytes = 32 * 1024 * 1024;
 const bearerPrefix = 'base64url.bearer.authorization.k8s.io.';
+/** How long a slow client has to read what precedes the close frame. The library's types lack this option. */
+const closing = { closeTimeout: 5 * 60_000 };
 
 const server = new WebSocketServer({
   noServer: true,
   perMessageDeflate: false,
   maxPayload: maxMessageBytes,
+  ...closing,
 });
 /** Answered beside the library, which refuses names that are no tokens: `SPDY/3.1+portforward.k8s.io`. */
 const chosenProtocols = new WeakMap<IncomingMessage, string>();

@@ -262,7 +262,8 @@ export function join(left: Duplex, right: Duplex, done: () => void): void {
     // A connection that breaks is the end of the session, not a fault of this server.
     from.on('error', () => to.destroy());
     from.on('close', () => {
-      to.end();
+      // Unread input would hide the end of `to`, which would then never close.
+      to.unpipe(from).end().resume();
       closed();
     });
   }

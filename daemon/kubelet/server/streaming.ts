@@ -6,6 +6,7 @@ import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { HttpError } from './http-error.ts';
 import { findPod, runningContainer, sandboxOf } from './pod-lookup.ts';
+import { relaySpdy } from './spdy-relay.ts';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 
@@ -59,9 +60,18 @@ export async function streamingUrl(context: KubeletContext, workers: PodWorkers,
   );
 }
 
+/** Starts to relay, with the first bytes of the runtime's response. */
+function relay(client: Duplex, upstream: Duplex, first: Buffer, isPortForward: boolean): void {
+  const head = first.subarray(0, first.indexOf('\r\n\r\n') + 4);
+  client.write(head);
+  upstream.pause().unshift(first.subarray(head.length));
+  if (/^HTTP\/1.1 101 .*\nupgrade: spdy/is.test(head.toString())) relaySpdy(client, upstream, isPortForward);
+  else client.pipe(upstream).pipe(client);
+}
+
 /**
  * Hands a client's connection over to the runtime's streaming server: its request goes there as it came, but for the path,
- * and from then on each byte of either side is passed on. The protocol (SPDY or WebSocket) is theirs alone.
+ * and from then on the session (SPDY or WebSocket) is relayed.
  */
 export function passThrough(request: IncomingMessage, client: Duplex, head: Buffer, target: URL): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -79,10 +89,10 @@ export function passThrough(request: IncomingMessage, client: Duplex, head: Buff
         if (!/^(host|authorization)$/i.test(name)) lines.push(`${name}: ${request.rawHeaders[at + 1]}`);
       }
       upstream.write(`${lines.join('\r\n')}\r\n\r\n`);
-      if (head.length > 0) upstream.write(head);
-      client.pipe(upstream);
-      upstream.pipe(client);
     });
+    if (head.length > 0) client.unshift(head);
+    const isPortForward = request.url?.startsWith('/portForward/') === true;
+    upstream.once('data', (first: Buffer) => relay(client, upstream, first, isPortForward));
     upstream.on('error', (error) => {
       clearTimeout(timer);
       client.destroy();
@@ -91,7 +101,9 @@ export function passThrough(request: IncomingMessage, client: Duplex, head: Buff
     client.on('error', () => upstream.destroy());
     client.on('close', () => upstream.destroy());
     upstream.on('close', () => {
-      client.destroy();
+      // The client closes last: a closed socket would answer its input with a reset, which discards unread output.
+      if (upstream.bytesRead > 0) client.unpipe().resume();
+      else client.destroy();
       resolve();
     });
   });

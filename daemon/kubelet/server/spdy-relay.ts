@@ -1,0 +1,91 @@
+import { type Duplex, Transform } from 'node:stream';
+
+const HEAD_BYTES = 8;
+const FLAG_FIN = 1;
+const control = { synStream: 1, rstStream: 3, ping: 6 } as const;
+/** After this long without output, none is left in the runtime's socket. */
+const QUIET_MS = 2000;
+const MAX_ERROR_BYTES = 1024;
+const connectionReset = /^error forwarding port \d+ to pod \w+, uid .*: (connection reset by peer|broken pipe)$/;
+
+interface Frame {
+  readonly bytes: Buffer;
+  readonly body: Buffer;
+  /** Undefined for a data frame. */
+  readonly type: number | undefined;
+  readonly stream: number;
+  readonly isFinal: boolean;
+}
+
+function parseFrame(bytes: Buffer): Frame {
+  const body = bytes.subarray(HEAD_BYTES);
+  const type = bytes[0]! & 0x80 ? bytes.readUInt16BE(2) : undefined;
+  const id = type === undefined ? bytes : body;
+  return { bytes, body, type, stream: id.length < 4 ? 0 : id.readUInt32BE(0), isFinal: (bytes[4]! & FLAG_FIN) !== 0 };
+}
+
+/** Passes on the frames that `keep` accepts, each as one chunk. */
+function frameFilter(keep: (frame: Frame) => boolean): Transform {
+  let chunks: Buffer[] = [];
+  let missing = HEAD_BYTES;
+  const lengthOf = (bytes: Buffer): number => HEAD_BYTES + (bytes.length < HEAD_BYTES ? 0 : bytes.readUIntBE(5, 3));
+  return new Transform({
+    transform(chunk: Buffer, _, done) {
+      chunks.push(chunk);
+      missing -= chunk.length;
+      if (missing > 0) return done();
+      let rest = Buffer.concat(chunks);
+      while (rest.length >= lengthOf(rest)) {
+        const frame = parseFrame(rest.subarray(0, lengthOf(rest)));
+        if (keep(frame)) this.push(frame.bytes);
+        rest = rest.subarray(frame.bytes.length);
+      }
+      chunks = [rest];
+      missing = lengthOf(rest) - rest.length;
+      done();
+    },
+  });
+}
+
+/**
+ * Relays a SPDY session between a client and the runtime, unchanged but for two kinds of frames:
+ *
+ * - Pings are held back while output flows. The runtime closes its socket when a command ends, and a ping that arrives
+ *   afterwards makes the kernel discard the output that a slow client has yet to read.
+ * - The error for a forwarded connection that the pod reset is dropped. kubectl ends all forwarding at any error, and
+ *   PostgreSQL with TLS resets connections routinely. That connection still ends.
+ */
+export function relaySpdy(client: Duplex, runtime: Duplex, isPortForward: boolean): void {
+  /** Streams that have carried no data, as error streams have not. Their headers, which would tell, are compressed. */
+  const unused = new Set<number>();
+  const track = ({ type, stream, body }: Frame): void => {
+    if (type === control.synStream && isPortForward) unused.add(stream);
+    else if (type === control.rstStream || (type === undefined && body.length > 0)) unused.delete(stream);
+  };
+  let lastOutput = Number.NEGATIVE_INFINITY;
+  let heldPing: NodeJS.Timeout | undefined;
+  const pingWhenQuiet = (ping: Buffer): void => {
+    clearTimeout(heldPing);
+    if (!runtime.writable) return;
+    if (client.writableNeedDrain || runtime.writableNeedDrain || performance.now() - lastOutput < QUIET_MS)
+      heldPing = setTimeout(pingWhenQuiet, QUIET_MS, ping).unref();
+    else runtime.write(ping);
+  };
+
+  const input = frameFilter((frame) => {
+    track(frame);
+    if (frame.type !== control.ping) return true;
+    pingWhenQuiet(frame.bytes);
+    return false;
+  });
+  const output = frameFilter((frame) => {
+    const { type, stream, body, isFinal } = frame;
+    const mayBeError = type === undefined && !isFinal && unused.has(stream) && body.length <= MAX_ERROR_BYTES;
+    track(frame);
+    if (isFinal) unused.delete(stream);
+    if (type === undefined) lastOutput = performance.now();
+    return !(mayBeError && connectionReset.test(body.toString()));
+  });
+  client.pipe(input).pipe(runtime);
+  runtime.pipe(output).pipe(client);
+}

@@ -1,0 +1,71 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect, type Socket } from 'node:net';
+import t, { type Test } from 'tap';
+import { eventually } from '../../lib/testing/eventually.ts';
+import { passThrough } from './streaming.ts';
+
+const upgrade = 'Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n';
+const word = (value: number) => Buffer.from(value.toString(16).padStart(8, '0'), 'hex');
+const frame = (first: number, body: Buffer | string) =>
+  Buffer.concat([word(first), word(body.length), Buffer.from(body)]);
+const open = (stream: number) => frame(0x80030001, word(stream));
+const ping = frame(0x80030006, word(1));
+
+function collect(socket: Socket): () => Buffer {
+  const chunks: Buffer[] = [];
+  socket.on('data', (chunk) => chunks.push(chunk));
+  return () => Buffer.concat(chunks);
+}
+
+async function session(t: Test, path: string) {
+  const listen = async () => {
+    const server = createServer().listen(0, '127.0.0.1');
+    t.teardown(() => void server.close());
+    await once(server, 'listening');
+    return { port: (server.address() as AddressInfo).port, upgraded: once(server, 'upgrade') };
+  };
+  const [kubelet, streaming] = [await listen(), await listen()];
+  const client = connect({ port: kubelet.port, host: '127.0.0.1', allowHalfOpen: true });
+  client.write(`POST ${path} HTTP/1.1\r\nHost: n\r\n${upgrade}`);
+  const [request, served, head] = await kubelet.upgraded;
+  const done = passThrough(request, served, head, new URL(`http://127.0.0.1:${streaming.port}/`));
+  const [, runtime] = await streaming.upgraded;
+  t.teardown(() => void [client, served, runtime].map((socket) => socket.destroy()));
+  runtime.write(`HTTP/1.1 101 Switching Protocols\r\n${upgrade}`);
+  await once(client, 'data');
+  return { client, served, runtime, done, input: collect(runtime), output: collect(client) };
+}
+
+t.test('a slow client that pings gets all output', async (t) => {
+  const { client, served, runtime, done, input, output } = await session(t, '/exec/n/p/c');
+  client.write(ping);
+  await eventually('a ping of an idle session arrives', () => input().equals(ping));
+  served.cork();
+  const sent = Buffer.concat(Array.from({ length: 30 }, (_, at) => frame(3, Buffer.alloc(30_001, at))));
+  runtime.write(sent);
+  await eventually('output backs up', () => served.writableNeedDrain);
+  client.write(Buffer.concat([ping, frame(5, 'typed')]));
+  await eventually('input arrives', () => input().includes('typed'));
+  t.same(input(), Buffer.concat([ping, frame(5, 'typed')]), 'without the second ping');
+  served.uncork();
+  runtime.end();
+  await Promise.all([done, once(client, 'end')]);
+  t.ok(output().equals(sent));
+  t.notOk(served.destroyed, 'late input causes no reset');
+  client.end(ping);
+  await once(served, 'close');
+});
+
+for (const verb of ['portForward', 'exec'])
+  t.test(`${verb}: only the error for a reset connection is dropped`, async (t) => {
+    const { client, runtime, input, output } = await session(t, `/${verb}/n/p`);
+    client.write(Buffer.concat([open(1), open(3), open(5), frame(3, 'request')]));
+    await eventually('the streams are open', () => input().includes('request'));
+    const error = (stream: number, why: string) =>
+      frame(stream, `error forwarding port 80 to pod ab12, uid : tcp4: ${why}`);
+    const frames = [error(1, 'connection reset by peer'), error(3, 'broken pipe'), error(5, 'connection refused')];
+    runtime.end(Buffer.concat(frames));
+    await once(client, 'end');
+    t.same(output(), Buffer.concat(frames.slice(verb === 'exec' ? 0 : 1)));
+  });
