@@ -159,6 +159,10 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
       const { info } = await call(Images.imageStatus, { image: imageSpec(image), verbose: true });
       return (JSON.parse(info['info'] ?? '{}') as { chainID?: string }).chainID;
     },
+    async imageArchitecture(image) {
+      const { info } = await call(Images.imageStatus, { image: imageSpec(image), verbose: true });
+      return (JSON.parse(info['info'] ?? '{}') as { imageSpec?: { architecture?: string } }).imageSpec?.architecture;
+    },
     async pullImage(image, auth, sandboxConfig, signal) {
       const request = { image: imageSpec(image), auth: auth && AuthConfig.fromPartial(auth), sandboxConfig };
       return (await call(Images.pullImage, request, PULL_TIMEOUT_MS, signal)).imageRef;

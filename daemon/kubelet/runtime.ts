@@ -102,6 +102,8 @@ export interface ContainerRuntime {
   imageStatus(image: string): Promise<Image | undefined>;
   /** What the runtime calls all layers of an image together; undefined when it does not say. */
   imageLayers(image: string): Promise<string | undefined>;
+  /** Undefined when the runtime does not say. */
+  imageArchitecture(image: string): Promise<string | undefined>;
   /** Resolves to the reference to create containers from. */
   pullImage(
     image: string,

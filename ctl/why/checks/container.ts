@@ -227,11 +227,13 @@ const crashed: Check<Subject> = (subject, walk) => {
       next: 'keep its program in the foreground, or run it as a Job',
       command: editTemplate(pod, walk),
     };
+  const mismatch = eventOf(subject, walk, 'ImageArchitectureMismatch', /^/)?.message;
   const isFinal = pod.spec.restartPolicy === 'Never' || pod.status?.phase === 'Failed';
   return {
     ...found,
     id: run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop',
     summary: `${title} ${isFinal ? 'failed' : 'keeps crashing'} with ${exitText(run)}`,
+    evidence: [...found.evidence, mismatch ?? ''],
     next: 'read its whole log',
   };
 };

@@ -334,6 +334,10 @@ export class HollowRuntime implements ContainerRuntime {
     return this.images.get(name) ?? [...this.images.values()].find(({ id }) => id === name);
   }
 
+  async imageArchitecture(): Promise<string | undefined> {
+    return undefined;
+  }
+
   async imageLayers(): Promise<undefined> {
     return undefined;
   }

@@ -8,6 +8,7 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
 import { imageAccess } from './image-access.ts';
+import { pullAdvice } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { PullRecords } from './pull-records.ts';
 import { registryOf, withDefaultTag } from './reference.ts';
@@ -102,6 +103,7 @@ export function createImageManager(
     { sandbox, signal }: PullOptions,
   ): Promise<string> {
     let last: unknown;
+    let triedLogin = false;
     for await (const { auth, grants } of attempts(pod, image, signal)) {
       try {
         return await records.whilePulling(image, async () => {
@@ -113,10 +115,12 @@ export function createImageManager(
       } catch (error) {
         signal?.throwIfAborted();
         last = error;
+        triedLogin ||= auth !== undefined;
       }
     }
     const message = errorMessage(last);
-    events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}`);
+    const advice = pullAdvice(image, message, triedLogin);
+    events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}${advice}`);
     throw new ImageError('ErrImagePull', message);
   }
 
@@ -188,7 +192,8 @@ export function createImageManager(
       }
       if (policy === 'Never') {
         const message = `Container image ${quoted(image)} is not present with pull policy of Never`;
-        events.container(pod, container, 'Warning', 'ErrImageNeverPull', message);
+        const advice = 'Load it on this node with balsactl image import, or change imagePullPolicy';
+        events.container(pod, container, 'Warning', 'ErrImageNeverPull', `${message}. ${advice}`);
         throw new ImageError('ErrImageNeverPull', message);
       }
       return pullWithBackOff(pod, container, image, options);

@@ -88,7 +88,6 @@ export async function killContainer(
     let timer: NodeJS.Timeout | undefined;
     const limit = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, grace * 1000);
-      options.signal?.addEventListener('abort', () => resolve(), { once: true });
     });
     await Promise.race([hook, limit]);
     clearTimeout(timer);

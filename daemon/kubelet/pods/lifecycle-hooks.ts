@@ -23,8 +23,7 @@ async function httpHook(action: HTTPGetAction, container: Container, podIp: stri
   });
 }
 
-/** Runs a postStart or preStop hook to its end. Rejects with the text of the FailedPostStartHook or FailedPreStopHook event. */
-export async function runHook(options: {
+interface HookOptions {
   runtime: ContainerRuntime;
   container: Container;
   containerId: string;
@@ -32,7 +31,22 @@ export async function runHook(options: {
   handler: LifecycleHandler;
   warn: Warn;
   signal?: AbortSignal;
-}): Promise<void> {
+}
+
+/** Runs a postStart or preStop hook, and waits until it ends or `signal` aborts. Rejects with why the hook failed. */
+export async function runHook(options: HookOptions): Promise<void> {
+  const { signal } = options;
+  if (signal?.aborted) return;
+  await new Promise<void>((resolve, reject) => {
+    const abandon = (): void => resolve();
+    signal?.addEventListener('abort', abandon);
+    runHandler(options)
+      .finally(() => signal?.removeEventListener('abort', abandon))
+      .then(resolve, reject);
+  });
+}
+
+async function runHandler(options: HookOptions): Promise<void> {
   const { runtime, container, containerId, podIp, handler, signal } = options;
   if (handler.exec !== undefined) {
     const command = handler.exec.command ?? [];
@@ -42,13 +56,6 @@ export async function runHook(options: {
     throw new Error(`command '${command.join(' ')}' exited with ${exitCode}: ${output}`);
   }
   if (handler.httpGet !== undefined) return httpHook(handler.httpGet, container, podIp, options.warn);
-  if (handler.sleep !== undefined) {
-    await sleep(handler.sleep.seconds * 1000, undefined, signal === undefined ? {} : { signal }).catch(
-      (error: Error) => {
-        if (error.name !== 'AbortError') throw error;
-      },
-    );
-    return;
-  }
+  if (handler.sleep !== undefined) return sleep(handler.sleep.seconds * 1000, undefined, { signal });
   throw new Error('invalid handler');
 }

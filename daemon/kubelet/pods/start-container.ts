@@ -12,6 +12,7 @@ import { verifyRunAsNonRoot } from '../container/security-context.ts';
 import type { KubeletContext } from '../context.ts';
 import { deviceAccess } from '../devices/container-access.ts';
 import { namesIn } from '../files.ts';
+import { architectureWarning } from '../images/image-advice.ts';
 import { type EnsuredImage, ImageError } from '../images/image-manager.ts';
 import { podLogDirectory } from '../paths.ts';
 import { linkContainerLog } from '../pod-logs.ts';
@@ -37,7 +38,7 @@ export class StartError extends Error {
 }
 
 export interface StartRequest {
-  /** Cancels the pull of the image. */
+  /** Cancels the pull of the image, and the wait for the postStart hook. */
   readonly signal: AbortSignal;
   readonly pod: Pod;
   readonly container: Container;
@@ -140,6 +141,7 @@ export async function startContainer(context: KubeletContext, request: StartRequ
     events.container(pod, container, 'Warning', 'Failed', `Error: ${error.reason}`);
     throw new StartError(error.reason, error.message, error.retryMs);
   }
+  await reportArchitecture(context, request, image);
 
   const current = newestContainer(request.runtime, container.name);
   const restartCount = await nextRestartCount(context, request, current);
@@ -178,6 +180,20 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   await postStart(context, request, id);
 }
 
+async function reportArchitecture(
+  context: KubeletContext,
+  { pod, container }: StartRequest,
+  { ref }: EnsuredImage,
+): Promise<void> {
+  try {
+    const warning = architectureWarning(container.image ?? ref, await context.runtime.imageArchitecture(ref));
+    if (warning !== undefined)
+      context.events.container(pod, container, 'Warning', 'ImageArchitectureMismatch', warning);
+  } catch (err) {
+    context.logger.warn({ err, image: container.image }, 'cannot read the architecture of an image');
+  }
+}
+
 function containerType({ spec }: Pod, { name }: Container): string {
   if (spec?.initContainers?.some((one) => one.name === name)) return 'init_container';
   return spec?.containers.some((one) => one.name === name) ? 'container' : 'ephemeral_container';
@@ -187,13 +203,13 @@ function containerType({ spec }: Pod, { name }: Container): string {
 const details = (error: unknown): string => (error as { details?: string }).details ?? errorMessage(error);
 
 async function postStart(context: KubeletContext, request: StartRequest, containerId: string): Promise<void> {
-  const { pod, container, podIps } = request;
+  const { pod, container, podIps, signal } = request;
   const handler = container.lifecycle?.postStart;
   if (handler === undefined) return;
   const [podIp = ''] = podIps;
   try {
     const warn = (reason: string, message: string): void => context.events.pod(pod, 'Warning', reason, message);
-    await runHook({ runtime: context.runtime, container, containerId, podIp, handler, warn });
+    await runHook({ runtime: context.runtime, container, containerId, podIp, handler, warn, signal });
   } catch (error) {
     context.logger.warn({ err: error, uid: uidOf(pod), container: container.name }, 'postStart hook failed');
     context.events.container(pod, container, 'Warning', 'FailedPostStartHook', 'PostStartHook failed');
@@ -203,4 +219,5 @@ async function postStart(context: KubeletContext, request: StartRequest, contain
     });
     throw new StartError('PostStartHookError', errorMessage(error));
   }
+  signal.throwIfAborted();
 }

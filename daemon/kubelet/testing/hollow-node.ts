@@ -71,11 +71,16 @@ export async function startHollowNode(
       return { pod, config, sandbox: runtime.sandboxes.get(sandboxId)!.config };
     },
     /** Waits for the pod's event with that reason, and returns its message. */
-    warning: (name: string, reason: string): Promise<string> =>
+    warning: (name: string, reason: string, text = /^/): Promise<string> =>
       soon(`${reason} for ${name}`, async () => {
         const { items } = await client.list(events, { namespace: 'default' });
-        return items.find((one) => one.involvedObject.name === name && one.reason === reason && one.type === 'Warning')
-          ?.message;
+        return items.find(
+          (one) =>
+            one.involvedObject.name === name &&
+            one.reason === reason &&
+            one.type === 'Warning' &&
+            text.test(one.message ?? ''),
+        )?.message;
       }),
   };
 }

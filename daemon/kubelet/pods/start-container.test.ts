@@ -1,0 +1,42 @@
+import t from 'tap';
+import { pods } from '../../apimachinery/types/resources.ts';
+import { eventually } from '../../lib/testing/eventually.ts';
+import { startHollowNode } from '../testing/hollow-node.ts';
+
+t.test('a postStart hook that hangs does not keep a deleted pod running', async (t) => {
+  const node = await startHollowNode(t);
+  const hooked = new Promise<void>((resolve) => {
+    node.runtime.execSync = () => new Promise(() => resolve());
+  });
+  await node.create('hung', {}, { lifecycle: { postStart: { exec: { command: ['wait'] } } } });
+  await hooked;
+  await node.client.delete(pods, { namespace: 'default', name: 'hung' });
+  await t.resolves(eventually('the container is gone', () => node.containerOf('hung') === undefined));
+});
+
+t.test('an image of another architecture starts, with a warning', async (t) => {
+  const node = await startHollowNode(t);
+  node.runtime.imageArchitecture = async () => 'mips';
+  await node.run('foreign');
+  t.match(await node.warning('foreign', 'ImageArchitectureMismatch'), /"app:v1" is for mips.*--platform linux\//);
+});
+
+t.test('the event of a failed pull names the way out', async (t) => {
+  const failures = [
+    ['http: server gave HTTP response to HTTPS client', '[host."http://r.test:5000"] to /etc/containerd/certs.d/'],
+    ['x509: certificate signed by unknown authority', 'CA in /etc/containerd/certs.d/r.test:5000/hosts.toml'],
+    ['no match for platform in manifest: not found', 'kubernetes.io/arch'],
+    ['401 Unauthorized', '--docker-server=r.test:5000'],
+  ];
+  const node = await startHollowNode(t, {
+    pull(image) {
+      throw new Error(failures[Number(image.at(-1))][0]);
+    },
+  });
+  for (const [at, [, advice]] of failures.entries()) {
+    await node.create(`p${at}`, {}, { image: `r.test:5000/app:${at}` });
+    t.match(await node.warning(`p${at}`, 'Failed', /^Failed to pull/), advice);
+  }
+  await node.create('never', {}, { image: 'absent:v1', imagePullPolicy: 'Never' });
+  t.match(await node.warning('never', 'ErrImageNeverPull'), 'balsactl image import');
+});
