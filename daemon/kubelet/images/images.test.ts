@@ -60,6 +60,23 @@ t.test('pull secrets: the most specific key first', async (t) => {
   );
 });
 
+t.test('a pull secret of the wrong shape is reported', async (t) => {
+  const logins = { 'quay.io': { username: 'u', password: 'p' } };
+  const pod: Pod = { metadata: {}, spec: { containers: [], imagePullSecrets: [{ name: 's' }] } };
+  for (const [type, content, problem] of [
+    ['dockercfg', logins, /^$/],
+    ['dockercfg', { auths: logins }, /^s: .* needs the type/],
+    ['dockerconfigjson', logins, /^s: .* has no "auths"/],
+    ['dockerconfigjson', { auths: { 'quay.io': {} }, credsStore: 'desktop' }, /^s: .* quay.io holds no login/],
+  ] as const) {
+    const secret = async () => ({
+      type: `kubernetes.io/${type}`,
+      data: { [`.${type}`]: btoa(JSON.stringify(content)) },
+    });
+    t.match((await pullCredentials(pod, 'quay.io/x', { secret } as never)).problems.join(), problem);
+  }
+});
+
 t.test('pull policies and what is told of them', async (t) => {
   let fails = true;
   const runtime = new HollowRuntime({

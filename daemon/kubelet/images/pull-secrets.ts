@@ -14,6 +14,8 @@ interface DockerEntry {
 
 export type Entries = Readonly<Record<string, DockerEntry>>;
 
+const recreate = 'create it with kubectl create secret docker-registry';
+
 /** Returns the registries that a pull secret holds credentials for. Throws when it is none. */
 function entriesOf(secret: Secret): Entries {
   const json = (key: string): unknown => {
@@ -23,9 +25,16 @@ function entriesOf(secret: Secret): Entries {
       throw new Error(`${key} is not JSON`); // The parser's message would quote the credentials.
     }
   };
-  if (secret.type === 'kubernetes.io/dockerconfigjson')
-    return (json('.dockerconfigjson') as { auths?: Entries } | null)?.auths ?? {};
-  if (secret.type === 'kubernetes.io/dockercfg') return (json('.dockercfg') as Entries | null) ?? {};
+  if (secret.type === 'kubernetes.io/dockerconfigjson') {
+    const { auths } = (json('.dockerconfigjson') ?? {}) as { auths?: Entries };
+    if (!auths) throw new Error(`.dockerconfigjson has no "auths"; ${recreate}`);
+    return auths;
+  }
+  if (secret.type === 'kubernetes.io/dockercfg') {
+    const entries = (json('.dockercfg') ?? {}) as Entries;
+    if (entries['auths']) throw new Error(`its content needs the type kubernetes.io/dockerconfigjson; ${recreate}`);
+    return entries;
+  }
   throw new Error(`its type is ${secret.type}, not kubernetes.io/dockerconfigjson`);
 }
 
@@ -92,7 +101,11 @@ export async function pullCredentials(
       problems.push(`${name}: ${errorMessage(error)}`);
       continue;
     }
-    for (const match of matchingAuths(entries, image)) found.push({ ...match, secretUid: secret.metadata?.uid ?? '' });
+    const matches = matchingAuths(entries, image);
+    // A copy of Docker's config.json has empty entries where a credential helper keeps the passwords.
+    if (matches.length > 0 && matches.every(({ auth }) => !Object.values(auth).some(Boolean)))
+      problems.push(`${name}: its entry for ${registryOf(image)} holds no login; ${recreate}`);
+    for (const match of matches) found.push({ ...match, secretUid: secret.metadata?.uid ?? '' });
   }
   return { credentials: found.sort((a, b) => b.rank - a.rank), problems };
 }
