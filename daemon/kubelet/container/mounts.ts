@@ -3,6 +3,7 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { Device, Mount, MountPropagation, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod, VolumeMount } from '../../apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ifMissing } from '../files.ts';
 import type { KubeletHost } from '../host.ts';
@@ -53,6 +54,9 @@ function isRecursiveReadOnly({ name, recursiveReadOnly = 'Disabled' }: VolumeMou
   );
 }
 
+/** Such as ": permission denied", without the paths of the host that the error names. */
+const systemReason = (error: unknown): string => /^E[A-Z]+(: [^,]+),/.exec(errorMessage(error))?.[1] ?? '';
+
 async function volumeMount(mount: VolumeMount, index: number, options: MountOptions): Promise<Mount> {
   const volume = options.volumes.get(mount.name);
   if (volume === undefined)
@@ -80,7 +84,7 @@ async function volumeMount(mount: VolumeMount, index: number, options: MountOpti
       hostPath = await options.bindSubPath(volume.path, below, target);
     } catch (error) {
       throw new Error(
-        `failed to prepare subPath for volumeMount ${JSON.stringify(mount.name)} of container ${JSON.stringify(options.container.name)}`,
+        `failed to prepare subPath for volumeMount ${JSON.stringify(mount.name)} of container ${JSON.stringify(options.container.name)}${systemReason(error)}`,
         {
           cause: error,
         },

@@ -1,6 +1,7 @@
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
+import { customaryRoot } from '../customary-root.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { CsiDriver } from './csi-driver.ts';
 import type { CsiNodeObject } from './csi-node.ts';
@@ -24,7 +25,9 @@ export class CsiDrivers implements PluginHandler {
   get(name: string): CsiDriver {
     const driver = this.#drivers.get(name);
     if (driver !== undefined) return driver;
-    throw new Error(`driver name ${name} not found in the list of registered CSI drivers`);
+    throw new Error(
+      `driver name ${name} not found in the list of registered CSI drivers; check that the driver's pod runs on this node, with the kubelet directory ${customaryRoot} or ${this.#paths.root}`,
+    );
   }
 
   /** The driver's CSIDriver, as it is now; a driver need not have one. */

@@ -181,7 +181,10 @@ t.test('teardown waits for a driver that has published the volume, also when the
   writeFileSync(join(mkdirSync(directory, { recursive: true })!, 'vol_data.json'), 'damaged');
   await setUp(inline());
   await drivers.deregister('disk');
-  await t.rejects(volumes.tearDown(directory), /Unmounter.TearDownAt failed to get CSI client/);
+  await t.rejects(
+    volumes.tearDown(directory),
+    /Unmounter.TearDownAt failed to get CSI client.*kubelet directory \/var\/lib\/kubelet/,
+  );
 });
 
 t.test('a damaged record holds up only its own volume, and is repaired from what is known', async (t) => {

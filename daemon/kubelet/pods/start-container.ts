@@ -7,6 +7,7 @@ import { containerConfig } from '../container/container-config.ts';
 import { containerEnvironment } from '../container/environment.ts';
 import { annotations, uidOf } from '../container/labels.ts';
 import { reportLostMountOptions } from '../container/lost-mount-options.ts';
+import { withMountRemedy } from '../container/mount-remedies.ts';
 import { containerDevices, containerMounts, type MountOptions } from '../container/mounts.ts';
 import { verifyRunAsNonRoot } from '../container/security-context.ts';
 import type { KubeletContext } from '../context.ts';
@@ -159,13 +160,13 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   try {
     id = await runtime.createContainer(request.sandboxId, config, sandbox);
   } catch (error) {
-    throw fail('CreateContainerError', details(error));
+    throw fail('CreateContainerError', withMountRemedy(details(error)));
   }
   events.container(pod, container, 'Normal', 'Created', 'Container created');
   try {
     await runtime.startContainer(id);
   } catch (error) {
-    throw fail('RunContainerError', details(error));
+    throw fail('RunContainerError', withMountRemedy(details(error)));
   }
   events.container(pod, container, 'Normal', 'Started', 'Container started');
   context.metrics.startedContainers.inc({ container_type: containerType(pod, container) });
