@@ -378,3 +378,15 @@ t.test('a local-path volume has the type that is asked for, if its node can make
   t.match(events, /FieldIgnored .*upgrade node old/);
   t.match(events, /ProvisioningFailed .*must be "local" or "hostPath"/);
 });
+
+t.test('a local-path claim that grows is told that nothing will expand it', async (t) => {
+  const cluster = new TestCluster({ controllers: ['persistentvolume-expander-controller'] });
+  cluster.client.seed(persistentvolumes, localPathObject({ volume: 'pvc-1', node: 'n', path: '/pvc-1_default_a' }, {}));
+  cluster.client.seed(persistentvolumeclaims, {
+    ...claim('a', '2Gi', { volumeName: 'pvc-1' }),
+    status: { phase: 'Bound', capacity: { storage: '1Gi' } },
+  });
+  await cluster.start();
+  await cluster.advance(3);
+  t.match(await cluster.eventTexts(), [/^FieldIgnored a local-path volume needs no expansion/]);
+});

@@ -1,3 +1,4 @@
+import { localPathOf } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { parseQuantity, type Quantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -17,6 +18,11 @@ export function startVolumeExpansion(context: ControllerContext, workers: number
     const volume = volumes.lister.get(claim.spec.volumeName ?? '');
     const isResizing = volume?.metadata.annotations?.[preResizeCapacity] !== undefined;
     if (!isResizing && requestOf(claim).compare(capacityOf(claim)) <= 0) return;
+    if (volume !== undefined && localPathOf(volume) !== undefined) {
+      const text =
+        'a local-path volume needs no expansion and keeps its stated capacity: its pods can already use all free space on its disk';
+      return context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
+    }
     const message = 'waiting for an external controller to expand this PVC';
     context.event(persistentvolumeclaims, claim, 'Normal', 'ExternalExpanding', message);
   });
