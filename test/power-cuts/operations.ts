@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
+import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
 import type { Random } from '../simulation/random.ts';
 import { nodeDirectory } from '../stacks/programs.ts';
 import { programsOf, releases } from '../stacks/release.ts';
@@ -33,6 +35,13 @@ async function damageImportedImage(site: Site): Promise<void> {
   const snapshots = join(site.server.dataDir, 'containerd/root/io.containerd.snapshotter.v1.overlayfs/snapshots');
   const files = readdirSync(snapshots).map((id) => join(snapshots, id, 'fs/name'));
   truncateSync(files.find((file) => existsSync(file) && readFileSync(file, 'utf8') === importedImage)!);
+  // A child that containerd has collected stays in its layer's record.
+  const socket = join(containerdStateDir(site.server.dataDir, site.server.runDir), 'containerd.sock');
+  const ctr = (...args: string[]): string =>
+    execFileSync('ctr', ['--namespace=k8s.io', `--address=${socket}`, ...args], { encoding: 'utf8' });
+  for (const layer of ctr('snapshots', 'list').match(/^sha256:\w+/gm)!) ctr('snapshots', 'view', `on-${layer}`, layer);
+  ctr('leases', 'create', '--id=collect');
+  ctr('leases', 'rm', '--sync', 'collect');
 }
 
 async function startDatabase(site: Site): Promise<void> {

@@ -16,7 +16,7 @@ import { DeviceManager } from '../devices/device-manager.ts';
 import { DraDrivers } from '../devices/dra-drivers.ts';
 import { PreparedClaims } from '../devices/prepared-claims.ts';
 import { createImageManager } from '../images/image-manager.ts';
-import { ImportedImages } from '../images/imported-images.ts';
+import { ImportedImages, importRecordFile } from '../images/imported-images.ts';
 import { createNodeCredentials } from '../images/node-credentials.ts';
 import { allocate, type NodeAllocation } from '../node/allocatable.ts';
 import { readMachine } from '../node/host-facts.ts';
@@ -108,7 +108,7 @@ export function createPodParts(
     runtime,
     socket: isContainerd ? socket : undefined,
     layers,
-    file: join(paths.root, 'imported-images.json'),
+    file: importRecordFile(options.dataDir),
     onImport: () => workers.wakeAll(),
   });
   const nodeCredentials = createNodeCredentials(settings.credentials, logger);

@@ -3,6 +3,7 @@ import { type PodSandbox, PodSandboxState } from '../../../proto/generated/cri/r
 import type { Cgroups } from '../container/cgroups.ts';
 import { ContainerdStore } from '../images/containerd-store.ts';
 import { DurableLayers } from '../images/durable-layers.ts';
+import { importedIds, importRecordFile } from '../images/imported-images.ts';
 import {
   copyLocalImages,
   imagesDirectory,
@@ -51,7 +52,13 @@ async function recoverLayers(
 ): Promise<DurableLayers> {
   const [fileSystem] = await runtime.imageFsInfo();
   const store = new ContainerdStore(host.runtimeSocket, fileSystem?.fsId?.mountpoint ?? '', signal);
-  const layers = new DurableLayers({ store, runtime, file: join(dataDir, 'kubelet/image-layers.json'), logger });
+  const layers = new DurableLayers({
+    store,
+    runtime,
+    file: join(dataDir, 'kubelet/image-layers.json'),
+    importedIds: () => importedIds(importRecordFile(dataDir)),
+    logger,
+  });
   // Nobody can import the pause image again, so it is checked after every boot.
   const vital = (await runtime.listPodSandboxes()).some(isReady) ? undefined : pauseImage;
   // One bad image must not keep the node down.

@@ -1,7 +1,8 @@
 // containerd's snapshots and blobs, which CRI does not show.
 import { randomUUID } from 'node:crypto';
-import { existsSync, statfsSync } from 'node:fs';
+import { existsSync, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { errorMessage } from '../../lib/errors.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 import { measureDirectories } from '../node/disk-usage.ts';
 
@@ -10,6 +11,16 @@ export interface Snapshot {
   readonly key: string;
   readonly parent: string | undefined;
   readonly isLayer: boolean;
+}
+
+export interface StoredImage {
+  readonly digest: string;
+  /** Its tags, its digests with their repositories, and its id. */
+  readonly names: readonly string[];
+  /** It has all its blobs, so its layers can be unpacked again. */
+  readonly isComplete: boolean;
+  readonly isUnpacked: boolean;
+  readonly isPulled: boolean;
 }
 
 /** Of the temporary snapshots by which `shrunkenLayers` finds the layers' directories. */
@@ -55,6 +66,36 @@ export class ContainerdStore {
     });
   }
 
+  /** Removes a layer that has no children, and keeps its parents. */
+  async removeLayer({ key, parent = '' }: Snapshot): Promise<void> {
+    // An image holds its layers by a label that names the top one.
+    for (const [digest, labels] of await this.#blobLabels())
+      for (const label of labels)
+        if (label.startsWith(`containerd.io/gc.ref.snapshot.${this.#snapshotter}=`) && label.endsWith(key))
+          await this.#ctr('content', 'label', digest, label.replace(key, parent));
+    try {
+      await this.removeSnapshot(key);
+    } catch (error) {
+      // A garbage-collected child stays in its parent's record, and then only the collector can remove the parent.
+      if (!errorMessage(error).includes('snapshot with child')) throw error;
+      await this.#collectGarbage();
+      if ((await this.snapshots()).some((snapshot) => snapshot.key === key)) throw error;
+    }
+  }
+
+  /** Also ends the leases of pulls and imports that containerd's last stop interrupted, which hold their layers for a day. */
+  async #collectGarbage(): Promise<void> {
+    const startedAt = statSync(this.#socket).mtimeMs;
+    const interrupted = rowsOf(await this.#ctr('leases', 'list'))
+      // The list has whole seconds.
+      .filter(([, created = '', labels]) => labels?.includes('gc.expire=') && Date.parse(created) + 1000 <= startedAt)
+      .map(([id]) => id!);
+    // ctr has no command for a collection, but waits for one after it has removed a lease.
+    const trigger = `balsa-collect-${randomUUID()}`;
+    await this.#ctr('leases', 'create', '--id', trigger);
+    await this.#ctr('leases', 'rm', '--sync', ...interrupted, trigger);
+  }
+
   /** The layers that take less space than containerd measured when it unpacked them. A chain is a layer and all its parents. */
   async shrunkenLayers(chains: readonly (readonly string[])[]): Promise<string[]> {
     if (chains.length === 0 || !this.#snapshotter.endsWith('overlayfs') || !existsSync(this.#directory)) return [];
@@ -87,12 +128,17 @@ export class ContainerdStore {
     const content = join(dirname(this.#directory), 'io.containerd.content.v1.content');
     if (!existsSync(content)) return;
     const digests = (await this.#ctr('content', 'list', '--quiet')).match(/\S+/g) ?? [];
-    const lost = digests.filter((digest) => !existsSync(join(content, 'blobs', digest.replace(':', '/'))));
-    if (lost.length > 0) await this.#ctr('content', 'rm', ...lost);
+    const fileOf = (digest: string): string => join(content, 'blobs', digest.replace(':', '/'));
+    const lost = digests.filter((digest) => statSync(fileOf(digest), { throwIfNoEntry: false }) === undefined);
+    if (lost.length === 0) return;
+    // A power cut loses only the latest files. Without their records, containerd would delete the others when they are back.
+    if (lost.length === digests.length && (await this.#ctr('images', 'list', '--quiet')).trim() !== '')
+      throw new Error(`${content} has no file of any image: if it belongs on another disk, mount that and restart`);
+    await this.#ctr('content', 'rm', ...lost);
   }
 
-  /** Unpacks the images that lack layers. One that lacks blobs too is removed, so that it is pulled again; returns those names. */
-  async unpackImages(): Promise<string[]> {
+  /** The images that have a manifest for this platform. */
+  async images(): Promise<StoredImage[]> {
     // An unknown snapshotter may fetch layers on demand, and its images would all look incomplete.
     if (this.#snapshotter === '') return [];
     const table = await this.#ctr('images', 'check').catch((error: ProgramError) => {
@@ -100,13 +146,29 @@ export class ContainerdStore {
       if (error.exitCode === undefined || error.stdout === '') throw error;
       return error.stdout;
     });
-    const packed = rowsOf(table).filter((row) => row.at(-1) === 'false');
-    const withStatus = (status: string): string[][] => packed.filter((row) => row[3] === status);
-    const lost = withStatus('incomplete').map((row) => row[0]!);
-    if (lost.length > 0) await this.#ctr('images', 'rm', ...lost);
-    for (const digest of new Set(withStatus('complete').map((row) => row[2]!)))
-      await this.#ctr('snapshots', 'unpack', digest);
-    return lost;
+    const rows = rowsOf(table).filter((row) => row[3] === 'complete' || row[3] === 'incomplete');
+    const labels = await this.#blobLabels();
+    return [...new Map(rows.map((row) => [row[2]!, row]))].map(([digest, row]) => {
+      const names = rows.filter((other) => other[2] === digest).map(([name]) => name!);
+      // An archive can bring the label too, but a pull also names the image by its digest in that registry.
+      const registries =
+        labels.get(digest)?.flatMap((label) => /distribution\.source\.(.+)=/.exec(label)?.[1] ?? []) ?? [];
+      const isPulled = names.some((name) => name.endsWith(`@${digest}`) && registries.includes(name.split(/[:/]/)[0]!));
+      return { digest, names, isComplete: row[3] === 'complete', isUnpacked: row.at(-1) !== 'false', isPulled };
+    });
+  }
+
+  async unpackImage({ digest }: StoredImage): Promise<void> {
+    await this.#ctr('snapshots', 'unpack', digest);
+  }
+
+  async removeImage({ names }: StoredImage): Promise<void> {
+    await this.#ctr('images', 'rm', ...names);
+  }
+
+  async #blobLabels(): Promise<Map<string, string[]>> {
+    const rows = rowsOf(await this.#ctr('content', 'list'));
+    return new Map(rows.map(([digest, ...rest]) => [digest!, rest.flatMap((column) => column.split(','))]));
   }
 
   /** Writes the layers to disk. A containerd in another mount namespace has them where this process cannot name them. */

@@ -5,10 +5,12 @@ import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { DurableLayers } from './durable-layers.ts';
 
+const image = (name, more = {}) => ({ names: [name], isComplete: true, isUnpacked: false, isPulled: false, ...more });
+
 /** A containerd that has the layer `base`. */
 function fakeNode(t: Test) {
   const file = join(t.testdir(), 'image-layers.json');
-  const node = { snapshots: [], containers: [], shrunken: [], calls: [] };
+  const node = { snapshots: [], containers: [], shrunken: [], calls: [], images: [image('app')] };
   const add = async (key, parent?, isLayer = true) => node.snapshots.push({ key, parent, isLayer });
   const store = {
     snapshots: async () => [...node.snapshots],
@@ -18,7 +20,10 @@ function fakeNode(t: Test) {
       node.calls.push(`remove ${key}`);
     },
     removeLostBlobs: async () => {},
-    unpackImages: async () => node.calls.push('unpack') && [],
+    removeLayer: ({ key }) => (key === 'stuck' ? Promise.reject(new Error('held')) : store.removeSnapshot(key)),
+    images: async () => node.images,
+    unpackImage: async () => node.calls.push('unpack'),
+    removeImage: async ({ names }) => node.calls.push(`remove ${names}`),
     sync: async () => node.calls.push('sync'),
   };
   const runtime = {
@@ -28,7 +33,13 @@ function fakeNode(t: Test) {
   };
   async function start() {
     node.calls = [];
-    const layers = new DurableLayers({ store, runtime, file, logger: createLogger('test', 'silent') });
+    const layers = new DurableLayers({
+      store,
+      runtime,
+      file,
+      importedIds: () => new Set(['imported']),
+      logger: createLogger('test', 'silent'),
+    });
     await layers.recover();
     return layers;
   }
@@ -84,4 +95,29 @@ t.test('the snapshot of an interrupted check is removed at the next start', asyn
   await node.add('container', 'base', false);
   await node.start();
   t.same(node.calls, ['remove balsa-check-1']);
+});
+
+t.test('an incomplete image is removed only if the node can get it again', async (t) => {
+  const node = fakeNode(t);
+  node.shrunken = ['base'];
+  node.images = [
+    image('by-ctr', { isComplete: false }),
+    image('imported', { isComplete: false, isPulled: true }),
+    image('pulled', { isComplete: false, isPulled: true }),
+    image('balsa.local/pause:1', { isComplete: false }),
+  ];
+  const layers = await node.start();
+  t.same(node.calls.splice(0), ['remove pulled', 'remove balsa.local/pause:1'], 'the only copy of a layer stays too');
+  node.images = [image('imported')];
+  t.equal(await layers.repair('imported'), true);
+  t.same(node.calls, ['remove base', 'unpack']);
+});
+
+t.test('a layer that cannot be removed does not keep others from their repair', async (t) => {
+  const node = fakeNode(t);
+  await node.add('stuck');
+  await node.add('app');
+  node.shrunken = ['stuck', 'app'];
+  await t.rejects(node.start(), /held/);
+  t.same(node.calls, ['sync', 'remove app', 'unpack']);
 });

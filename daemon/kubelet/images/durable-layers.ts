@@ -1,16 +1,20 @@
 import { readFile } from 'node:fs/promises';
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { isDiskFull, replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
-import { type ContainerdStore, checkPrefix, type Snapshot } from './containerd-store.ts';
+import { type ContainerdStore, checkPrefix, type Snapshot, type StoredImage } from './containerd-store.ts';
+import { isShipped } from './reference.ts';
 
 export interface DurableLayersOptions {
   readonly store: ContainerdStore;
   readonly runtime: Pick<ContainerRuntime, 'listContainers' | 'listPodSandboxes' | 'imageLayers'>;
+  /** The ids of the images that an administrator has imported. */
+  readonly importedIds: () => ReadonlySet<string>;
   /** Where the record is kept. */
   readonly file: string;
   readonly logger: Logger;
@@ -92,7 +96,7 @@ export class DurableLayers {
     }
   }
 
-  /** Unpacks the damaged layers of an image again. Returns false if a running container prevents that. */
+  /** Unpacks the damaged layers of an image again. Returns false if one stays damaged, as under a running container. */
   async repair(image: string): Promise<boolean> {
     const { store, runtime } = this.#options;
     const snapshots = await store.snapshots();
@@ -105,24 +109,55 @@ export class DurableLayers {
   async #unpackAgain(snapshots: readonly Snapshot[], layers: readonly string[], isStarting: boolean): Promise<void> {
     const { store, logger } = this.#options;
     const inUse = await this.#inUse(snapshots, isStarting);
-    const doomed = new Set<string>();
+    const onlyCopies = await this.#onlyCopies();
+    const doomed = new Set<Snapshot>();
     for (const layer of layers) {
-      const keys = [...descendantsOf(snapshots, layer).map(({ key }) => key), layer];
+      const affected = [...descendantsOf(snapshots, layer), ...snapshots.filter(({ key }) => key === layer)];
+      const images = affected.flatMap(({ key }) => onlyCopies.get(key) ?? []);
       this.#damaged.add(layer);
-      if (keys.some((key) => inUse.has(key)))
+      if (affected.some(({ key }) => inUse.has(key)))
         logger.warn({ layer }, 'an image layer in use may be damaged: it is checked again at the next start');
-      else for (const key of keys) doomed.add(key);
+      else if (images.length > 0)
+        logger.warn({ layer, images }, 'an image layer may be damaged, and is the only copy: import its images again');
+      else for (const snapshot of affected) doomed.add(snapshot);
     }
-    for (const key of [...layers, ...doomed]) this.#synced.delete(key);
+    for (const key of [...layers, ...layersOf([...doomed])]) this.#synced.delete(key);
     await this.whileUnpacking(async () => {
       if (doomed.size > 0) logger.warn({ layers }, 'image layers may be damaged by a power cut: unpacking them again');
-      for (const key of doomed) {
-        await store.removeSnapshot(key);
-        this.#damaged.delete(key);
+      // One bad image must not keep the others from their repair.
+      const failures: unknown[] = [];
+      const fail = (error: unknown): void => void failures.push(error);
+      for (const snapshot of doomed) {
+        const removal = snapshot.isLayer ? store.removeLayer(snapshot) : store.removeSnapshot(snapshot.key);
+        await removal.then(() => this.#damaged.delete(snapshot.key), fail);
       }
-      const images = await store.unpackImages();
-      if (images.length > 0) logger.warn({ images }, 'removed incomplete images: they need another pull or import');
+      for (const image of await store.images()) if (!image.isUnpacked) await this.#restore(image).catch(fail);
+      if (failures.length > 0) throw new AggregateError(failures, failures.map(errorMessage).join('; '));
     });
+  }
+
+  async #restore(image: StoredImage): Promise<void> {
+    const { store, logger } = this.#options;
+    if (image.isComplete) await store.unpackImage(image);
+    else if (this.#isReplaceable(image)) {
+      await store.removeImage(image);
+      logger.warn({ image: image.names }, 'removed an incomplete image, so that it is fetched again');
+    } else logger.warn({ image: image.names }, 'an imported image is incomplete: import it again, or remove it');
+  }
+
+  /** Whether the node can get the image again by itself. */
+  #isReplaceable({ names, isPulled }: StoredImage): boolean {
+    return names.some(isShipped) || (isPulled && !names.some((name) => this.#options.importedIds().has(name)));
+  }
+
+  /** The names of the images that can be neither unpacked nor fetched again, by their top layer. */
+  async #onlyCopies(): Promise<Map<string | undefined, readonly string[]>> {
+    const { store, runtime } = this.#options;
+    const found = new Map<string | undefined, readonly string[]>();
+    for (const image of await store.images())
+      if (!image.isComplete && !this.#isReplaceable(image))
+        found.set(await runtime.imageLayers(image.names[0]!), image.names);
+    return found;
   }
 
   /** Once pods are being started, a snapshot without a known owner may be about to get one. */

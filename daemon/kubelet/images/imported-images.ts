@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
@@ -9,7 +10,7 @@ import type { ContainerRuntime, Image } from '../runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
 import type { DurableLayers } from './durable-layers.ts';
 import { ctrImages, importArchive } from './import-archive.ts';
-import { fullImageName } from './reference.ts';
+import { fullImageName, isShipped } from './reference.ts';
 
 export interface ImportedImagesOptions {
   readonly runtime: ContainerRuntime;
@@ -44,13 +45,25 @@ interface ImportRecord {
 
 const RUNNING = 1;
 const listedTimeoutMs = 30_000;
-const isShipped = (name: string): boolean => /^balsa\.local\/(pause|demo)[:@]/.test(name);
 
 function refuseShipped(names: readonly string[]): void {
   const shipped = names.find(isShipped);
   if (shipped !== undefined)
     throw new ImageRequestError(`${shipped} comes with Balsa, and cannot be replaced or removed`);
 }
+
+export const importRecordFile = (dataDir: string): string => join(dataDir, 'kubelet/imported-images.json');
+
+function readRecord(file: string): ImportRecord {
+  if (!existsSync(file)) return { format: 1, images: {}, archives: {} };
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')) as ImportRecord;
+  } catch (cause) {
+    throw new Error(`cannot read ${file}: ${errorMessage(cause)}; remove it and import the images again`, { cause });
+  }
+}
+
+export const importedIds = (file: string): Set<string> => new Set(Object.values(readRecord(file).images));
 
 /**
  * The images that an administrator has loaded onto this node. No registry may have them, so they are never pulled or garbage
@@ -74,7 +87,7 @@ export class ImportedImages {
 
   /** The ids that garbage collection must leave. Throws if that is not known. */
   ids(): Set<string> {
-    return new Set(Object.values(this.#read().images));
+    return importedIds(this.#options.file);
   }
 
   async list(): Promise<ImageSummary[]> {
@@ -183,13 +196,7 @@ export class ImportedImages {
   }
 
   #read(): ImportRecord {
-    const { file } = this.#options;
-    if (!existsSync(file)) return { format: 1, images: {}, archives: {} };
-    try {
-      return JSON.parse(readFileSync(file, 'utf8')) as ImportRecord;
-    } catch (cause) {
-      throw new Error(`cannot read ${file}: ${errorMessage(cause)}; remove it and import the images again`, { cause });
-    }
+    return readRecord(this.#options.file);
   }
 
   #write(record: ImportRecord): void {

@@ -50,3 +50,6 @@ export function fullImageName(image: string): string | undefined {
   const repository = repositoryOf(name.replace(/^index\.docker\.io\//, 'docker.io/'));
   return digest === undefined ? `${repository}:${tag}` : `${repository}@${digest}`;
 }
+
+/** Whether a full name is that of an image that comes with Balsa. */
+export const isShipped = (name: string): boolean => /^balsa\.local\/(pause|demo)[:@]/.test(name);
