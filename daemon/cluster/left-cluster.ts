@@ -9,7 +9,7 @@ import { writeSecretFile } from './pki/pki.ts';
  */
 export const doNotRestart = 78;
 
-/** This node was removed from its cluster. */
+/** This node was removed from its cluster, or another machine has its place there. */
 export class LeftClusterError extends Error {
   override readonly name = 'LeftClusterError';
 }

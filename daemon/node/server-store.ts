@@ -9,7 +9,7 @@ import { ownClusterError } from '../cluster/join/join-client.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
 import { becomeVoter } from '../cluster/join/promotion.ts';
-import { endRemoved, refuseRemoved } from '../cluster/left-cluster.ts';
+import { endRemoved, LeftClusterError, refuseRemoved } from '../cluster/left-cluster.ts';
 import { markIfNew } from '../cluster/new-cluster.ts';
 import { certifiedAddress } from '../cluster/pki/certified-address.ts';
 import { type LivePki, openPki } from '../cluster/pki/live-pki.ts';
@@ -17,6 +17,7 @@ import { RemovedNodes, removedNodesFile } from '../cluster/pki/removed-nodes.ts'
 import { waitForQuorum } from '../cluster/quorum.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
+import { ClonedMemberError } from '../store/embedded/cloned-member.ts';
 import { type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
@@ -114,6 +115,8 @@ async function startEmbedded(
     onFatal: (error) => exitWith(error, logger),
     onRemoved: () => endRemoved(config.dataDir),
     logger,
+  }).catch((error: unknown) => {
+    throw error instanceof ClonedMemberError ? new LeftClusterError(error.message) : error;
   });
   onStop(() => running.stop());
   const isOnlyServer = (await running.store.members()).length === 1;

@@ -1,7 +1,11 @@
 import { PeerLocation } from '../../proto/generated/raft/messages.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
+import { version } from '../lib/version.ts';
 import { GrpcSession } from '../transport/grpc/client.ts';
+import { clusterHeader, type LinkOptions, transportPath, versionHeader } from './peer-link.ts';
+
+export const locatePath = `${transportPath}/Locate`;
 
 const tickMs = 250;
 /** Between two searches while a peer is reported unreachable, and while one merely has not been found. */
@@ -140,13 +144,13 @@ export class PeerDiscovery {
 
 /** One Locate call, on a connection of its own. */
 export async function callLocate(
-  path: string,
-  options: ConstructorParameters<typeof GrpcSession>[0],
+  { url, clusterId, tls }: Pick<LinkOptions, 'url' | 'clusterId' | 'tls'>,
   own: PeerLocation,
+  timeoutMs = locateTimeoutMs,
 ): Promise<PeerLocation> {
-  const session = new GrpcSession(options);
+  const session = new GrpcSession({ url, tls, headers: { [clusterHeader]: clusterId, [versionHeader]: version } });
   try {
-    return PeerLocation.decode(await session.call(path, PeerLocation.encode(own).finish(), locateTimeoutMs));
+    return PeerLocation.decode(await session.call(locatePath, PeerLocation.encode(own).finish(), timeoutMs));
   } finally {
     session.close();
   }

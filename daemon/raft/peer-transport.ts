@@ -23,14 +23,13 @@ import { type CallStatus, GrpcError, grpcStatus } from '../transport/grpc/status
 import type { Renewals } from '../transport/tls/renewals.ts';
 import { notLeading } from './leader-question.ts';
 import type { ConfigState, Message } from './message.ts';
-import { callLocate, type DiscoveryOptions, PeerDiscovery } from './peer-discovery.ts';
+import { callLocate, type DiscoveryOptions, locatePath, PeerDiscovery } from './peer-discovery.ts';
 import { clusterHeader, PeerLink, type PeerTls, transportPath, versionHeader } from './peer-link.ts';
 import type { PeerHandler, PeerTransport, ReceivedSnapshot } from './transport.ts';
 import { fromWire } from './wire-message.ts';
 
 /** Bytes one message between members may have: a batch of appends, or a piece of a snapshot. */
 const maxMessageBytes = 512 * 1024 * 1024;
-const locatePath = `${transportPath}/Locate`;
 
 /** A consistent view of the state, being read out. */
 export interface StateReader {
@@ -122,13 +121,12 @@ class GrpcPeerTransport implements PeerServer {
       logger,
     });
     const { id, clusterId, discovery } = this.#options;
-    const headers = { [clusterHeader]: clusterId, [versionHeader]: version };
     this.#discovery =
       discovery &&
       new PeerDiscovery({
         ...discovery,
         id,
-        locate: (url, own) => callLocate(locatePath, { url, headers, tls: () => this.#tls }, own),
+        locate: (url, own) => callLocate({ url, clusterId, tls: () => this.#tls }, own),
         onChange: () => this.#closeStaleLinks(),
         logger,
       });

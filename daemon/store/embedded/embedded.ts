@@ -13,13 +13,14 @@ import type { SnapshotStream } from '../snapshot/snapshot-file.ts';
 import type { Store } from '../store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
+import { refuseClonedMember } from './cloned-member.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
 import { recoveryAdvice, StoreDamagedError } from './failure.ts';
 import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomToken, saveIdentity } from './identity.ts';
 import type { MembershipChanges } from './membership.ts';
 import { type NativeStore, openStore } from './native.ts';
 import { RaftThread } from './raft-thread.ts';
-import type { PeerSetup } from './raft-thread-protocol.ts';
+import { type MemberRecord, memberKeyPrefix, type PeerSetup } from './raft-thread-protocol.ts';
 
 /** PEM certificates; `ca` is what the other side must show a certificate of. */
 export interface StoreTls {
@@ -118,6 +119,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   const directory = join(dataDir, 'db');
   const native = openOrAdvise(directory, options);
   native.setIdentity(identity.clusterId, BigInt(identity.memberId));
+  await closeIfCloned(native, identity, options);
 
   let store: EmbeddedStore | undefined;
   let led = false;
@@ -223,6 +225,18 @@ function openOrAdvise(directory: string, { quotaBytes }: EmbeddedStoreOptions): 
     return openStore(directory, quotaBytes === undefined ? {} : { quotaBytes });
   } catch (error) {
     throw error instanceof StoreDamagedError ? new StoreDamagedError(`${error.message}: ${recoveryAdvice}`) : error;
+  }
+}
+
+async function closeIfCloned(native: NativeStore, identity: Identity, options: EmbeddedStoreOptions): Promise<void> {
+  const { dataDir, peerListen, peerUrls: [url] = [], logger } = options;
+  if (peerListen === undefined || url === undefined) return;
+  try {
+    const members = native.scanMeta(memberKeyPrefix).map(([, value]) => JSON.parse(value.toString()) as MemberRecord);
+    await refuseClonedMember({ dataDir, identity, url, members, tls: peerTls(peerListen), logger });
+  } catch (error) {
+    native.close();
+    throw error;
   }
 }
 

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -321,4 +321,31 @@ t.test('members come and go', async (t) => {
   await next.moveLeader(Number(rest.find((store) => store !== next)!.memberId));
   await until(() => rest.find((store) => store !== next && store.isLeader()));
   t.pass('leadership was handed over');
+});
+
+t.test('of a member and its clone, only the first to start runs', async (t) => {
+  const cluster = await TestCluster.start(3);
+  t.teardown(() => cluster.stop());
+  const original = cluster.members[0]!;
+  await retried(() => original.running!.store.put({ key: Buffer.from('key'), value: Buffer.from('value') }));
+  await cluster.stopMember(original);
+  const [late, early] = (await freePorts(2)).map((port): TestMember => {
+    const dataDir = join(cluster.directory, `clone-${port}`);
+    cpSync(original.options.dataDir, dataDir, { recursive: true });
+    const address = { peerListen: { host: '127.0.0.1', port }, peerUrls: [`http://127.0.0.1:${port}`] };
+    return { ...original, options: { ...original.options, dataDir, ...address } };
+  }) as [TestMember, TestMember];
+  cluster.members.push(late, early);
+  const urlOf = ({ options }: TestMember): string => options.peerUrls![0]!;
+  const cloneOf = (member: TestMember) => ({ message: `the server at ${urlOf(member)} has` });
+
+  await cluster.startMember(original);
+  await t.rejects(cluster.startMember(late), cloneOf(original));
+  await cluster.stopMember(original);
+  await t.rejects(cluster.startMember(late), cloneOf(original), 'also while the original reboots');
+
+  await cluster.startMember(early);
+  for (const store of cluster.running())
+    await until(async () => (await store.members()).some(({ peerUrls }) => peerUrls[0] === urlOf(early)));
+  await t.rejects(cluster.startMember(original), cloneOf(early), 'the peers name the one that took its place');
 });
