@@ -224,9 +224,13 @@ export function startAddressAnnouncer(
 const warnEveryMs = 10_000;
 
 /** Resolves when the API says that this node is Ready, however long that takes. */
-export async function waitUntilReady({ access }: Needs, { config, logger, signal }: Context): Promise<void> {
+export async function waitUntilReady(
+  { access }: Needs,
+  { config, logger, signal, startup }: NodeContext,
+): Promise<void> {
   const [client, name] = [access.clients.kubelet, config.nodeName];
   let warnAt = performance.now() + warnEveryMs;
+  let pollIntervalMs = 50;
   for (;;) {
     let waitsFor: string | undefined;
     try {
@@ -244,8 +248,10 @@ export async function waitUntilReady({ access }: Needs, { config, logger, signal
     }
     if (performance.now() >= warnAt) {
       logger.warn({ node: name, waitsFor }, 'the node is not Ready yet');
+      if (waitsFor !== undefined) startup.onWaiting?.(`node ${name} is NotReady: ${waitsFor}`);
+      pollIntervalMs = 1000;
       warnAt = performance.now() + warnEveryMs;
     }
-    await delay(50, undefined, { signal });
+    await delay(pollIntervalMs, undefined, { signal });
   }
 }

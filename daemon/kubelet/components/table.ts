@@ -70,9 +70,13 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   'pod-sources': row({ needs: ['pods', 'node'], start: createPodSources }),
   'qos-cgroups': row({
     needs: ['pods'],
-    async start({ pods: { context, resources } }) {
+    async start({ pods: { context, resources } }, { options: { hostProblems } }) {
       const tiers = new QosTiers(resources.budget, context.cgroups, context.events);
-      await tiers.update();
+      await tiers.update().catch(async (err: unknown) => {
+        if (!(await hostProblems?.())?.length) throw err;
+        // The node must come up to report what its host lacks, such as D-Bus. Housekeeping tries again.
+        context.logger.warn({ err }, 'cannot create the QoS cgroups yet');
+      });
       return tiers;
     },
   }),
