@@ -1,7 +1,7 @@
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Files } from '../lib/isolated-files/isolated-files.ts';
-import { runProgram } from '../lib/run-program.ts';
+import { type ProgramError, runProgram } from '../lib/run-program.ts';
 
 interface MountPoint {
   readonly path: string;
@@ -105,6 +105,18 @@ export async function refuseMountsBelow(directory: string, files?: Resolver): Pr
   if (mounted !== undefined) throw new Error(`not removing ${directory}: ${mounted} is still mounted`);
 }
 
+const detachTimeoutMs = 30_000;
+
+async function detach(point: string): Promise<void> {
+  try {
+    await runProgram('umount', ['--no-canonicalize', '--lazy', point], { timeoutMs: detachTimeoutMs });
+  } catch (error) {
+    // The last mount of an NFS share is detached at once, but umount then waits in the kernel for the server.
+    const isDetached = !(await mountPoints()).some(({ path }) => path === point);
+    if ((error as ProgramError).code !== 'ETIMEDOUT' || !isDetached) throw error;
+  }
+}
+
 /** Detaches all that is mounted on and below a directory, busy or not, except the mount points that `stays` accepts. */
 export async function unmountBelow(directory: string, stays: (point: string) => boolean = () => false): Promise<void> {
   for (;;) {
@@ -113,7 +125,7 @@ export async function unmountBelow(directory: string, stays: (point: string) => 
     // The mounts inside a bind mount are peers of those in its source, which would be unmounted with them.
     if (others.some((other) => other !== point && isBelow(other, point)))
       await runProgram('mount', ['--no-canonicalize', '--make-rprivate', point]);
-    await runProgram('umount', ['--no-canonicalize', '--lazy', point]);
+    await detach(point);
   }
 }
 
