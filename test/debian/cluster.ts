@@ -58,6 +58,18 @@ export class Cluster {
     });
   }
 
+  /** Creates a pod of the demo image on the first machine. */
+  createPod(name: string, container: object = {}, more: object = {}): Promise<string> {
+    const containers = [{ name, image: 'balsa.local/demo', ...container }];
+    const spec = { nodeName: this.first.name, terminationGracePeriodSeconds: 1, containers, ...more };
+    return this.kubectl('create -f -', JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec }));
+  }
+
+  /** A property of balsad's systemd unit on the first machine. */
+  unitProperty(name: string): Promise<string> {
+    return this.first.sh(`systemctl show balsad --property=${name} --value`);
+  }
+
   /** Asks until the answer matches, and yields it; what fails meanwhile counts as another answer. */
   async until(what: () => Promise<string>, answer: RegExp, timeoutMs = 900_000): Promise<string> {
     let last = '';

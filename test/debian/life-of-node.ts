@@ -2,10 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import t, { type Test } from 'tap';
 import type { QemuMachine } from '../harness/machines/qemu-machine.ts';
 import type { Cluster } from './cluster.ts';
-import { progress } from './progress.ts';
+import { nfsOutage } from './nfs-outage.ts';
+import { test } from './progress.ts';
+import { unfitHost } from './unfit-host.ts';
 
 const workload = fileURLToPath(new URL('workload.yaml', import.meta.url));
 
@@ -15,17 +16,11 @@ const get = (machine: QemuMachine, address: string, port: number): Promise<strin
     `bash -c "exec 3<>/dev/tcp/${address}/${port}; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; timeout 60 cat <&3"`,
   );
 
-function test(name: string, run: (t: Test) => Promise<void>): Promise<unknown> {
-  progress(name);
-  return t.test(name, run);
-}
-
 /** What a node of a Debian package goes through: pods, restarts, an upgrade, a reboot, and its removal. */
 export async function lifeOfNode(cluster: Cluster, archive: string, directory: string): Promise<void> {
   const kubectl = (args: string, input?: string): Promise<string> => cluster.kubectl(args, input);
   const { first } = cluster;
-  /** A property of the service, as systemd has it now. */
-  const property = (name: string): Promise<string> => first.sh(`systemctl show balsad --property=${name} --value`);
+  const property = (name: string): Promise<string> => cluster.unitProperty(name);
   const ready = (): Promise<string> => cluster.until(() => kubectl('get node node-1 --no-headers'), /^node-1 +Ready /);
   const others = cluster.machines.slice(1);
   const webReady = (): Promise<string> => cluster.until(() => kubectl('get deployment web --no-headers'), / 2\/2 /);
@@ -68,6 +63,16 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
       /exitCode/,
     );
     t.match(JSON.parse(state), { exitCode: 137, reason: 'OOMKilled' });
+  });
+
+  await test('the unit withholds no capability from pods', async (t) => {
+    const command = ['grep', 'CapEff', '/proc/self/status'];
+    const securityContext = { capabilities: { add: ['ALL'] } };
+    await cluster.createPod('capable', { command, securityContext }, { restartPolicy: 'Never' });
+    t.equal(
+      await cluster.until(() => kubectl('logs capable'), /^CapEff/),
+      await first.sh('grep CapEff /proc/1/status'),
+    );
   });
 
   await test('pods find each other by name', async (t) => {
@@ -140,6 +145,19 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
     t.equal(await containers(), before, 'pods live on while balsad restarts');
   });
 
+  await test('--stop-all stops the unit and its pods, and keeps their data', async (t) => {
+    await kubectl('exec -i visitor -- tee /claim/file /scratch/file', 'kept');
+    await first.sh('balsad --stop-all');
+    t.notMatch(await first.sh('ps -eo args'), /balsa|containerd|haproxy|pause/);
+    t.notMatch(await first.sh('cat /proc/mounts; nft list tables'), /balsa|netns\//);
+    t.equal(await property('ActiveState'), 'inactive');
+    await first.sh('systemctl start balsad');
+    await cluster.until(() => kubectl('exec visitor -- cat /claim/file /scratch/file'), /^keptkept$/);
+    await cluster.until(() => kubectl('exec visitor -- wget -qO- http://web'), /^hello from web-/);
+  });
+
+  await nfsOutage(cluster);
+
   await test('after a reboot everything is as it was', async (t) => {
     const before = await first.sh('cat /proc/sys/kernel/random/boot_id');
     const began = Date.now();
@@ -152,6 +170,8 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
     await kubectl('wait --for=condition=Ready pod/visitor --timeout=900s');
     t.match(await kubectl('exec visitor -- wget -qO- http://web'), /^hello from web-/);
   });
+
+  await unfitHost(cluster);
 
   await test('uninstall and purge leave nothing', async (t) => {
     await first.sh('balsactl uninstall --clean && apt-get purge -y balsa', 1_800_000);

@@ -1,6 +1,6 @@
 // npm run test:debian [-- --nodes N] [--shell] [--hold]: the package on Debian 12 systems that have really booted, with systemd, cgroup v2 and
 // Debian's kernel, provisioned by Vagrant as the Vagrantfile says. The machines are emulated: no virtualisation is needed, and
-// need two idle cores for eleven minutes, so this is no part of `npm test`. Needs root, debootstrap, qemu-system-x86, vagrant and
+// need two idle cores for a long time, so this is no part of `npm test`. Needs root, debootstrap, qemu-system-x86, vagrant and
 // kubectl, and Debian's mirror when it runs for the first time. `--shell` starts the cluster alone, and says how to look around;
 // `--hold` does so after a failure.
 import { execFileSync } from 'node:child_process';
@@ -34,7 +34,7 @@ const depends = execFileSync('dpkg-deb', ['-f', archive, 'Depends'], { encoding:
   .trim()
   .split(/, */)
   .map((dependency) => dependency.replace(/ .*/, ''));
-const image = buildImage(join(root, 'node_modules/.cache/balsa-debian'), depends);
+const image = buildImage(join(root, 'node_modules/.cache/balsa-debian'), [...depends, 'nfs-kernel-server']);
 const directory = mkdtempSync(join(tmpdir(), 'balsa-debian-'));
 const cluster = new Cluster(image, directory);
 t.teardown(() => cluster.destroy());

@@ -29,7 +29,18 @@ kind: Pod
 metadata: { name: visitor }
 spec:
   nodeSelector: { kubernetes.io/hostname: node-1 }
-  containers: [{ name: shell, image: balsa.local/demo, command: [sh, -c, "trap '' TERM; while :; do sleep 3600; done"] }]
+  terminationGracePeriodSeconds: 5
+  volumes: [{ name: claim, persistentVolumeClaim: { claimName: visitor } }, { name: scratch, emptyDir: {} }]
+  containers:
+    - name: shell
+      image: balsa.local/demo
+      command: [sh, -c, "trap '' TERM; while :; do sleep 3600; done"]
+      volumeMounts: [{ name: claim, mountPath: /claim }, { name: scratch, mountPath: /scratch }]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: visitor }
+spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
 ---
 apiVersion: v1
 kind: Pod

@@ -73,7 +73,8 @@ export function buildImage(directory: string, packages: readonly string[]): Imag
   mkdirSync(draft, { recursive: true });
   // Vagrant's SSH library reads this kind without further help.
   run('ssh-keygen', '-q', '-t', 'ecdsa', '-m', 'PEM', '-N', '', '-C', 'vagrant', '-f', join(draft, 'key'));
-  run('debootstrap', '--variant=minbase', suite, system);
+  // An interrupted debootstrap leaves /proc mounted.
+  run('unshare', '--mount', 'debootstrap', '--variant=minbase', suite, system);
   writeFileSync(join(system, 'etc/resolv.conf'), readFileSync('/etc/resolv.conf'));
   writeFileSync(join(system, 'set-up'), setUp(all, readFileSync(join(draft, 'key.pub'), 'utf8').trim()));
   // The mounts end with this, whatever happens: nothing that removes the directory may ever follow them.

@@ -1,4 +1,5 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,6 +23,7 @@ const kernelOptions = [
 const withoutUnits = [
   ...['apparmor.service', 'apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer'],
   ...['e2scrub_reap.service', 'systemd-update-utmp.service', 'containerd.service', 'haproxy.service'],
+  ...['nfs-server.service', 'nfs-client.target', 'rpcbind.service', 'rpcbind.socket'],
 ].map((unit) => `systemd.mask=${unit}`);
 
 /**
@@ -34,16 +36,26 @@ export class QemuMachine extends Machine {
   readonly apiPort: number;
   readonly #image: Image;
   readonly #directory: string;
-  readonly #qemu: ChildProcess;
+  readonly #link: string;
+  readonly #disk: string;
+  #qemu: ChildProcess;
 
   private constructor(name: string, image: Image, directory: string, ports: readonly [number, number], link: string) {
     super(name);
     [this.sshPort, this.apiPort] = ports;
     this.#image = image;
     this.#directory = directory;
+    this.#link = link;
+    this.#disk = join(directory, `${name}.disk`);
+    execFileSync('cp', ['--sparse=always', image.disk, this.#disk]);
+    this.#qemu = this.#powerOn([]);
+  }
+
+  #powerOn(moreKernelOptions: readonly string[]): ChildProcess {
+    const [name, image, directory, link] = [this.name, this.#image, this.#directory, this.#link];
     const forwards = `hostfwd=tcp:127.0.0.1:${this.sshPort}-:22,hostfwd=tcp:127.0.0.1:${this.apiPort}-:6443`;
     const number = Number(/\d+$/.exec(name)?.[0] ?? 0);
-    this.#qemu = spawn(
+    return spawn(
       'nice',
       [
         ...['-n', '12', 'qemu-system-x86_64', '-accel', 'tcg,thread=multi', '-smp', '2', '-m', '2048'],
@@ -52,15 +64,14 @@ export class QemuMachine extends Machine {
         ...['-display', 'none', '-serial', `file:${this.console}`],
         ...['-monitor', `unix:${join(directory, `${name}.monitor`)},server,nowait`],
         ...['-kernel', image.kernel, '-initrd', image.initramfs],
-        ...['-append', [...kernelOptions, ...withoutUnits].join(' ')],
-        // What the machine writes goes into a file without a name that ends with it.
-        ...['-drive', `file=${image.disk},format=raw,if=virtio,snapshot=on`],
+        ...['-append', [...kernelOptions, ...withoutUnits, ...moreKernelOptions].join(' ')],
+        ...['-drive', `file=${this.#disk},format=raw,if=virtio,cache=unsafe`],
         ...['-netdev', `user,id=host,restrict=on,${forwards}`, '-device', 'virtio-net-pci,netdev=host'],
         ...['-netdev', `socket,id=link,mcast=${link},localaddr=127.0.0.1`],
         ...['-device', `virtio-net-pci,netdev=link,mac=52:54:00:00:38:${number.toString(16).padStart(2, '0')}`],
         ...['-device', 'virtio-rng-pci'],
       ],
-      { stdio: ['ignore', 'inherit', 'inherit'], env: { ...process.env, TMPDIR: directory } },
+      { stdio: ['ignore', 'inherit', 'inherit'] },
     );
   }
 
@@ -108,6 +119,14 @@ export class QemuMachine extends Machine {
 
   #lastWords(): string {
     return readFileSync(this.console, 'utf8').split('\n').slice(-40).join('\n');
+  }
+
+  /** Cuts the power, and boots the same disk again. */
+  async powerCycle(moreKernelOptions: readonly string[] = []): Promise<void> {
+    this.destroy();
+    await once(this.#qemu, 'exit');
+    this.#qemu = this.#powerOn(moreKernelOptions);
+    await this.booted();
   }
 
   /** Pulls the plug. */
