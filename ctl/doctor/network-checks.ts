@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { optionRows } from '../../daemon/config/options.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
+import { inheritedDns } from '../../daemon/kubelet/container/dns.ts';
 import { isMissingProgram, runProgram } from '../../daemon/lib/run-program.ts';
 import { IptablesCommands } from '../../daemon/netlink/iptables/commands.ts';
 import { hasJump, parseSavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
@@ -16,6 +17,7 @@ import { type NetworkRecord, readNetworkRecord } from '../../daemon/network/netw
 import { type ClusterRanges, describeOverlaps, findOverlaps } from '../../daemon/network/overlap.ts';
 import { readPodAttachments } from '../../daemon/network/pod-attachments.ts';
 import type { Finding } from './checks.ts';
+import { checkDns } from './dns-check.ts';
 import { checkWireguard, encryptsHere } from './wireguard-check.ts';
 
 export interface NetworkTarget {
@@ -143,6 +145,10 @@ const networkChecks: Readonly<Record<string, (subject: Subject) => Promise<Judge
   'address ranges': checkOverlap,
   firewall: checkFirewalls,
   'kernel state': checkKernelState,
+  DNS: async ({ running }) =>
+    running === undefined || isDisabled(running, 'dns')
+      ? []
+      : checkDns(running.clusterDns, (await inheritedDns(running)).searches),
   encryption: ({ dataDir, running }) => checkWireguard(dataDir, running !== undefined),
 };
 

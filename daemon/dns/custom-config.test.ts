@@ -152,6 +152,9 @@ t.test('what is not honoured gets an event on the ConfigMap', async (t) => {
     involvedObject: { kind: 'ConfigMap', ...key },
     message: /^a.override:2: the plug-in "whoami" is ignored/,
   });
+  await client.create(configmaps, { metadata: { ...key, name: 'coredns' }, data: { Corefile: '. {}' } });
+  const find = async () => (await client.list(events)).items.find((event) => event.involvedObject.name === 'coredns');
+  t.match(await soon('an event on the Corefile', find), { message: /does not read .* coredns-custom/ });
 });
 
 t.test('the file of --resolv-conf must exist', async (t) => {

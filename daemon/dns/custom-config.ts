@@ -36,7 +36,7 @@ export function followCustomConfig(
   return { stop: () => informers.stop() };
 }
 
-/** Says in an event on the ConfigMap what the nodes do not honour. Run by the leader. */
+/** Says in an event on the ConfigMap what the nodes do not honour, and on CoreDNS's own that they do not read it. Run by the leader. */
 export function startCustomConfigCheck(options: CustomConfigOptions): Stoppable {
   const recorder = createEventRecorder(options.client, { component: 'balsa-dns', logger: options.logger });
   const follower = followCustomConfig(options, ({ warnings }, configMap) => {
@@ -49,9 +49,17 @@ export function startCustomConfigCheck(options: CustomConfigOptions): Stoppable 
       `${warnings.slice(0, warningsShown).join('; ')}${more}`,
     );
   });
+  const informers = createSharedInformers(options.client, options.logger);
+  const advice = `Balsa's DNS does not read this ConfigMap: put forward, hosts, rewrite and template into a key *.override of ${name}`;
+  const warnUnread = (configMap: ConfigMap): void =>
+    recorder.event(configMap, 'Warning', 'UnsupportedDNSConfig', advice);
+  informers
+    .informer(configmaps, { namespace, fieldSelector: 'metadata.name=coredns' })
+    .addHandler({ onAdd: warnUnread, onUpdate: warnUnread });
+  inBackground(options.logger, informers.start());
   return {
     async stop() {
-      await follower.stop();
+      await Promise.all([follower.stop(), informers.stop()]);
       await recorder.flush();
     },
   };

@@ -7,6 +7,7 @@ import type { ClusterRanges } from './overlap.ts';
 export interface NetworkRecord extends ClusterRanges {
   readonly pid: number;
   readonly clusterDns: string;
+  readonly resolvConf?: string | undefined;
   /** Absent if the proxy is disabled. */
   readonly proxyMode?: 'nftables' | 'iptables' | 'ipvs';
   readonly disable?: readonly string[];

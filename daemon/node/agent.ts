@@ -199,6 +199,7 @@ export function recordNetwork({ proxy }: NodeNeeds<'proxy'>, { config }: Context
     podCidrs: config.podCidr.split(','),
     serviceCidrs: config.serviceCidr.split(','),
     clusterDns: config.clusterDns,
+    resolvConf: config.resolvConf || undefined,
     proxyMode: proxy?.mode,
     disable: config.disable,
     ipamDir: ipamDirOf(config.dataDir),

@@ -49,7 +49,7 @@ export async function hostDns(file = '/etc/resolv.conf', upstreamFile = RESOLVED
 }
 
 /** What pods inherit from the node. A file that `--resolv-conf` names is taken as it is, and must exist. */
-export async function inheritedDns({ resolvConf }: ClusterDns): Promise<DNSConfig> {
+export async function inheritedDns({ resolvConf }: Pick<ClusterDns, 'resolvConf'>): Promise<DNSConfig> {
   if (resolvConf === undefined) return hostDns();
   const bytes = await readFile(resolvConf).catch((cause: Error) => {
     throw new Error(`--resolv-conf: ${cause.message}`, { cause });

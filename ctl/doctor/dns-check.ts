@@ -1,0 +1,37 @@
+import { randomUUID } from 'node:crypto';
+import { Resolver } from 'node:dns/promises';
+import type { Finding } from './checks.ts';
+
+type Judgement = Omit<Finding, 'check'>;
+
+/** The responder gives its upstreams 5 s. */
+const timeoutMs = 6000;
+const searchAdvice = 'give balsad a --resolv-conf file without this search domain, and recreate the pods';
+
+/** Asks the cluster DNS at `server` what a pod with the host's search domains asks on its way to a name outside the cluster. */
+export async function checkDns(server: string, searches: readonly string[]): Promise<Judgement[]> {
+  const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
+  resolver.setServers([server]);
+  const ask = (domain: string): Promise<{ domain: string; addresses?: string[]; code?: string | undefined }> =>
+    resolver.resolve4(`${randomUUID()}.${domain}`).then(
+      (addresses) => ({ domain, addresses }),
+      ({ code }: NodeJS.ErrnoException) => ({ domain, code }),
+    );
+  const [outside, ...searched] = await Promise.all([ask('example.com'), ...searches.map(ask)]);
+  if (outside.code !== undefined && !['ENOTFOUND', 'ENODATA'].includes(outside.code)) {
+    const found = `${server} cannot resolve names outside the cluster (${outside.code})`;
+    const advice =
+      'if pods need them, check that this node reaches the resolvers of /etc/resolv.conf or coredns-custom, or name others with --resolv-conf';
+    return [{ verdict: 'warning', found, advice }];
+  }
+  const harmful = searched.filter(({ code }) => code !== 'ENOTFOUND');
+  if (harmful.length === 0)
+    return [{ verdict: 'ok', found: 'the resolvers answer, and no search domain hides other names', advice: '' }];
+  return harmful.map(({ domain, addresses, code }) => ({
+    verdict: 'warning',
+    found: addresses
+      ? `the search domain ${domain} has a wildcard record, so pods resolve outside names to ${addresses.join(', ')}`
+      : `the search domain ${domain} gives ${code} instead of NXDOMAIN, so pods with musl (Alpine) cannot resolve outside names`,
+    advice: searchAdvice,
+  }));
+}
