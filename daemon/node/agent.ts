@@ -138,6 +138,7 @@ export function startPodNetwork({ access }: Needs, { config, logger }: Context, 
 
 export function startPolicyEnforcement({ access }: Needs, { config, logger }: Context): Promise<NetworkPolicyEnforcer> {
   return startNetworkPolicy({
+    withoutIpvs: config.proxyMode !== 'ipvs' && !isDisabled(config, 'proxy'),
     client: access.clients['balsa-network'],
     nodesClient: isDisabled(config, 'network') ? undefined : access.clients['kube-proxy'],
     nodeName: config.nodeName,

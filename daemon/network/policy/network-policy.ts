@@ -24,6 +24,10 @@ export interface NetworkPolicyOptions {
   /** May watch all Nodes. Absent with another pod network, where nodes have no address in their pod CIDRs. */
   readonly nodesClient?: ApiClient | undefined;
   readonly nodeName: string;
+  /** No proxy on this node uses IPVS, so the node's own packets need not be looked at. */
+  readonly withoutIpvs?: boolean;
+  /** How long `isolate` waits, and how long after the start unread policies are no problem. Default: 10 s. */
+  readonly timeoutMs?: number;
   readonly netlink?: Netlink;
   readonly logger: Logger;
 }
@@ -36,25 +40,26 @@ export interface NetworkPolicyEnforcer {
    * containers must wait.
    */
   isolate(pod: Pod, ips: readonly string[]): Promise<void>;
+  /** Why the policies are not in force, if they are not. */
+  problem(): string | undefined;
   stop(): Promise<void>;
 }
 
-/** How long after the start pods wait for policies that cannot be read. One unreadable object must not stop all pods of a node. */
-const readTimeoutMs = 60_000;
-const syncTimeoutMs = 10_000;
+const unread =
+  "the node cannot list NetworkPolicies, pods or namespaces, and starts no pod until it can: see the node's log";
 
 /**
  * Makes NetworkPolicies hold for the pods of this node. Like Kubernetes says, traffic between a pod and its own node is always allowed, and
  * so are connections that were there before. What holds stays when it stops.
  */
 export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise<NetworkPolicyEnforcer> {
-  const { nodeName, logger } = options;
+  const { nodeName, logger, timeoutMs = 10_000 } = options;
   const netlink = options.netlink ?? loadNetlink();
   const informers = options.informers ?? createSharedInformers(options.client, logger);
   const podInformer = informers.informer(pods);
   const namespaceInformer = informers.informer(namespaces);
   const policyInformer = informers.informer(networkpolicies);
-  const tables = ipFamilies().map((family) => new PolicyTable(netlink, family));
+  const tables = ipFamilies().map((family) => new PolicyTable(netlink, family, options.withoutIpvs));
   const peerNodes =
     options.nodesClient && new PeerNodes(createSharedInformers(options.nodesClient, logger), () => loop.request());
   const starting = new StartingPods();
@@ -82,7 +87,8 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     }
     markSynced();
   };
-  const loop = new SyncLoop({ sync, minInterval: 20, maxInterval: 30_000, logger });
+  const failure = 'cannot enforce NetworkPolicies';
+  const loop = new SyncLoop({ sync, failure, minInterval: 20, maxInterval: 30_000, logger });
   const request = () => loop.request();
   const watch = watchKernel({
     netlink,
@@ -111,19 +117,18 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     },
     (error: unknown) => logger.error({ err: error }, 'network policies cannot be read'),
   );
-  const giveUpAt = performance.now() + readTimeoutMs;
+  const readBy = performance.now() + timeoutMs;
   const within = (ms: number, work: Promise<unknown>): Promise<boolean> =>
     Promise.race([work.then(() => true), delay(ms, false, { ref: false })]);
   return {
     synced,
+    problem: () => (ready || performance.now() < readBy ? loop.problem : unread),
     async isolate(pod, ips) {
-      if (!ready) await within(Math.max(0, giveUpAt - performance.now()), started);
-      const { namespace, name } = pod.metadata;
-      if (!ready)
-        return logger.error({ namespace, name }, 'network policies cannot be read: a pod starts without them');
+      if (!ready) await within(timeoutMs, started);
+      if (!ready) throw new Error(unread);
       if (!policyInformer.lister.list().some((policy) => selects(policy, pod))) return;
       starting.add(pod, ips);
-      if (!(await within(syncTimeoutMs, loop.completed()))) throw new Error(loop.problem ?? 'timed out');
+      if (!(await within(timeoutMs, loop.completed()))) throw new Error(loop.problem ?? 'timed out');
     },
     async stop() {
       watch.stop();

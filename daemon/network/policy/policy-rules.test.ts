@@ -118,3 +118,11 @@ t.test("a block that admits a node's address admits its address in the pod range
     );
   }
 });
+
+t.test('a named port may be that of a sidecar, and of a pod within an ipBlock', async (t) => {
+  const initContainers = [{ name: 'mesh', restartPolicy: 'Always', ports: [{ name: 'in', containerPort: 15 }] }];
+  const egress = [{ to: [{ ipBlock: { cidr: '10.0.0.0/8' } }], ports: [{ port: 'in' }] }];
+  const pods = [podWithIp('web', '10.0.0.1'), podWithIp('db', '10.0.0.2', { initContainers })];
+  const [rule] = resolve(pods, policy('p', { podSelector: web, egress })).egress.groups.get('default/p')!;
+  t.same(rule!.ports!.named, [{ ip: '10.0.0.2', protocol: 'TCP', port: 15 }]);
+});

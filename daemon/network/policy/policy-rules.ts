@@ -149,6 +149,8 @@ function resolve(
     const matching = everybody
       ? pods
       : pods.filter((pod) => peers.some((peer) => isPeer(peer, pod, policy, namespaces)));
+    // A block of addresses may hold any pod. The rule's peers still limit which are reached.
+    const destinations = peers?.some(({ ipBlock }) => ipBlock !== undefined) ? pods : matching;
     return {
       key: `${direction}/${nameOf(policy)}/${index}`,
       peers: everybody
@@ -159,7 +161,7 @@ function resolve(
               ipBlock === undefined ? [] : [{ cidr: ipBlock.cidr, except: ipBlock.except ?? [] }],
             ),
           },
-      ports: resolvePorts(ports, direction === 'ingress' ? selected : matching),
+      ports: resolvePorts(ports, direction === 'ingress' ? selected : destinations),
     };
   });
 }
@@ -213,7 +215,8 @@ function knownPod(pod: Pod, nodeName: string): KnownPod[] {
   const podIps = (pod.status?.podIPs ?? []).map(({ ip }) => ip);
   const ips = podIps.length > 0 ? podIps : pod.status?.podIP === undefined ? [] : [pod.status.podIP];
   if (ips.length === 0) return [];
-  const ports = (pod.spec?.containers ?? []).flatMap((container) =>
+  const sidecars = (pod.spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
+  const ports = [...(pod.spec?.containers ?? []), ...sidecars].flatMap((container) =>
     (container.ports ?? []).flatMap(({ name, protocol = 'TCP', containerPort }) =>
       name === undefined ? [] : [{ name, protocol, port: containerPort }],
     ),

@@ -5,6 +5,7 @@ import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } 
 import {
   accept,
   anyBit,
+  compare,
   concatenatedType,
   ctState,
   dataTypes,
@@ -12,8 +13,11 @@ import {
   firstRegister,
   hooks,
   inSet,
+  isLocal,
   jumpTo,
   loadCt,
+  loadDestinationPort,
+  loadMeta,
   lookUpVerdict,
   priorities,
   returns,
@@ -28,7 +32,7 @@ import { type AddressRange, intervalElements, subtractRanges } from '../interval
 import type { Direction, DirectionRules, IpBlock, PolicyRule, PolicyRules, PortRange } from './policy-rules.ts';
 
 export const tableName = 'balsa-policy';
-const forward = 'forward';
+const icmpv6 = 58;
 const self = 'self';
 
 /** A set as it should be: how it is made, and how it is filled. */
@@ -51,10 +55,12 @@ export class PolicyTable {
   readonly #netlink: Netlink;
   readonly #family: IpFamily;
   readonly #fields: PacketFields;
+  readonly #withoutIpvs: boolean;
   /** What the kernel holds, as text to compare; undefined: not known. */
   #written: { readonly sets: Map<string, string>; readonly chains: Map<string, string> } | undefined;
 
-  constructor(netlink: Netlink, family: IpFamily) {
+  constructor(netlink: Netlink, family: IpFamily, withoutIpvs = false) {
+    this.#withoutIpvs = withoutIpvs;
     this.#netlink = netlink;
     this.#family = family;
     this.#fields = new PacketFields(family);
@@ -145,8 +151,8 @@ export class PolicyTable {
   }
 
   #newChain(chain: string): NftablesOperation {
-    if (chain !== forward) return { operation: 'addChain', ...this.#table, chain };
-    const hook = { type: 'filter', hook: hooks.forward, priority: priorities.filter } as const;
+    if (chain !== 'forward' && chain !== 'output') return { operation: 'addChain', ...this.#table, chain };
+    const hook = { type: 'filter', hook: hooks[chain], priority: priorities.filter } as const;
     return { operation: 'addChain', ...this.#table, chain, ...hook };
   }
 
@@ -157,12 +163,17 @@ export class PolicyTable {
       keys: Buffer.concat(isolated.flatMap((ip) => [addressBytes(ip), addressBytes(ip)])),
     });
     for (const direction of ['egress', 'ingress'] as const) this.#addDirection(wanted, direction, rules[direction]);
-    wanted.chains.set(forward, [
-      [loadCt('state', r), ...anyBit(r, ctState.established | ctState.related), verdict(accept)],
+    const established = [loadCt('state', r), ...anyBit(r, ctState.established | ctState.related), verdict(accept)];
+    const checks = [
       [this.#fields.source(r), this.#fields.destination(r + this.#addressLength / 4), inSet(self, r), verdict(accept)],
       [this.#fields.source(r), lookUpVerdict('egress', r)],
       [this.#fields.destination(r), lookUpVerdict('ingress', r)],
-    ]);
+    ];
+    wanted.chains.set('forward', [established, ...checks]);
+    if (this.#withoutIpvs) return wanted;
+    // IPVS sends its clients' packets on through `output`. The node's own pass, with neighbour discovery from link-local addresses.
+    const own = [isLocal('source', r), isProtocol(icmpv6)].map((match) => [...match, verdict(accept)]);
+    wanted.chains.set('output', [established, ...own, ...checks]);
     return wanted;
   }
 
@@ -209,11 +220,13 @@ export class PolicyTable {
     if (rule.ports === undefined) return [[...peers, verdict(returns)]];
     const rules: NftablesExpression[][] = [];
     const { ranges, named } = rule.ports;
-    if (ranges.length > 0) {
-      const set = `ports-${name}`;
-      const flags = setFlags.interval | setFlags.concatenation;
-      this.#addSet(wanted, set, [dataTypes.protocol, dataTypes.service], 8, portIntervals(ranges), flags, [1, 2]);
-      rules.push([...peers, ...this.#fields.nodePort(r), inSet(set, r), verdict(returns)]);
+    // One set for each protocol: ranges within a concatenation need Linux 5.6.
+    for (const protocol of new Set(ranges.map((range) => range.protocol))) {
+      const set = `${protocol.toLowerCase()}-${name}`;
+      const elements = intervalElements(ranges.filter((range) => range.protocol === protocol).map(portBytes));
+      this.#addSet(wanted, set, [dataTypes.service], 2, elements, setFlags.interval);
+      const port = [...isProtocol(protocolNumbers[protocol as Protocol]), loadDestinationPort(r)];
+      rules.push([...peers, ...port, inSet(set, r), verdict(returns)]);
     }
     const ours = named.filter(({ ip }) => this.#isOurs(ip));
     if (ours.length > 0) {
@@ -255,9 +268,8 @@ export class PolicyTable {
     set: string,
     types: readonly number[],
     keyLength: number,
-    elements: { readonly keys: Buffer; readonly keyEnds?: Buffer; readonly elementFlags?: Uint8Array },
+    elements: { readonly keys: Buffer; readonly elementFlags?: Uint8Array },
     flags = 0,
-    fieldLengths?: readonly number[],
   ): void {
     wanted.sets.set(set, {
       define: {
@@ -267,7 +279,6 @@ export class PolicyTable {
         flags,
         keyType: concatenatedType(...types),
         keyLength,
-        ...(fieldLengths !== undefined && { fieldLengths }),
       },
       fill: elements.keys.length === 0 ? [] : [this.#elements(set, keyLength, elements)],
     });
@@ -278,7 +289,6 @@ export class PolicyTable {
     keyLength: number,
     elements: {
       readonly keys: Buffer;
-      readonly keyEnds?: Buffer;
       readonly elementFlags?: Uint8Array;
       readonly verdict?: NftablesVerdict;
     },
@@ -287,24 +297,12 @@ export class PolicyTable {
   }
 }
 
-/** Ranges that neither overlap nor touch within a protocol, as first and last keys. */
-function portIntervals(ranges: readonly PortRange[]): { keys: Buffer; keyEnds: Buffer } {
-  const keys: Buffer[] = [];
-  const keyEnds: Buffer[] = [];
-  for (const protocol of new Set(ranges.map((range) => range.protocol))) {
-    const merged: { first: number; last: number }[] = [];
-    const sorted = ranges.filter((range) => range.protocol === protocol).sort((a, b) => a.first - b.first);
-    for (const { first, last } of sorted) {
-      const previous = merged.at(-1);
-      if (previous !== undefined && first <= previous.last + 1) previous.last = Math.max(previous.last, last);
-      else merged.push({ first, last });
-    }
-    for (const { first, last } of merged) {
-      keys.push(portKey(protocol, first));
-      keyEnds.push(portKey(protocol, last));
-    }
-  }
-  return { keys: Buffer.concat(keys), keyEnds: Buffer.concat(keyEnds) };
+function isProtocol(protocol: number): NftablesExpression[] {
+  return [loadMeta('l4proto', firstRegister), compare(firstRegister, 'equal', Buffer.from([protocol]))];
+}
+
+function portBytes({ first, last }: PortRange): AddressRange {
+  return { first: Buffer.from([first >> 8, first & 0xff]), last: Buffer.from([last >> 8, last & 0xff]) };
 }
 
 function portKey(protocol: string, port: number): Buffer {

@@ -6,7 +6,7 @@ import type { NetworkPolicySpec } from '../../../daemon/apimachinery/types/netwo
 import { namespaces, networkpolicies, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
-import { loadNetlink } from '../../../daemon/netlink/netlink.ts';
+import { loadNetlink, type Netlink } from '../../../daemon/netlink/netlink.ts';
 import { removeNetworkPolicy, startNetworkPolicy } from '../../../daemon/network/policy/network-policy.ts';
 import { NftablesBackend } from '../../../daemon/proxy/nftables/nftables-backend.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -32,7 +32,14 @@ function labPod(index: number, namespace: string, labels: Record<string, string>
 }
 
 if (inPrivateNetwork(t, import.meta.url)) {
-  const netlink = loadNetlink();
+  // Policies must hold also on kernels before 5.6.
+  const netlink: Netlink = {
+    ...loadNetlink(),
+    nftablesCommit: (operations) =>
+      operations.some((one) => 'fieldLengths' in one)
+        ? Promise.reject(new Error('no concatenated ranges'))
+        : loadNetlink().nftablesCommit(operations),
+  };
   const lab = await Lab.create(3);
   const client = new FakeClient();
   for (const [name, team] of [
@@ -135,6 +142,14 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await expectReaching(t, ['pod0', 'node'], 9090);
     await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside']);
     await clear();
+    await isolate({
+      podSelector: webPods,
+      ingress: [{ ports: [{ protocol: 'UDP' }, { port: 8081, endPort: 65_535 }] }],
+    });
+    await expectReaching(t, ['pod0', 'node']);
+    await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside'], 9090);
+    t.has(await friend.request(Lab.podIp(0), 8080, { protocol: 'UDP' }), { name: 'pod0' });
+    await clear();
     await isolate({ podSelector: webPods, ingress: [{ ports: [{ port: 'web' }], from: [{ podSelector: {} }] }] });
     await expectReaching(t, ['pod0', 'node'], 9090);
     await expectReaching(t, ['pod0', 'pod1', 'node']);
@@ -152,7 +167,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('egress, also through Services', async (t) => {
-    const backend = new NftablesBackend({ netlink, logger, clusterPodCidrs: [podCidr, podCidr6], nodeIps: [nodeIp] });
+    const backend = new NftablesBackend({
+      netlink: loadNetlink(),
+      logger,
+      clusterPodCidrs: [podCidr, podCidr6],
+      nodeIps: [nodeIp],
+    });
     await backend.sync(
       rulesOf(
         { name: 'one', spec: { clusterIP: '10.96.1.1' }, pods: [1] },

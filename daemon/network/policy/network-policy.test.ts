@@ -1,0 +1,43 @@
+import { pino } from 'pino';
+import t, { type Test } from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
+import { networkpolicies } from '../../apimachinery/types/resources.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { eventually, until } from '../../lib/testing/eventually.ts';
+import type { Netlink } from '../../netlink/netlink.ts';
+import { startNetworkPolicy } from './network-policy.ts';
+
+async function holdsPodsWhileBroken(t: Test, part: 'API' | 'kernel', cause: RegExp): Promise<void> {
+  let broken: string | undefined = part;
+  const client = new FakeClient();
+  client.seed(networkpolicies, { metadata: { name: 'deny', namespace: 'default' }, spec: { podSelector: {} } });
+  client.react(({ resource }) => {
+    if (broken === 'API' && resource === 'networkpolicies') throw new Error('unavailable');
+  });
+  const netlink = {
+    monitor: () => () => {},
+    nftablesTable: async () => 1,
+    nftablesCommit: async () => {
+      if (broken === 'kernel') throw new Error('not supported');
+    },
+  } as unknown as Netlink;
+  const logger = pino({ level: 'silent' });
+  const enforcer = await startNetworkPolicy({ client, netlink, nodeName: 'here', timeoutMs: 50, logger });
+  // The timers of a waiting enforcer do not keep the process alive.
+  const alive = setInterval(() => {}, 1000);
+  t.teardown(() => enforcer.stop().finally(() => clearInterval(alive)));
+  const isolate = () => enforcer.isolate(pod('web', { nodeName: 'here' }, { namespace: 'default' }), ['10.0.0.1']);
+  await until(() => cause.test(enforcer.problem() ?? ''));
+  await t.rejects(isolate(), cause);
+  broken = undefined;
+  await eventually('the pod may start', () => isolate().then(() => true));
+  t.equal(enforcer.problem(), undefined);
+}
+
+t.test('pods wait, and the status says why, while policies cannot be read', (t) =>
+  holdsPodsWhileBroken(t, 'API', /cannot list NetworkPolicies/),
+);
+
+t.test('the same while the kernel refuses them', (t) =>
+  holdsPodsWhileBroken(t, 'kernel', /cannot enforce NetworkPolicies: not supported/),
+);
