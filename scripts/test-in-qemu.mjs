@@ -1,23 +1,31 @@
-// node scripts/test-in-qemu.mjs <file.test.ts> [<argument>...]: runs one test file under Debian's own kernel in an emulated machine, for what the
-// running kernel lacks (IPVS, cgroup v2, WireGuard). The guest sees this machine's files read-only, so there is no image to build. Needs root,
-// qemu-system-x86, busybox-static and the package sources of Debian.
+// node scripts/test-in-qemu.mjs [--precompile] <file.test.ts> [<argument>...]: runs one test file under Debian's own kernel in an emulated machine, for what the
+// running kernel lacks (IPVS, cgroup v2, WireGuard). The guest sees this machine's files read-only, so there is no image to build. Needs root
+// and the package sources of Debian. --precompile saves the guest from running tsx, for a file that starts no other TypeScript program.
 import { execFileSync, spawn } from 'node:child_process';
 import {
   chmodSync,
   copyFileSync,
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import 'tsx/esm';
+
+const { installOnHost } = await import('./lib/debian.ts');
+const { precompile } = await import('./test/precompile.ts');
+const { unpackKernel } = await import('../test/harness/machines/debian-kernel.ts');
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const work = join(root, 'node_modules/.cache/balsa-qemu');
+mkdirSync(join(root, 'build'), { recursive: true });
+const work = mkdtempSync(join(root, 'build/qemu-'));
+process.on('exit', () => rmSync(work, { recursive: true }));
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'balsa');
 const timeoutSeconds = 3600;
 /** In the order they are needed; what they depend on is added. */
@@ -43,17 +51,8 @@ const run = (program, args, options = {}) => execFileSync(program, args, { encod
 
 /** Downloads and unpacks the kernel that `linux-image-amd64` stands for; yields where its files are. */
 function kernel() {
-  const name = /Depends: (linux-image-\S+)/.exec(run('apt-cache', ['depends', 'linux-image-amd64']))?.[1];
-  if (name === undefined) throw new Error('apt knows no linux-image-amd64: run apt-get update');
-  const directory = join(work, name);
-  const version = name.replace('linux-image-', '');
-  if (!existsSync(join(directory, 'boot', `vmlinuz-${version}`))) {
-    rmSync(directory, { recursive: true, force: true });
-    mkdirSync(directory, { recursive: true });
-    run('apt-get', ['download', name], { cwd: directory, stdio: ['ignore', 'ignore', 'inherit'] });
-    const archive = readdirSync(directory).find((file) => file.endsWith('.deb'));
-    run('dpkg', ['-x', join(directory, archive), directory]);
-  }
+  const directory = unpackKernel('amd64', 'linux-image-amd64');
+  const [version] = readdirSync(join(directory, 'lib/modules'));
   return { image: join(directory, 'boot', `vmlinuz-${version}`), modules: join(directory, 'lib/modules', version) };
 }
 
@@ -77,15 +76,31 @@ function moduleFiles(directory) {
   return [...ordered];
 }
 
-function initramfs(modules, testFile) {
+function initramfs(modules, nodeArguments) {
   const directory = join(work, 'initramfs');
-  rmSync(directory, { recursive: true, force: true });
   for (const part of ['bin', 'modules', 'proc', 'sys', 'dev', 'host'])
     mkdirSync(join(directory, part), { recursive: true });
   copyFileSync('/usr/bin/busybox', join(directory, 'bin/busybox'));
   for (const module of modules) copyFileSync(module, join(directory, 'modules', basename(module)));
-  const scratch = ['tmp', 'run', 'root', 'var/tmp', join(root, '.tap').slice(1)];
-  const quoted = process.argv.slice(3).map((word) => `'${word.replaceAll("'", "'\\''")}'`);
+  const scratch = ['tmp', 'run', 'root', 'var/tmp'];
+  const quote = (word) => `'${word.replaceAll("'", "'\\''")}'`;
+  const native = process.env.BALSA_NATIVE_DIR;
+  // These may lie in a scratch directory.
+  const kept = [dirname(dirname(process.execPath)), cache, root, native ?? root]
+    .filter((path) => path !== '/')
+    .map(quote);
+  const environment = [
+    ...[
+      'PATH=/usr/sbin:/usr/bin:/sbin:/bin',
+      'HOME=/root',
+      `XDG_CACHE_HOME=${dirname(cache)}`,
+      'BALSA_LAB_SLOWNESS=10',
+    ],
+    ...(native ? [`BALSA_NATIVE_DIR=${native}`] : []),
+    // The guest has no network card, and a second start would run the source.
+    ...(precompiles ? ['BALSA_PRIVATE_NETWORK=1', 'TAP_TIMEOUT=3000'] : []),
+  ];
+  const command = ['/usr/bin/env', '-C', root, ...environment, process.execPath, ...nodeArguments];
   const script = `#!/bin/busybox sh
 b=/bin/busybox
 $b mount -t proc none /proc; $b mount -t sysfs none /sys; $b mount -t devtmpfs none /dev
@@ -94,43 +109,61 @@ $b mount -t 9p -o trans=virtio,version=9p2000.L,msize=524288,cache=loose,ro host
 for d in proc sys dev; do $b mount --move /$d /host/$d; done
 $b mount -t cgroup2 none /host/sys/fs/cgroup
 for c in $($b cat /host/sys/fs/cgroup/cgroup.controllers); do echo +$c > /host/sys/fs/cgroup/cgroup.subtree_control; done
-$b mkdir /cache; $b mount --bind /host${cache} /cache
+$b mkdir /whole; $b mount --bind /host /whole
 ${scratch.map((one) => `$b mount -t tmpfs none /host/${one}`).join('\n')}
-$b mkdir -p /host/root/.cache/balsa; $b mount --move /cache /host/root/.cache/balsa
-$b chroot /host /bin/sh -c 'export PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root BALSA_LAB_SLOWNESS=10
-  ip link set lo up; cd ${root}; exec ${process.execPath} --import=tsx ${testFile} "$@"' sh ${quoted.join(' ')}
-echo "guest exit code $?"
+for d in ${kept.join(' ')}; do $b mkdir -p "/host$d"; $b mount --bind "/whole$d" "/host$d"; done
+$b mount -t tmpfs none /host${quote(join(root, '.tap'))}
+$b ip link set lo up; $b stty -onlcr
+{ $b chroot /host ${command.map(quote).join(' ')}; echo "# guest exit code $?"; } | $b cat
+# Setting the terminal waits for its output.
+$b stty -onlcr
 echo o > /host/proc/sysrq-trigger; $b sleep 10
 `;
   writeFileSync(join(directory, 'init'), script);
   chmodSync(join(directory, 'init'), 0o755);
-  const archive = join(work, 'initramfs.gz');
-  run('/bin/sh', ['-c', `find . | busybox cpio -o -H newc | gzip -1 > ${archive}`], {
+  const archive = join(work, 'initramfs.cpio');
+  run('/bin/sh', ['-c', 'find . | busybox cpio -o -H newc > "$0"', archive], {
     cwd: directory,
     stdio: 'ignore',
   });
   return archive;
 }
 
-const [testFile] = process.argv.slice(2);
+const precompiles = process.argv[2] === '--precompile';
+const [testFile, ...testArguments] = process.argv.slice(precompiles ? 3 : 2);
 if (testFile === undefined || !existsSync(join(root, testFile))) {
-  console.error('usage: node scripts/test-in-qemu.mjs test/integration/network/proxy-ipvs.test.ts');
+  console.error('usage: node scripts/test-in-qemu.mjs [--precompile] <test file> [<argument>...]');
   process.exit(2);
 }
 mkdirSync(join(root, '.tap'), { recursive: true });
 mkdirSync(cache, { recursive: true });
+installOnHost(['qemu-system-x86', 'busybox-static']);
+const program = precompiles ? [(await precompile(root, [testFile], work))(testFile)] : ['--import=tsx', testFile];
 const { image, modules } = kernel();
-const archive = initramfs(moduleFiles(modules), testFile);
+const archive = initramfs(moduleFiles(modules), [...program, ...testArguments]);
 const guest = spawn(
   'timeout',
   [
-    ...[String(timeoutSeconds), 'qemu-system-x86_64', '-accel', 'tcg', '-cpu', 'max', '-smp', '2', '-m', '4096'],
-    ...['-nographic', '-no-reboot', '-kernel', image, '-initrd', archive],
-    ...['-append', 'console=ttyS0 quiet panic=-1 mitigations=off no_timer_check'],
+    ...[
+      '--foreground',
+      String(timeoutSeconds),
+      'qemu-system-x86_64',
+      '-accel',
+      'tcg',
+      '-cpu',
+      'max',
+      '-smp',
+      '2',
+      '-m',
+      '4096',
+    ],
+    ...['-nodefaults', '-display', 'none', '-serial', 'stdio', '-no-reboot', '-kernel', image, '-initrd', archive],
+    ...['-append', 'console=ttyS0 loglevel=1 panic=-1 mitigations=off no_timer_check'],
     ...['-virtfs', 'local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap'],
   ],
   { stdio: ['ignore', 'pipe', 'inherit'] },
 );
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGALRM']) process.on(signal, () => guest.kill());
 let output = '';
 guest.stdout.setEncoding('utf8').on('data', (text) => {
   output += text;

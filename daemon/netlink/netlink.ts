@@ -171,7 +171,8 @@ export interface IpvsService extends IpvsServiceKey {
   readonly scheduler: string;
   /** Seconds a client stays with its destination; 0: it does not. */
   readonly persistence: number;
-  readonly destinations: readonly IpvsDestination[];
+  /** `connections` counts also those that are opening or closing. */
+  readonly destinations: readonly (IpvsDestination & { readonly connections: number })[];
 }
 
 export type IpvsChange =

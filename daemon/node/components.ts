@@ -332,6 +332,7 @@ export const nodeComponents = {
     part: 'network-policy',
     needs: ['access'],
     start: agent.startPolicyEnforcement,
+    health: (policies) => policies.problem(),
   }),
   kubelet: on('agent', {
     needs: ['access', 'addresses', 'containerd', 'checkpoint'],
@@ -357,6 +358,7 @@ export const nodeComponents = {
     mode: 'parallel',
     needs: ['access', 'addresses'],
     start: agent.startServiceProxy,
+    health: (proxy) => proxy?.problem(),
   }),
   dns: on('agent', {
     part: 'dns',

@@ -1,7 +1,8 @@
 import type { Logger } from '../lib/logger.ts';
-import { isNetlinkError, type Netlink } from '../netlink/netlink.ts';
+import type { Netlink } from '../netlink/netlink.ts';
 import { IptablesBackend } from './iptables/iptables-backend.ts';
 import { IpvsBackend } from './ipvs/ipvs-backend.ts';
+import { nftablesRefusal } from './nftables/kernel-support.ts';
 import { NftablesBackend } from './nftables/nftables-backend.ts';
 import type { RuleBackend } from './service-rules.ts';
 
@@ -22,10 +23,17 @@ const backends: Readonly<Record<RuleBackend['name'], (options: BackendOptions) =
 
 /** The backend asked for; for `auto` the first that this kernel can do. Rules of the others are removed. */
 export async function selectBackend(mode: ProxyMode, options: BackendOptions): Promise<RuleBackend> {
-  const name = mode === 'auto' ? ((await hasNftables(options.netlink)) ? 'nftables' : 'iptables') : mode;
+  const refusal = mode === 'iptables' ? undefined : await nftablesRefusal(options.netlink);
+  if (refusal !== undefined) {
+    const cause = `the kernel lacks nftables features of Linux 5.6 (${refusal})`;
+    if (mode !== 'auto') throw new Error(`--proxy-mode ${mode} cannot work: ${cause}; use --proxy-mode iptables`);
+    options.logger.warn(`Services use iptables: ${cause}`);
+  }
+  const name = mode === 'auto' ? (refusal === undefined ? 'nftables' : 'iptables') : mode;
+  const used: readonly string[] = name === 'ipvs' ? [name, 'nftables'] : [name];
   const create = backends[name];
   for (const [other, createOther] of Object.entries(backends)) {
-    if (other !== name) await removeRules(createOther(options), options.logger);
+    if (!used.includes(other)) await removeRules(createOther(options), options.logger);
   }
   return create(options);
 }
@@ -43,15 +51,5 @@ async function removeRules(backend: RuleBackend, logger: Logger): Promise<void> 
     await backend.cleanup();
   } catch (error) {
     logger.debug({ err: error, backend: backend.name }, 'no rules of this proxy backend to remove');
-  }
-}
-
-async function hasNftables(netlink: Netlink): Promise<boolean> {
-  try {
-    await netlink.nftablesTable('ip', 'balsa-proxy');
-    return true;
-  } catch (error) {
-    if (isNetlinkError(error)) return false;
-    throw error;
   }
 }

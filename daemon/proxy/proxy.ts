@@ -63,6 +63,8 @@ export interface Proxy {
   readonly synced: Promise<void>;
   /** Nodes that answer nothing: their pods get no new connections from here while a Service has others. */
   avoid(silentNodes: ReadonlySet<string>): void;
+  /** Why the kernel does not have the current rules, if it does not. */
+  problem(): string | undefined;
   stop(): Promise<void>;
 }
 
@@ -196,6 +198,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   return {
     mode: backend.name,
     synced,
+    problem: () => loop.problem,
     avoid(silentNodes) {
       if (table.setSilentNodes(silentNodes)) request();
     },

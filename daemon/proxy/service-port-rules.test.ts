@@ -162,3 +162,12 @@ t.test('source ranges come from the older annotation unless the field has any', 
   t.same(ranges([]), ['10.1.0.0/16', '10.2.0.0/16']);
   t.same(ranges(['10.3.0.0/16']), ['10.3.0.0/16']);
 });
+
+t.test('IPv6 addresses are spelled as the kernel lists them', async (t) => {
+  const endpoints = slice([at('FD00:0::1'), at('fd00::1')], { addressType: 'IPv6' });
+  const [rule] = serviceRules(service({ clusterIP: 'fd01::05', externalIPs: ['FD02::1'] }), [endpoints], topology);
+  t.same(
+    [rule!.clusterIp, ...rule!.externalIps, ...rule!.clusterEndpoints.map(({ ip }) => ip)],
+    ['fd01::5', 'fd02::1', 'fd00::1'],
+  );
+});

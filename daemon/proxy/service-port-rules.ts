@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import type { Service, ServicePort } from '../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
+import { canonicalIp } from '../lib/ip.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
 import type { Protocol } from '../netlink/protocols.ts';
 import type { HealthCheck, RuleEndpoint, ServicePortRule } from './service-rules.ts';
@@ -73,12 +74,16 @@ export function healthCheckOf(service: Service, rules: readonly ServicePortRule[
   const spec = service.spec;
   if (spec?.type !== 'LoadBalancer' || spec.externalTrafficPolicy !== 'Local') return undefined;
   if (spec.healthCheckNodePort === undefined || spec.healthCheckNodePort === 0) return undefined;
-  const addresses = new Set(rules.flatMap((rule) => rule.localEndpoints.map((endpoint) => endpoint.ip)));
+  // A node with only terminating endpoints fails the check, so that the load balancer moves on while they still serve.
+  const count = (family: IpFamily): number => {
+    const ready = rules.filter((rule) => rule.family === family && rule.hasReadyLocalEndpoints);
+    return new Set(ready.flatMap((rule) => rule.localEndpoints.map((endpoint) => endpoint.ip))).size;
+  };
   return {
     port: spec.healthCheckNodePort,
     namespace: service.metadata?.namespace ?? '',
     name: service.metadata?.name ?? '',
-    localEndpoints: addresses.size,
+    localEndpoints: Math.max(count('ip'), count('ip6')),
   };
 }
 
@@ -86,6 +91,9 @@ export function familyOf(ip: string): IpFamily | undefined {
   const version = isIP(ip);
   return version === 4 ? 'ip' : version === 6 ? 'ip6' : undefined;
 }
+
+/** IPv6 addresses have many spellings, and rules are compared with what the kernel lists. */
+const canonical = (ip: string): string => (ip.includes(':') ? canonicalIp(ip) : ip);
 
 function portRule(
   service: Service,
@@ -122,10 +130,10 @@ function portRule(
     portName: port.name ?? '',
     family,
     protocol,
-    clusterIp,
+    clusterIp: canonical(clusterIp),
     port: port.port,
-    externalIps,
-    loadBalancerIps,
+    externalIps: externalIps.map(canonical),
+    loadBalancerIps: loadBalancerIps.map(canonical),
     nodePort,
     sourceRanges: sourceRangesOf(service)
       .map((range) => range.trim())
@@ -141,6 +149,7 @@ function portRule(
     externalLocal,
     clusterEndpoints: cluster.map(plain),
     localEndpoints: local.map(plain),
+    hasReadyLocalEndpoints: local.some((endpoint) => endpoint.ready),
     hasAnyEndpoints: known.some((endpoint) => endpoint.ready || (endpoint.serving && endpoint.terminating)),
   };
 }
@@ -172,8 +181,8 @@ function endpointsOf(
       if ((port.name ?? '') !== portName || (port.protocol ?? 'TCP') !== protocol || port.port === undefined) continue;
       for (const endpoint of slice.endpoints ?? []) {
         // Consumers use the first address of an endpoint only.
-        const ip = endpoint.addresses[0];
-        if (ip === undefined || familyOf(ip) !== family) continue;
+        const ip = canonical(endpoint.addresses[0] ?? '');
+        if (familyOf(ip) !== family) continue;
         const candidate = knownEndpoint(endpoint, ip, port.port, topology);
         const key = `${ip} ${port.port}`;
         const other = known.get(key);
@@ -191,7 +200,7 @@ function knownEndpoint(endpoint: Endpoint, ip: string, port: number, topology: N
     port,
     local: endpoint.nodeName !== undefined && endpoint.nodeName === topology.nodeName,
     ready,
-    serving: endpoint.conditions?.serving ?? ready,
+    serving: endpoint.conditions?.serving ?? true,
     terminating: endpoint.conditions?.terminating ?? false,
     silent: topology.silentNodes?.has(endpoint.nodeName ?? '') ?? false,
     zones: (endpoint.hints?.forZones ?? []).map((zone) => zone.name),

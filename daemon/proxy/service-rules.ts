@@ -28,6 +28,8 @@ export interface ServicePortRule {
   readonly family: IpFamily;
   readonly protocol: Protocol;
   readonly clusterIp: string;
+  /** Another backend serves the cluster IP. */
+  readonly externalOnly?: boolean;
   readonly port: number;
   readonly externalIps: readonly string[];
   readonly loadBalancerIps: readonly string[];
@@ -43,6 +45,8 @@ export interface ServicePortRule {
   readonly clusterEndpoints: readonly RuleEndpoint[];
   /** Endpoints on this node for traffic under a Local policy. */
   readonly localEndpoints: readonly RuleEndpoint[];
+  /** False also when `localEndpoints` are terminating. */
+  readonly hasReadyLocalEndpoints: boolean;
   /** There is a usable endpoint somewhere: a Local policy without a local endpoint drops instead of rejecting. */
   readonly hasAnyEndpoints: boolean;
 }

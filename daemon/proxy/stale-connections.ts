@@ -20,11 +20,12 @@ export async function forgetStaleConnections(
     const changed = changedUdpRules(before, desired, family);
     if (changed.length === 0) continue;
     const targets = allowedTargets(changed, desired, family);
+    const own = new Set([...nodeIps, ...(await netlink.addresses()).map(({ address }) => address)]);
     const stale: ConntrackTuple[] = [];
     for (const { original, reply } of await netlink.conntrackList(family, udp)) {
       const allowed =
         targets.get(frontend(original.destination, original.destinationPort)) ??
-        (nodeIps.includes(original.destination) || original.destination.startsWith('127.')
+        (own.has(original.destination) || original.destination.startsWith('127.')
           ? targets.get(frontend('', original.destinationPort))
           : undefined);
       // The reply comes from the endpoint.
@@ -41,7 +42,7 @@ function changedUdpRules(before: ServiceRules, desired: ServiceRules, family: Ip
     if (rule.protocol === 'UDP' && rule.family === family && desired.ports.get(rule.key) !== rule) changed.push(rule);
   }
   for (const rule of desired.ports.values()) {
-    if (rule.protocol === 'UDP' && rule.family === family && !before.ports.has(rule.key)) changed.push(rule);
+    if (rule.protocol === 'UDP' && rule.family === family && before.ports.get(rule.key) !== rule) changed.push(rule);
   }
   return changed;
 }

@@ -17,6 +17,7 @@ struct Destination {
   std::string address;
   uint16_t port = 0;
   uint32_t weight = 1;
+  uint32_t connections = 0;
 };
 
 struct Service {
@@ -137,6 +138,8 @@ Error DumpDestinations(Socket& socket, uint16_t family, Service* service) {
     destination.address = FormatAddress(virtual_address.family, address.data, address.size);
     destination.port = fields.Find(IPVS_DEST_ATTR_PORT).Be16();
     destination.weight = fields.Find(IPVS_DEST_ATTR_WEIGHT).As<uint32_t>();
+    destination.connections =
+        fields.Find(IPVS_DEST_ATTR_ACTIVE_CONNS).As<uint32_t>() + fields.Find(IPVS_DEST_ATTR_INACT_CONNS).As<uint32_t>();
     service->destinations.push_back(std::move(destination));
   });
 }
@@ -155,6 +158,7 @@ Napi::Object ToObject(Napi::Env env, const Service& service) {
     one.Set("address", Napi::String::New(env, destination.address));
     one.Set("port", Napi::Number::New(env, destination.port));
     one.Set("weight", Napi::Number::New(env, destination.weight));
+    one.Set("connections", Napi::Number::New(env, destination.connections));
     destinations.Set(static_cast<uint32_t>(i), one);
   }
   object.Set("destinations", destinations);

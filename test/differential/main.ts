@@ -42,12 +42,21 @@ const parts: Readonly<Record<string, Part>> = {
 
 const [wanted, only = ''] = process.argv.slice(2);
 
-/** These compare kubelets, in namespaces of their own: the arguments of node for each run. They run only when they are named. */
+/** These compare kubelets and proxies, in namespaces of their own: the arguments of node for each run. They run only when they are named. */
 const nodeMain = 'test/differential/node/main.ts';
 const nodeParts: Readonly<Record<string, readonly (readonly string[])[]>> = {
   node: [
     [nodeMain, only],
     [nodeMain, '--containerd-2', only],
+  ],
+  proxy: [
+    ['test/differential/proxy/main.ts', only],
+    [
+      'scripts/test-in-qemu.mjs',
+      '--precompile',
+      'test/integration/network/lab/ipvs-guest.ts',
+      ...(only ? ['build/kube-proxy.jsonl'] : []),
+    ],
   ],
   'node-volumes': [['test/differential/node/volumes/main.ts']],
   'node-cgroup2': [['scripts/test-in-qemu.mjs', nodeMain, '--no-recording', only || '^resources-']],

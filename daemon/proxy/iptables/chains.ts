@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { hostPort } from '../../lib/host-port.ts';
+import { parsePrefix, prefixContains } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 
@@ -136,7 +137,12 @@ class ChainWriter {
     };
     for (const ip of externalIps) outside(to(ip), `${name} external IP`, chains.external);
     for (const ip of balancerIps) {
-      const restricted = rule.sourceRanges.length > 0 && reachable;
+      const restricted = rule.sourceRanges.length > 0;
+      if (restricted && !reachable) {
+        const refusals = rule.sourceRanges.map((range) => `-s ${range} ${to(ip)} -j ${endpointless}`);
+        for (const line of [...refusals, `${to(ip)} -j DROP`]) this.#push(this.#filter, 'KUBE-PROXY-FIREWALL', line);
+        continue;
+      }
       if (restricted) this.#addFirewall(rule, `KUBE-FW-${hash}`, chains.external, to(ip), ip);
       outside(to(ip), `${name} loadbalancer IP`, restricted ? `KUBE-FW-${hash}` : chains.external);
     }
@@ -144,7 +150,7 @@ class ChainWriter {
       const match = `-p ${protocol} -m ${protocol} --dport ${rule.nodePort}`;
       if (reachable) this.#push(this.#nat, 'KUBE-NODEPORTS', `${comment(name)} ${match} -j ${chains.external}`);
       if (externalEndpoints(rule).length === 0) {
-        const local = `-m addrtype --dst-type LOCAL ${match}`;
+        const local = `${this.#toNode} ${match}`;
         this.#push(
           this.#filter,
           'KUBE-EXTERNAL-SERVICES',
@@ -155,8 +161,13 @@ class ChainWriter {
   }
 
   finish(): IptablesRules {
-    this.#push(this.#nat, 'KUBE-SERVICES', '-m addrtype --dst-type LOCAL -j KUBE-NODEPORTS');
+    this.#push(this.#nat, 'KUBE-SERVICES', `${this.#toNode} -j KUBE-NODEPORTS`);
     return { filter: this.#filter, nat: this.#nat };
+  }
+
+  /** Matches the addresses that have node ports. IPv6 cannot route from loopback to a pod. */
+  get #toNode(): string {
+    return `${this.#options.family === 'ip6' ? '! -d ::1/128 ' : ''}-m addrtype --dst-type LOCAL`;
   }
 
   #externalRules(rule: ServicePortRule, chains: { cluster: string; local: string }): string[] {
@@ -218,7 +229,9 @@ class ChainWriter {
     const rules = this.#nat.get(chain) ?? [];
     for (const range of rule.sourceRanges) rules.push(`-s ${range} ${match} -j ${to}`);
     // Where the balancer's address is also one of this host, the host's own requests to it come from that address.
-    rules.push(`-s ${ip} ${match} -j ${to}`);
+    const prefixes = rule.sourceRanges.flatMap((range) => parsePrefix(range) ?? []);
+    if (prefixes.some((prefix) => this.#options.nodeIps.some((nodeIp) => prefixContains(prefix, nodeIp))))
+      rules.push(`-s ${ip} ${match} -j ${to}`);
     this.#nat.set(chain, [...new Set(rules)]);
     this.#push(this.#filter, 'KUBE-PROXY-FIREWALL', `${match} -j DROP`);
   }

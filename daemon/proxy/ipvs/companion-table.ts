@@ -1,22 +1,25 @@
-import { addressBytes, type Prefix, parsePrefix } from '../../lib/ip.ts';
+import { addressBytes, type Prefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import type { Netlink, NftablesExpression, NftablesOperation } from '../../netlink/netlink.ts';
 import {
   anyBit,
+  bitwise,
   concatenatedType,
   ctState,
   dataTypes,
+  destinationNat,
   drop,
   firstRegister,
   hooks,
+  hostOrder,
   inSet,
   loadCt,
+  loadDestinationPort,
   loadMeta,
   masquerade,
-  notInSet,
   priorities,
   rejectPortUnreachable,
-  setFlags,
+  storeMeta,
   verdict,
 } from '../../netlink/nftables/expressions.ts';
 import { markForMasquerade, masqueradeMark, PacketFields } from '../../netlink/nftables/packet-fields.ts';
@@ -26,18 +29,11 @@ export const tableName = 'balsa-ipvs';
 /** Behind the hooks where IPVS takes its packets from the input path. */
 const behindIpvs = 110;
 
-const setNames = [
-  'masquerade-always',
-  'masquerade-outside',
-  'endpointless',
-  'firewalled',
-  'hairpin',
-  'addresses',
-] as const;
+const setNames = ['masquerade-always', 'masquerade-outside', 'endpointless', 'hairpin', 'addresses'] as const;
 type PlainSet = (typeof setNames)[number];
 
 /**
- * What IPVS leaves to do around it, in an nf_tables table: masquerading, source ranges, and packets that no virtual service
+ * What IPVS leaves to do around it, in an nf_tables table: masquerading, and packets that no virtual service
  * takes. A change writes the whole table, in one transaction.
  */
 export class CompanionTable {
@@ -56,8 +52,8 @@ export class CompanionTable {
   }
 
   async sync(rules: IpvsRules): Promise<void> {
-    const { plain, allowed } = this.#contents(rules);
-    const text = JSON.stringify([[...plain].map(([name, keys]) => [name, [...keys]]), [...allowed]]);
+    const plain = this.#contents(rules);
+    const text = JSON.stringify([...plain].map(([name, keys]) => [name, [...keys]]));
     if (text === this.#written) return;
     this.#written = undefined;
     const table = { family: this.#family, table: tableName } as const;
@@ -66,13 +62,6 @@ export class CompanionTable {
       if (keys.size === 0) continue;
       const bytes = Buffer.from([...keys].join(''), 'latin1');
       fill.push({ operation: 'addElements', ...table, set, keyLength: this.#keyLength(set), keys: bytes });
-    }
-    if (allowed.size > 0) {
-      const keyLength = this.#serviceLength + this.#addressLength;
-      const halves = (from: number, to?: number) =>
-        Buffer.from([...allowed].map((key) => key.slice(from, to)).join(''), 'latin1');
-      const elements = { keyLength, keys: halves(0, keyLength), keyEnds: halves(keyLength) };
-      fill.push({ operation: 'addElements', ...table, set: 'firewall-allowed', ...elements });
     }
     await this.#netlink.nftablesCommit([...this.#remove(), ...this.#create(), ...fill]);
     this.#written = text;
@@ -108,27 +97,13 @@ export class CompanionTable {
     return set === 'hairpin' ? 2 * this.#addressLength : this.#serviceLength;
   }
 
-  #contents(rules: IpvsRules): { plain: Map<PlainSet, Set<string>>; allowed: Set<string> } {
+  #contents(rules: IpvsRules): Map<PlainSet, Set<string>> {
     const plain = new Map(setNames.map((name) => [name, new Set<string>()]));
-    const allowed = new Set<string>();
     for (const frontend of rules.frontends) {
       if (frontend.family !== this.#family) continue;
       const key = serviceKey(frontend);
-      if (frontend.masquerade !== 'never') plain.get(`masquerade-${frontend.masquerade}`)!.add(key);
-      if (frontend.withoutEndpoints === 'drop') plain.get('endpointless')!.add(key);
-      if (frontend.sources === undefined) continue;
-      plain.get('firewalled')!.add(key);
-      const prefixes = frontend.sources.flatMap((source) => parsePrefix(source) ?? []);
-      for (const { first, last } of prefixes) {
-        // The kernel refuses overlaps; prefixes nest or are apart.
-        const inside = prefixes.some(
-          (other) =>
-            Buffer.compare(other.first, first) <= 0 &&
-            Buffer.compare(other.last, last) >= 0 &&
-            (!other.first.equals(first) || !other.last.equals(last)),
-        );
-        if (!inside) allowed.add(key + first.toString('latin1') + key + last.toString('latin1'));
-      }
+      plain.get(`masquerade-${frontend.masquerade}`)!.add(key);
+      if (frontend.drops) plain.get('endpointless')!.add(key);
     }
     for (const { ip, family } of rules.localEndpoints) {
       const bytes = addressBytes(ip).toString('latin1');
@@ -138,7 +113,7 @@ export class CompanionTable {
       const bytes = addressBytes(address);
       if (bytes.length === this.#addressLength) plain.get('addresses')!.add(bytes.toString('latin1'));
     }
-    return { plain, allowed };
+    return plain;
   }
 
   #remove(): NftablesOperation[] {
@@ -156,21 +131,14 @@ export class CompanionTable {
     const typesOf = (set: PlainSet) =>
       set === 'addresses' ? [address] : set === 'hairpin' ? [address, address] : service;
     const r = firstRegister;
-    const { addressRegisters, serviceRegisters } = this.#fields;
+    const { addressRegisters } = this.#fields;
     const loadService = this.#fields.service(r);
     const destination = this.#fields.destination(r);
     const mark = markForMasquerade();
     const isNew = [loadCt('state', r), ...anyBit(r, ctState.new)];
     const outside = this.#clusterCidr === undefined ? [] : this.#fields.sourceWithin('notEqual', this.#clusterCidr);
     const arriving: NftablesExpression[][] = [
-      [
-        ...isNew,
-        ...loadService,
-        inSet('firewalled', r),
-        this.#fields.source(r + serviceRegisters),
-        notInSet('firewall-allowed', r),
-        verdict(drop),
-      ],
+      [...isNew, ...loadService, inSet('endpointless', r), verdict(drop)],
       // Every packet is marked: IPVS sends on each by itself, and address translation looks at the first only.
       [...loadService, inSet('masquerade-always', r), ...mark],
       ...(outside.length === 0 ? [] : [[...loadService, inSet('masquerade-outside', r), ...outside, ...mark]]),
@@ -185,6 +153,14 @@ export class CompanionTable {
       { operation: 'addChain', ...table, chain: name, type, hook: hooks[hook], priority },
       ...rules.map((expressions): NftablesOperation => ({ operation: 'addRule', ...table, chain: name, expressions })),
     ];
+    // Host ports capture every address of the host. Translated to itself, a cluster IP is not translated again.
+    const port = r + addressRegisters;
+    const keepDestination = [
+      destination,
+      inSet('addresses', r),
+      loadDestinationPort(port),
+      destinationNat(this.#family, r, port),
+    ];
     const first = priorities.destinationNat - 10;
     return [
       { operation: 'addTable', ...table },
@@ -198,24 +174,20 @@ export class CompanionTable {
           keyLength: this.#keyLength(set),
         }),
       ),
-      {
-        operation: 'addSet',
-        ...table,
-        set: 'firewall-allowed',
-        flags: setFlags.interval | setFlags.concatenation,
-        keyType: concatenatedType(...service, address),
-        keyLength: this.#serviceLength + this.#addressLength,
-        fieldLengths: [this.#addressLength, 1, 2, this.#addressLength],
-      },
       ...chain('prerouting', 'filter', 'prerouting', first, arriving),
       ...chain('output', 'filter', 'output', first, arriving),
-      ...chain('input-drop', 'filter', 'input', first, [[...loadService, inSet('endpointless', r), verdict(drop)]]),
+      ...chain('nat-prerouting', 'nat', 'prerouting', first, [keepDestination]),
+      ...chain('nat-output', 'nat', 'output', first, [keepDestination]),
       ...chain('input-reject', 'filter', 'input', behindIpvs, [
         [...isNew, destination, inSet('addresses', r), rejectPortUnreachable(this.#family)],
       ]),
       ...chain('postrouting', 'nat', 'postrouting', priorities.sourceNat, [
         [loadMeta('mark', r), ...anyBit(r, masqueradeMark), masquerade],
         [this.#fields.source(r), this.#fields.destination(r + addressRegisters), inSet('hairpin', r), masquerade],
+      ]),
+      // A tunnel's outer packet would inherit the mark, and be masqueraded too.
+      ...chain('unmark', 'filter', 'postrouting', priorities.sourceNat + 10, [
+        [loadMeta('mark', r), bitwise(r, hostOrder(~masqueradeMark), hostOrder(0)), storeMeta('mark', r)],
       ]),
     ];
   }

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { parsePrefix } from '../../lib/ip.ts';
+import { release } from 'node:os';
+import { fullPrefix, parsePrefix } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';
@@ -12,10 +13,13 @@ import {
   type KernelEvent,
   type Netlink,
 } from '../../netlink/netlink.ts';
+import { protocolNumbers } from '../../netlink/protocols.ts';
+import { ensureDummyLink } from '../../netlink/service-address.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../../netlink/sysctls.ts';
-import type { Applied, RuleBackend, ServiceRules } from '../service-rules.ts';
+import { NftablesBackend } from '../nftables/nftables-backend.ts';
+import type { Applied, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { CompanionTable, tableName } from './companion-table.ts';
-import { type IpvsRules, ipvsRules, type VirtualService } from './virtual-services.ts';
+import { beyondIpvs, type IpvsRules, ipvsRules, type VirtualService } from './virtual-services.ts';
 
 export interface IpvsOptions {
   readonly netlink: Netlink;
@@ -24,41 +28,47 @@ export interface IpvsOptions {
   readonly nodeIps: readonly string[];
   readonly scheduler?: string;
   readonly families?: readonly IpFamily[];
-  readonly now?: () => number;
 }
 
 const linkName = 'balsa-ipvs';
-/** Milliseconds that connections of a removed endpoint have to end by themselves. */
-const drainTime = 60_000;
+
+/**
+ * With 1, a connection from a reused source port is scheduled again, and does not follow the last one to a removed endpoint.
+ * Before Linux 5.9 that delays it by a second.
+ */
+export const connReuseMode = (kernel: string): string => {
+  const [major = 0, minor = 0] = kernel.split(/\D/).map(Number);
+  return major > 5 || (major === 5 && minor >= 9) ? '1' : '0';
+};
 
 const settings: Sysctls = {
   // Masquerading needs connections that conntrack knows.
   'net/ipv4/vs/conntrack': '1',
-  'net/ipv4/vs/conn_reuse_mode': '0',
+  'net/ipv4/vs/conn_reuse_mode': connReuseMode(release()),
   // A client does not stay with an endpoint that is gone.
   'net/ipv4/vs/expire_nodest_conn': '1',
   'net/ipv4/vs/expire_quiescent_template': '1',
 };
 
 /**
- * Services as virtual services of IPVS, for those who want its schedulers. The addresses of Services become addresses of this
- * host, on a link of their own. Endpoints that are taken away get no new connections and are removed when their old
- * ones have had time to end.
+ * Cluster IPs and node ports as virtual services of IPVS, and the rest through the nftables backend. Cluster IPs become addresses
+ * of this host, on a link of their own. A removed endpoint gets no new connections, and is deleted when its old ones have ended.
  */
 export class IpvsBackend implements RuleBackend {
   readonly name = 'ipvs';
   readonly #netlink: Netlink;
   readonly #scheduler: string;
   readonly #tables: readonly CompanionTable[];
-  readonly #now: () => number;
-  readonly #drainingSince = new Map<string, number>();
+  readonly #external: NftablesBackend;
+  /** Kept, because that backend finds changes by identity. */
+  readonly #externalRules = new WeakMap<ServicePortRule, ServicePortRule>();
   #known = false;
   #tableChanged = false;
 
   constructor(options: IpvsOptions) {
     this.#netlink = options.netlink;
     this.#scheduler = options.scheduler ?? 'rr';
-    this.#now = options.now ?? (() => performance.now());
+    this.#external = new NftablesBackend(options);
     const prefixes = options.clusterPodCidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
     this.#tables = (options.families ?? ipFamilies()).map((family) => {
       const cidr = prefixes.find((prefix) => prefix.first.length === (family === 'ip' ? 4 : 16));
@@ -70,10 +80,12 @@ export class IpvsBackend implements RuleBackend {
     const full = !this.#known;
     this.#known = false;
     const present = await this.#netlink.ipvsServices();
-    if (present === null) throw new Error('this kernel has no IPVS');
+    if (present === null)
+      throw new Error('this kernel has no IPVS: load the module ip_vs, or choose another --proxy-mode');
     applySysctls(settings);
-    const index = await this.#ensureLink();
+    const index = await ensureDummyLink(this.#netlink, linkName);
     const rules = ipvsRules(desired.ports.values(), await this.#nodeAddresses(index));
+    const external = await this.#syncExternal(desired);
     // The table first: a connection that gets through before it would not be masqueraded.
     for (const table of this.#tables) await table.sync(rules);
     await this.#addAddresses(index, rules);
@@ -82,14 +94,30 @@ export class IpvsBackend implements RuleBackend {
     await this.#removeAddresses(index, rules);
     this.#known = true;
     const removed = changes.filter(({ change }) => change.startsWith('delete')).length;
-    return { added: changes.length - removed, removed, full, conflicts: [] };
+    return { ...external, added: external.added + changes.length - removed, removed: external.removed + removed, full };
+  }
+
+  #syncExternal(desired: ServiceRules): Promise<Applied> {
+    const ports = new Map<string, ServicePortRule>();
+    for (const [key, rule] of desired.ports) {
+      const part = this.#externalRules.get(rule) ?? beyondIpvs(rule);
+      if (part === undefined) continue;
+      this.#externalRules.set(rule, part);
+      ports.set(key, part);
+    }
+    return this.#external.sync({ ports });
   }
 
   /** Each `sync` reads the link, the addresses and the virtual services from the kernel. */
   notice(event: KernelEvent): boolean {
     const touched = touchesTable(event, tableName);
     this.#tableChanged ||= touched;
-    return touched || event.kind === 'address' || (event.kind === 'link' && event.name === linkName);
+    return (
+      this.#external.notice(event) ||
+      touched ||
+      event.kind === 'address' ||
+      (event.kind === 'link' && event.name === linkName)
+    );
   }
 
   async poll(): Promise<string> {
@@ -101,13 +129,8 @@ export class IpvsBackend implements RuleBackend {
   async intact(): Promise<boolean> {
     if (this.#tableChanged) for (const table of this.#tables) table.invalidate();
     this.#tableChanged = false;
-    if (!this.#known) return false;
-    for (const table of this.#tables) {
-      if (await table.intact()) continue;
-      this.#known = false;
-      return false;
-    }
-    return true;
+    for (const part of [...this.#tables, this.#external]) if (!(await part.intact())) this.#known = false;
+    return this.#known;
   }
 
   async cleanup(): Promise<void> {
@@ -115,7 +138,8 @@ export class IpvsBackend implements RuleBackend {
     for (const table of this.#tables) await table.cleanup();
     const link = (await this.#netlink.links()).find((candidate) => candidate.name === linkName);
     if (link === undefined) return;
-    // Only with our link are there virtual services of ours.
+    // Only with our link are the virtual services and the nftables backend's table ours.
+    await this.#external.cleanup();
     const services = (await this.#netlink.ipvsServices()) ?? [];
     await this.#netlink.ipvsApply(services.map((service) => ({ change: 'deleteService', service })));
     await this.#netlink.linkDelete(link.index);
@@ -126,17 +150,11 @@ export class IpvsBackend implements RuleBackend {
     const changes: IpvsChange[] = [];
     const unwanted = new Map(present.map((service) => [keyOf(service), service]));
     for (const [key, wanted] of rules.services) {
-      if (wanted.endpoints.length === 0) continue;
       const known = unwanted.get(key);
       unwanted.delete(key);
       changes.push(...this.#serviceChanges(known, wanted));
     }
-    for (const [key, service] of unwanted) {
-      changes.push({ change: 'deleteService', service });
-      for (const draining of this.#drainingSince.keys()) {
-        if (draining.startsWith(`${key} `)) this.#drainingSince.delete(draining);
-      }
-    }
+    for (const service of unwanted.values()) changes.push({ change: 'deleteService', service });
     return changes;
   }
 
@@ -154,34 +172,18 @@ export class IpvsBackend implements RuleBackend {
       const destination = { address: ip, port: endpointPort, weight: 1 };
       const before = present.get(name);
       present.delete(name);
-      this.#drainingSince.delete(`${keyOf(service)} ${name}`);
       if (before === undefined) changes.push({ change: 'addDestination', service, destination });
       else if (before.weight !== 1) changes.push({ change: 'setDestination', service, destination });
     }
-    for (const [name, destination] of present) {
-      const draining = `${keyOf(service)} ${name}`;
-      const since = this.#drainingSince.get(draining) ?? this.#now();
-      this.#drainingSince.set(draining, since);
-      if (protocol === udp || this.#now() - since >= drainTime) {
+    for (const destination of present.values()) {
+      // Only at weight 0 can no connection have begun since they were counted.
+      if (protocol !== protocolNumbers.TCP || (destination.weight === 0 && destination.connections === 0)) {
         changes.push({ change: 'deleteDestination', service, destination });
-        this.#drainingSince.delete(draining);
       } else if (destination.weight !== 0) {
         changes.push({ change: 'setDestination', service, destination: { ...destination, weight: 0 } });
       }
     }
     return changes;
-  }
-
-  async #ensureLink(): Promise<number> {
-    const find = async () => (await this.#netlink.links()).find((candidate) => candidate.name === linkName);
-    let link = await find();
-    if (link === undefined) {
-      await this.#netlink.linkAdd({ name: linkName, kind: 'dummy' });
-      link = await find();
-      if (link === undefined) throw new Error(`the link ${linkName} vanished`);
-    }
-    if ((link.flags & 1) === 0) await this.#netlink.linkSet({ index: link.index, up: true });
-    return link.index;
   }
 
   /** Addresses of the host that are not there for Services: where node ports answer. */
@@ -200,7 +202,12 @@ export class IpvsBackend implements RuleBackend {
     const held = await this.#heldAddresses(index);
     for (const address of rules.addresses) {
       if (held.has(address)) continue;
-      await this.#netlink.addressReplace({ index, address, prefixLength: address.includes(':') ? 128 : 32 });
+      await this.#netlink.addressReplace({
+        index,
+        address,
+        prefixLength: fullPrefix(address),
+        deprecated: address.includes(':'),
+      });
     }
   }
 
@@ -218,8 +225,6 @@ export class IpvsBackend implements RuleBackend {
     return new Map(addresses.map(({ address, prefixLength }) => [address, prefixLength]));
   }
 }
-
-const udp = 17;
 
 function keyOf({ protocol, address, port }: IpvsServiceKey): string {
   return `${protocol} ${address} ${port}`;

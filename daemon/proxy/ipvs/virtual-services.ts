@@ -1,6 +1,6 @@
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { protocolNumbers } from '../../netlink/protocols.ts';
-import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
+import { internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 
 /** One address and port of the kernel's table of virtual services. */
 export interface VirtualService {
@@ -19,26 +19,31 @@ export interface FrontendPolicy {
   readonly address: string;
   readonly port: number;
   /** `outside`: for clients that are no pods. */
-  readonly masquerade: 'never' | 'outside' | 'always';
-  /** Without endpoints: what becomes of a connection. */
-  readonly withoutEndpoints: 'reject' | 'drop' | undefined;
-  /** CIDRs that may use it; undefined: all. */
-  readonly sources: readonly string[] | undefined;
+  readonly masquerade: 'outside' | 'always';
+  /** A Local policy leaves it without endpoints: new connections are dropped, where IPVS would refuse them. */
+  readonly drops: boolean;
 }
 
 export interface IpvsRules {
   readonly services: ReadonlyMap<string, VirtualService>;
   readonly frontends: readonly FrontendPolicy[];
-  /** Addresses that this host must have for packets to them to get to IPVS. */
+  /** The cluster IPs, which this host must have for packets to them to get to IPVS. */
   readonly addresses: ReadonlySet<string>;
   /** Endpoints on this node, which may be their own clients. */
   readonly localEndpoints: readonly { readonly family: IpFamily; readonly ip: string }[];
 }
 
 /**
- * The rules as IPVS can do them. It cannot tell clients apart: under an external Local policy pods and the node itself use this node's
- * endpoints too. Node ports answer on the addresses given, not on localhost.
+ * The part of a rule that IPVS cannot serve, if it has one. IPVS sees only packets for this host's addresses, and a host that took
+ * an external address would take all its ports and answer ARP for it. An external Local policy treats clients differently.
  */
+export function beyondIpvs(rule: ServicePortRule): ServicePortRule | undefined {
+  const nodePort = rule.externalLocal ? rule.nodePort : 0;
+  if (nodePort === 0 && rule.externalIps.length + rule.loadBalancerIps.length === 0) return undefined;
+  return { ...rule, externalOnly: true, nodePort };
+}
+
+/** The virtual services of cluster IPs and node ports. Node ports answer on the addresses given, not on localhost. */
 export function ipvsRules(rules: Iterable<ServicePortRule>, nodeAddresses: readonly string[]): IpvsRules {
   const services = new Map<string, VirtualService>();
   const frontends: FrontendPolicy[] = [];
@@ -46,13 +51,11 @@ export function ipvsRules(rules: Iterable<ServicePortRule>, nodeAddresses: reado
   const local = new Map<string, IpFamily>();
   for (const rule of rules) {
     const protocol = protocolNumbers[rule.protocol];
-    const withoutEndpoints = rule.hasAnyEndpoints ? 'drop' : 'reject';
     const add = (
       address: string,
       port: number,
       endpoints: readonly RuleEndpoint[],
       masquerade: FrontendPolicy['masquerade'],
-      sources?: readonly string[],
     ) => {
       const key = `${protocol} ${address} ${port}`;
       // Of two Services that claim one address and port, the first has it.
@@ -64,25 +67,15 @@ export function ipvsRules(rules: Iterable<ServicePortRule>, nodeAddresses: reado
         address,
         port,
         masquerade,
-        withoutEndpoints: endpoints.length === 0 ? withoutEndpoints : undefined,
-        sources,
+        drops: endpoints.length === 0 && rule.hasAnyEndpoints,
       });
     };
     add(rule.clusterIp, rule.port, internalEndpoints(rule), 'outside');
     addresses.add(rule.clusterIp);
-    const outside = externalEndpoints(rule);
-    const masquerade = rule.externalLocal ? 'never' : 'always';
-    for (const ip of rule.externalIps) {
-      add(ip, rule.port, outside, masquerade);
-      addresses.add(ip);
-    }
-    for (const ip of rule.loadBalancerIps) {
-      add(ip, rule.port, outside, masquerade, rule.sourceRanges.length > 0 ? [...rule.sourceRanges, ip] : undefined);
-      addresses.add(ip);
-    }
-    if (rule.nodePort !== 0) {
+    if (rule.nodePort !== 0 && !rule.externalLocal) {
       for (const address of nodeAddresses) {
-        if (address.includes(':') === (rule.family === 'ip6')) add(address, rule.nodePort, outside, masquerade);
+        if (address.includes(':') === (rule.family === 'ip6'))
+          add(address, rule.nodePort, rule.clusterEndpoints, 'always');
       }
     }
     for (const endpoint of [...rule.clusterEndpoints, ...rule.localEndpoints]) {

@@ -40,19 +40,20 @@ export function elementsOf(rule: ServicePortRule, nodeIps: readonly string[]): E
     });
   };
 
-  // The cluster IP.
-  const internal = internalEndpoints(rule);
-  const clusterKey = address(rule.clusterIp) + port;
-  add('cluster-ips', address(rule.clusterIp));
-  serving = clusterKey;
-  const internalMap = rule.internalLocal ? 'local-endpoints' : 'endpoints';
-  const chooseInternal = chooseChain(internalMap, internal.length, sticky);
-  if (sticky) add('sticky-services', clusterKey, rememberChain(rule.affinitySeconds));
-  if (chooseInternal !== undefined) {
-    add('service-ips', clusterKey, internalChain(chooseInternal));
-    spread(internalMap, clusterKey, internal);
-  } else {
-    add('no-endpoint-services', clusterKey, verdictWithoutEndpoints(rule));
+  if (!rule.externalOnly) {
+    const internal = internalEndpoints(rule);
+    const clusterKey = address(rule.clusterIp) + port;
+    add('cluster-ips', address(rule.clusterIp));
+    serving = clusterKey;
+    const internalMap = rule.internalLocal ? 'local-endpoints' : 'endpoints';
+    const chooseInternal = chooseChain(internalMap, internal.length, sticky);
+    if (sticky) add('sticky-services', clusterKey, rememberChain(rule.affinitySeconds));
+    if (chooseInternal !== undefined) {
+      add('service-ips', clusterKey, internalChain(chooseInternal));
+      spread(internalMap, clusterKey, internal);
+    } else {
+      add('no-endpoint-services', clusterKey, verdictWithoutEndpoints(rule));
+    }
   }
 
   // What is reached from outside.
@@ -109,18 +110,18 @@ export function elementsOf(rule: ServicePortRule, nodeIps: readonly string[]): E
   return elements;
 }
 
-/** Keys that the `affinity` maps may hold for the rule, without the client's address, and the endpoints they may lead to. */
-export function affinityTargets(rule: ServicePortRule): {
-  services: string[];
-  nodePorts: string[];
-  targets: Set<string>;
-} {
+/** The endpoints that clients may stay with: pods and the node (`inside`), and others. */
+export type AffinityTargets = Readonly<Record<'inside' | 'outside', ReadonlySet<string>>>;
+
+/** By the keys that the `affinity` maps may hold for the rule, without the client's address. */
+export function affinityTargets(rule: ServicePortRule): Map<string, AffinityTargets> {
   const port = portKey(rule.protocol, rule.port);
-  return {
-    services: [rule.clusterIp, ...rule.externalIps, ...rule.loadBalancerIps].map((ip) => address(ip) + port),
-    nodePorts: rule.nodePort === 0 ? [] : [portKey(rule.protocol, rule.nodePort)],
-    targets: new Set([...rule.clusterEndpoints, ...rule.localEndpoints].map(endpointData)),
-  };
+  const setOf = (endpoints: readonly RuleEndpoint[]) => new Set(endpoints.map(endpointData));
+  const internal = setOf(internalEndpoints(rule));
+  const external = { inside: setOf(rule.clusterEndpoints), outside: setOf(externalEndpoints(rule)) };
+  const targets = new Map([...rule.externalIps, ...rule.loadBalancerIps].map((ip) => [address(ip) + port, external]));
+  if (rule.nodePort !== 0) targets.set(portKey(rule.protocol, rule.nodePort), external);
+  return targets.set(address(rule.clusterIp) + port, { inside: internal, outside: internal });
 }
 
 function verdictWithoutEndpoints(rule: ServicePortRule): string {

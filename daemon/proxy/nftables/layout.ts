@@ -155,6 +155,9 @@ export class Layout {
     const beforeNat = priorities.destinationNat - 10;
     const afterNat = priorities.destinationNat + 10;
     const isTranslated = [loadCt('status', r), ...anyBit(r, ctStatus.destinationNat)];
+    // IPv6 cannot route from loopback to a pod. Refused at once, a client of `localhost` goes on to IPv4.
+    const routable = family === 'ip6' ? this.#fields.destinationWithin('notEqual', parsePrefix('::1')!) : [];
+    const nodePort = [...routable, ...isLocal('destination', r), ...this.#fields.nodePort(r)];
     const jump = (to: string) => verdict(jumpTo(to));
     return [
       { operation: 'addTable', family, table: tableName },
@@ -163,12 +166,12 @@ export class Layout {
       ...chain(
         'services',
         [...this.#fields.service(r), lookUpVerdict('service-ips', r)],
-        [...isLocal('destination', r), ...this.#fields.nodePort(r), lookUpVerdict('service-nodeports', r)],
+        [...nodePort, lookUpVerdict('service-nodeports', r)],
       ),
       ...chain(
         'endpoint-check',
         [...this.#fields.service(r), lookUpVerdict('no-endpoint-services', r)],
-        [...isLocal('destination', r), ...this.#fields.nodePort(r), lookUpVerdict('no-endpoint-nodeports', r)],
+        [...nodePort, lookUpVerdict('no-endpoint-nodeports', r)],
       ),
       ...chain('cluster-ip-check', [this.#fields.destination(r), inSet('cluster-ips', r), verdict(goTo('reject'))]),
       ...chain('firewall-check', [

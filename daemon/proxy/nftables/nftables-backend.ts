@@ -1,4 +1,4 @@
-import { parsePrefix } from '../../lib/ip.ts';
+import { type Prefix, parsePrefix } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';
@@ -36,6 +36,8 @@ export class NftablesBackend implements RuleBackend {
   readonly #logger: Logger;
   readonly #layouts: readonly Layout[];
   readonly #nodeIps: readonly string[];
+  /** The addresses of pods and of this node. */
+  readonly #inside: readonly Prefix[];
   /** What the kernel holds; absent: not known. */
   readonly #states = new Map<IpFamily, TableState>();
   readonly #handles = new Map<IpFamily, number | null>();
@@ -47,6 +49,7 @@ export class NftablesBackend implements RuleBackend {
     this.#logger = options.logger;
     this.#nodeIps = options.nodeIps;
     const prefixes = options.clusterPodCidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
+    this.#inside = [...prefixes, ...['127.0.0.0/8', ...options.nodeIps].flatMap((ip) => parsePrefix(ip) ?? [])];
     this.#layouts = (options.families ?? ipFamilies()).map(
       (family) =>
         new Layout(
@@ -167,7 +170,7 @@ export class NftablesBackend implements RuleBackend {
   /** Elements that carry the clients' affinity into a new table, for endpoints that still serve. */
   async #rememberedClients(layout: Layout, desired: ServiceRules): Promise<NftablesOperation[]> {
     const operations: NftablesOperation[] = [];
-    const allowed = allowedTargets(desired, layout.family);
+    const mayStay = affinityCheck(desired, layout.family, this.#inside);
     for (const set of ['affinity', 'nodeport-affinity'] as const) {
       const { keyLength, dataLength } = layout.sets.get(set)!;
       let dump: NftablesElements;
@@ -178,7 +181,7 @@ export class NftablesBackend implements RuleBackend {
         throw error;
       }
       if (dump.keys.length !== dump.count * keyLength || dump.data.length !== dump.count * dataLength) continue;
-      const kept = affinityIndices(dump, layout, set, (service, target) => allowed.get(service)?.has(target) === true);
+      const kept = affinityIndices(dump, layout, set, mayStay);
       if (kept.length === 0) continue;
       operations.push({
         operation: 'addElements',
@@ -201,25 +204,19 @@ export class NftablesBackend implements RuleBackend {
     for (const layout of this.#layouts) {
       const rules = changed.filter((rule) => rule.family === layout.family);
       if (rules.length === 0) continue;
-      const touched = new Set(
-        rules.flatMap((rule) => [...affinityTargets(rule).services, ...affinityTargets(rule).nodePorts]),
-      );
-      const allowed = allowedTargets(desired, layout.family);
+      const touched = new Set(rules.flatMap((rule) => [...affinityTargets(rule).keys()]));
+      const mayStay = affinityCheck(desired, layout.family, this.#inside);
       for (const set of ['affinity', 'nodeport-affinity'] as const) {
         await this.#deleteClients(
           layout,
           set,
-          (service, target) => touched.has(service) && allowed.get(service)?.has(target) !== true,
+          (service, target, client) => touched.has(service) && !mayStay(service, target, client),
         );
       }
     }
   }
 
-  async #deleteClients(
-    layout: Layout,
-    set: SetName,
-    isStale: (service: string, target: string) => boolean,
-  ): Promise<void> {
+  async #deleteClients(layout: Layout, set: SetName, isStale: AffinityFilter): Promise<void> {
     const { keyLength } = layout.sets.get(set)!;
     for (let attempt = 0; ; attempt++) {
       const dump = await this.#netlink.nftablesElements(layout.family, tableName, set);
@@ -245,30 +242,29 @@ export class NftablesBackend implements RuleBackend {
   }
 }
 
-/** For each service key of the affinity maps: where its clients may be sent. */
-function allowedTargets(desired: ServiceRules, family: IpFamily): Map<string, ReadonlySet<string>> {
-  const allowed = new Map<string, ReadonlySet<string>>();
-  for (const rule of desired.ports.values()) {
-    if (rule.family !== family || rule.affinitySeconds === 0) continue;
-    const { services, nodePorts, targets } = affinityTargets(rule);
-    for (const key of [...services, ...nodePorts]) allowed.set(key, targets);
-  }
-  return allowed;
+type AffinityFilter = (service: string, target: string, client: Buffer) => boolean;
+
+/** A client may stay with an endpoint that its traffic policy could also choose now. */
+function affinityCheck(desired: ServiceRules, family: IpFamily, inside: readonly Prefix[]): AffinityFilter {
+  const sticky = [...desired.ports.values()].filter((rule) => rule.family === family && rule.affinitySeconds > 0);
+  const allowed = new Map(sticky.flatMap((rule) => [...affinityTargets(rule)]));
+  const isInside = (client: Buffer): boolean =>
+    inside.some(
+      ({ first, last }) => first.length === client.length && first.compare(client) <= 0 && last.compare(client) >= 0,
+    );
+  return (service, target, client) =>
+    allowed.get(service)?.[isInside(client) ? 'inside' : 'outside'].has(target) === true;
 }
 
-function affinityIndices(
-  dump: NftablesElements,
-  layout: Layout,
-  set: SetName,
-  wanted: (service: string, target: string) => boolean,
-): number[] {
+function affinityIndices(dump: NftablesElements, layout: Layout, set: SetName, wanted: AffinityFilter): number[] {
   const { keyLength, dataLength } = layout.sets.get(set)!;
   const clientLength = layout.family === 'ip' ? 4 : 16;
   const indices: number[] = [];
   for (let index = 0; index < dump.count; index++) {
     const service = dump.keys.toString('latin1', index * keyLength + clientLength, (index + 1) * keyLength);
     const target = dump.data.toString('latin1', index * dataLength, (index + 1) * dataLength);
-    if (wanted(service, target)) indices.push(index);
+    const client = dump.keys.subarray(index * keyLength, index * keyLength + clientLength);
+    if (wanted(service, target, client)) indices.push(index);
   }
   return indices;
 }

@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { installOnHost, unpackPackages } from '../../../scripts/lib/debian.ts';
+import { unpackKernel } from './debian-kernel.ts';
 
 const suite = 'bookworm';
 const packages = [
@@ -41,15 +42,6 @@ StandardOutput=tty
 `,
 };
 
-function unpackKernel(): string {
-  const meta = unpackPackages({ suite, architecture: 'arm64', packages: ['linux-image-cloud-arm64'] });
-  const [deb = ''] = readdirSync(join(meta, '.debs')).filter((name) => name.endsWith('.deb'));
-  const [name = ''] = execFileSync('dpkg-deb', ['--field', join(meta, '.debs', deb), 'Depends'], {
-    encoding: 'utf8',
-  }).split(' ');
-  return unpackPackages({ suite, architecture: 'arm64', packages: [name] });
-}
-
 /**
  * Boots Debian 12 for arm64 in qemu, in memory and with no network card, and has systemd run `test.sh` from `shared`, which is at
  * /mnt there. Passes on each line of the console, and returns when the script has ended. Works in `scratch`.
@@ -62,7 +54,7 @@ export async function runOnArm64Machine(
 ): Promise<void> {
   installOnHost(['qemu-system-arm', 'cpio', 'kmod']);
   const system = unpackPackages({ suite, architecture: 'arm64', packages, withDependencies: true });
-  const kernel = unpackKernel();
+  const kernel = unpackKernel('arm64', 'linux-image-cloud-arm64');
   const [release = ''] = readdirSync(join(kernel, 'lib/modules'));
   const root = join(scratch, 'root');
   execFileSync('cp', ['-a', system, root]);

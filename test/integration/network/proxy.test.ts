@@ -1,9 +1,12 @@
 import fc from 'fast-check';
 import { pino } from 'pino';
 import t from 'tap';
-import { loadNetlink } from '../../../daemon/netlink/netlink.ts';
+import { loadNetlink, type Netlink } from '../../../daemon/netlink/netlink.ts';
+import { selectBackend } from '../../../daemon/proxy/backends.ts';
 import { IptablesBackend } from '../../../daemon/proxy/iptables/iptables-backend.ts';
 import { NftablesBackend } from '../../../daemon/proxy/nftables/nftables-backend.ts';
+import { differencesFromKubeProxy } from '../../differential/proxy/compare.ts';
+import { prepareLab } from '../../differential/proxy/probes.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { rulesOf, type ServiceFixture } from './lab/fixtures.ts';
 import { Lab, nodeIp, podCidr, podCidr6, run } from './lab/lab.ts';
@@ -47,6 +50,24 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const lab = await Lab.create(3);
   t.teardown(() => lab.stop());
   const options = { netlink, logger, clusterPodCidrs: [podCidr, podCidr6], nodeIps: [nodeIp] };
+  await prepareLab(lab);
+
+  await t.test('the backend is chosen by what the kernel accepts', async (t) => {
+    // As before Linux 5.6, the kernel does not know a flag of the sets with concatenated ranges.
+    const nftablesCommit: Netlink['nftablesCommit'] = (operations) =>
+      netlink.nftablesCommit(operations.map((one) => ('fieldLengths' in one ? { ...one, flags: 1 << 30 } : one)));
+    const old = { ...options, netlink: { ...netlink, nftablesCommit } };
+    t.equal((await selectBackend('auto', options)).name, 'nftables');
+    t.equal((await selectBackend('auto', old)).name, 'iptables');
+    for (const mode of ['nftables', 'ipvs'] as const)
+      await t.rejects(selectBackend(mode, old), /use --proxy-mode iptables/);
+    const withoutIpvs = await selectBackend('ipvs', {
+      ...options,
+      netlink: { ...netlink, ipvsServices: async () => null },
+    });
+    await t.rejects(withoutIpvs.sync(rulesOf()), /this kernel has no IPVS/);
+    t.equal(run('nft', 'list', 'ruleset'), '');
+  });
 
   await t.test('nftables', async (t) => {
     await proxyContract(t, lab, netlink, () => new NftablesBackend(options));
@@ -148,6 +169,11 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await t.rejects(failing, { code: 'ENOENT', operation: 2 });
     t.equal(run('nft', 'list', 'ruleset'), '');
     await t.rejects(netlink.nftablesCommit([{ operation: 'nonsense' as 'addTable', ...table }]), TypeError);
+  });
+
+  await t.test('generated Services behave as under kube-proxy', async (t) => {
+    for (const backend of [new NftablesBackend(options), new IptablesBackend(options)])
+      t.same(await differencesFromKubeProxy(lab, backend), [], backend.name);
   });
 
   for (const variant of ['legacy', 'nft'] as const) {

@@ -8,7 +8,7 @@ const name = process.argv[2];
 const greeting = (address, port, padding) =>
   JSON.stringify({ name, client: address?.replace('::ffff:', ''), clientPort: port, padding });
 
-function listen({ protocol, port, host, paddingBytes }) {
+function listen({ protocol, port, host, paddingBytes, keepOpen }) {
   return new Promise((resolve, reject) => {
     if (protocol === 'UDP') {
       const socket = createSocket(host?.includes(':') ? 'udp6' : 'udp4');
@@ -19,6 +19,12 @@ function listen({ protocol, port, host, paddingBytes }) {
     }
     const server = createServer((socket) => {
       socket.on('error', () => {});
+      if (keepOpen) {
+        const greet = () => socket.write(`${greeting(socket.remoteAddress, socket.remotePort)}\n`);
+        socket.on('data', greet);
+        greet();
+        return;
+      }
       socket.end(greeting(socket.remoteAddress, socket.remotePort, paddingBytes && 'x'.repeat(paddingBytes)));
     });
     server.on('error', reject);
@@ -29,7 +35,10 @@ function listen({ protocol, port, host, paddingBytes }) {
 /** Emulated machines are slow: there, what should be answered gets more time. */
 const patience = 10_000 * Number(process.env.BALSA_LAB_SLOWNESS ?? 1);
 
-function request({ protocol, host, port, localPort, localAddress, timeout = patience }) {
+/** Open connections, by the name that the test gave them. */
+const kept = new Map();
+
+function request({ protocol, host, port, localPort, localAddress, keepAs, timeout = patience }) {
   return new Promise((resolve) => {
     if (protocol === 'UDP') {
       const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');
@@ -50,19 +59,40 @@ function request({ protocol, host, port, localPort, localAddress, timeout = pati
       });
       return;
     }
-    let text = '';
     const socket = connect({ host, port, localPort, localAddress });
+    if (keepAs !== undefined) kept.set(keepAs, socket);
+    readGreeting(socket, timeout).then((reply) => {
+      if (keepAs === undefined) socket.destroy();
+      resolve(reply);
+    });
+  });
+}
+
+/** A greeting ends with its line, or with the connection. */
+function readGreeting(socket, timeout) {
+  return new Promise((resolve) => {
+    let text = '';
     const done = (result) => {
-      socket.destroy();
+      socket.setTimeout(0).removeAllListeners('data');
       resolve(result);
     };
     socket.setTimeout(timeout, () => done({ error: 'timeout' }));
     socket.on('error', (error) => done({ error: error.code }));
     socket.on('data', (data) => {
       text += data;
+      if (data.at(-1) === 0x0a) done(JSON.parse(text));
     });
     socket.on('end', () => done(text === '' ? { error: 'empty' } : JSON.parse(text)));
   });
+}
+
+async function askAgain({ keptAs }) {
+  const socket = kept.get(keptAs);
+  if (socket.destroyed) return { error: 'closed' };
+  socket.write('?');
+  const reply = await readGreeting(socket, 20_000);
+  socket.destroy();
+  return reply;
 }
 
 /** Connects again and again for so many seconds; yields connections a second and the time of one in milliseconds. */
@@ -84,7 +114,7 @@ async function rate({ host, port, seconds, concurrency = 8 }) {
   return { perSecond: times.length / seconds, failed, median: at(0.5), high: at(0.99) };
 }
 
-const commands = { listen, request, rate };
+const commands = { listen, request, askAgain, rate };
 
 process.on('message', async ({ id, command, argument }) => {
   try {

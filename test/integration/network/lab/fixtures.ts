@@ -32,7 +32,7 @@ export function sliceOf({ name, spec, pods, remote = [], endpoint }: ServiceFixt
     addressType: six ? 'IPv6' : 'IPv4',
     ports: (spec.ports ?? [{ protocol: 'TCP' }]).map((port) => ({
       ...('name' in port && port.name !== undefined && { name: port.name }),
-      port: 8080,
+      port: ('targetPort' in port && Number(port.targetPort)) || 8080,
       protocol: port.protocol ?? 'TCP',
     })),
     endpoints: pods.map((pod) => ({

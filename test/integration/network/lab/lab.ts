@@ -24,6 +24,8 @@ export interface RequestOptions {
   readonly protocol?: 'TCP' | 'UDP';
   readonly localPort?: number;
   readonly localAddress?: string;
+  /** Leaves the connection open under this name, for `askAgain`. */
+  readonly keepAs?: string;
   /** Milliseconds. */
   readonly timeout?: number;
 }
@@ -67,6 +69,17 @@ export class Agent {
   async listen(port: number, protocol: 'TCP' | 'UDP' = 'TCP', host?: string, paddingBytes?: number): Promise<void> {
     const { error } = await this.#send('listen', { port, protocol, host, paddingBytes });
     if (error !== undefined) throw new Error(`${this.name} cannot listen on ${port}: ${error}`);
+  }
+
+  /** A TCP server that leaves it to the client to end a connection. */
+  async listenAndKeepOpen(port: number): Promise<void> {
+    const { error } = await this.#send('listen', { port, host: '::', keepOpen: true });
+    if (error !== undefined) throw new Error(`${this.name} cannot listen on ${port}: ${error}`);
+  }
+
+  /** Asks once more on a connection that was kept, and closes it. */
+  askAgain(keptAs: string): Promise<Reply> {
+    return this.#send('askAgain', { keptAs });
   }
 
   request(host: string, port: number, options: RequestOptions = {}): Promise<Reply> {

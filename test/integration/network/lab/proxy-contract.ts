@@ -1,9 +1,12 @@
 import type { Test } from 'tap';
+import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
 import type { Netlink } from '../../../../daemon/netlink/netlink.ts';
+import { policyRules } from '../../../../daemon/network/policy/policy-rules.ts';
+import { PolicyTable } from '../../../../daemon/network/policy/policy-table.ts';
 import type { RuleBackend, ServiceRules } from '../../../../daemon/proxy/service-rules.ts';
 import { forgetStaleConnections } from '../../../../daemon/proxy/stale-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';
-import { enoughToMeetAll, Lab, nodeIp, outsideIp } from './lab.ts';
+import { enoughToMeetAll, Lab, nodeIp, outsideIp, run } from './lab.ts';
 
 const none: ServiceRules = { ports: new Map() };
 
@@ -14,11 +17,11 @@ interface Contract {
   readonly lab: Lab;
   readonly apply: (...fixtures: ServiceFixture[]) => ReturnType<RuleBackend['sync']>;
   readonly seesLocalhost: boolean;
-  readonly tellsClientsApart: boolean;
 }
 
 /**
  * What every `RuleBackend` must make the kernel do, shown with real packets: each backend is put through the same tests.
+ * `lab` has been through `prepareLab`.
  */
 export async function proxyContract(
   t: Test,
@@ -26,7 +29,7 @@ export async function proxyContract(
   netlink: Netlink,
   create: () => Promise<RuleBackend> | RuleBackend,
   /** What the kernel side cannot do, whoever programs it. */
-  { seesLocalhost = true, tellsClientsApart = true }: { seesLocalhost?: boolean; tellsClientsApart?: boolean } = {},
+  { seesLocalhost = true }: { seesLocalhost?: boolean } = {},
 ): Promise<void> {
   let backend = await create();
   let written = none;
@@ -39,9 +42,11 @@ export async function proxyContract(
   };
   const [, pod1] = lab.pods;
 
-  const contract = { lab, apply, seesLocalhost, tellsClientsApart };
+  const contract = { lab, apply, seesLocalhost };
   await addressContract(t, contract);
   await endpointChoiceContract(t, contract);
+  await changeContract(t, contract);
+  await hostContract(t, contract, netlink);
 
   await t.test('no connection is lost while other Services come and go', async (t) => {
     await apply(web);
@@ -182,7 +187,7 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
   });
 }
 
-async function endpointChoiceContract(t: Test, { lab, apply, tellsClientsApart }: Contract): Promise<void> {
+async function endpointChoiceContract(t: Test, { lab, apply }: Contract): Promise<void> {
   const [pod0] = lab.pods;
   await t.test('clients keep their endpoint under ClientIP affinity, for as long as it is there', async (t) => {
     const sticky: ServiceFixture = {
@@ -231,7 +236,6 @@ async function endpointChoiceContract(t: Test, { lab, apply, tellsClientsApart }
     ] as const) {
       t.same(await lab.outside.whoAnswers(ip, port, 8), ['pod0']);
       t.equal((await lab.outside.request(ip, port)).client, outsideIp);
-      if (!tellsClientsApart) continue;
       t.same(await pod0!.whoAnswers(ip, port), all, 'pods use all endpoints');
       t.same(await lab.node.whoAnswers(ip, port), all, 'so does the node');
     }
@@ -241,7 +245,7 @@ async function endpointChoiceContract(t: Test, { lab, apply, tellsClientsApart }
       ['198.51.100.8', 80],
     ] as const) {
       t.same(await lab.outside.request(ip, port, { timeout: 300 }), { error: 'timeout' }, 'no local endpoint: dropped');
-      if (tellsClientsApart) t.same(await pod0!.whoAnswers(ip, port), ['pod1', 'pod2']);
+      t.same(await pod0!.whoAnswers(ip, port), ['pod1', 'pod2']);
     }
   });
 
@@ -278,5 +282,85 @@ async function endpointChoiceContract(t: Test, { lab, apply, tellsClientsApart }
     t.ok((await pod0!.request('10.96.1.3', 53, { ...sticky, timeout: 300 })).error);
     await apply(dns);
     t.ok((await pod0!.request('10.96.1.3', 53, sticky)).name, 'answered once there are endpoints again');
+  });
+}
+
+async function changeContract(t: Test, { lab, apply }: Contract): Promise<void> {
+  await t.test('open connections outlive the last endpoint, and the last local one', async (t) => {
+    const ports = [{ port: 80, targetPort: 8081, nodePort: 30080 }];
+    const spec = { ...web.spec, ports, externalIPs: ['198.51.100.7'], internalTrafficPolicy: 'Local' };
+    const frontends = Object.entries({ '10.96.1.1': 80, '198.51.100.7': 80, [nodeIp]: 30080 });
+    for (const left of [[], [1]]) {
+      await apply({ ...web, spec, pods: [0] });
+      for (const [host, port] of frontends) await lab.outside.request(host, port, { keepAs: host });
+      for (let round = 0; round < 2; round++) await apply({ ...web, spec, pods: left, remote: left });
+      for (const [host] of frontends) t.has(await lab.outside.askAgain(host), { name: 'pod0' }, host);
+    }
+  });
+
+  await t.test('affinity keeps no client with an endpoint that a new traffic policy rules out', async (t) => {
+    const spec = { ...web.spec, ports: [{ port: 80, nodePort: 30080 }], sessionAffinity: 'ClientIP' };
+    const ask = async () => [
+      (await lab.outside.request('10.96.1.1', 80)).name,
+      (await lab.outside.request(nodeIp, 30080)).name,
+    ];
+    await apply({ ...web, spec, pods: [1], remote: [1] });
+    t.same(await ask(), ['pod1', 'pod1']);
+    const local = { ...spec, internalTrafficPolicy: 'Local', externalTrafficPolicy: 'Local' };
+    await apply({ ...web, spec: local, pods: [0, 1], remote: [1] });
+    t.same(await ask(), ['pod0', 'pod0']);
+  });
+
+  await t.test(
+    'UDP flows follow a new external address, and leave an endpoint at any address of the node',
+    async (t) => {
+      const spec = { clusterIP: '10.96.1.4', ports: [{ port: 54, protocol: 'UDP', nodePort: 30054 }] };
+      const client = lab.pods[2]!;
+      const [early, steady] = [9001, 9002].map((localPort) => ({ protocol: 'UDP', localPort }) as const);
+      await apply({ ...web, spec, pods: [0] });
+      t.ok((await client.request('198.51.100.9', 54, { ...early, timeout: 100 })).error);
+      t.has(await client.request('10.244.0.1', 30054, steady), { name: 'pod0' });
+      await apply({ ...web, spec, pods: [1], loadBalancerIps: ['198.51.100.9'] });
+      t.has(await client.request('198.51.100.9', 54, early), { name: 'pod1' });
+      // IPVS may drop the packet that finds its endpoint gone.
+      await client.request('10.244.0.1', 30054, { ...steady, timeout: 100 });
+      t.has(await client.request('10.244.0.1', 30054, steady), { name: 'pod1' });
+    },
+  );
+}
+
+async function hostContract(t: Test, { lab, apply }: Contract, netlink: Netlink): Promise<void> {
+  await t.test('NetworkPolicies hold for connections through a Service', async (t) => {
+    const pods = [0, 1, 2].map((index) =>
+      pod(
+        `pod${index}`,
+        { nodeName: 'node0' },
+        { namespace: 'default', labels: { index: `${index}` } },
+        { podIP: Lab.podIp(index) },
+      ),
+    );
+    const only = (index: number) => ({ podSelector: { matchLabels: { index: `${index}` } } });
+    const table = new PolicyTable(netlink, 'ip');
+    t.teardown(() => table.cleanup());
+    await apply({ ...web, pods: [0] });
+    for (const spec of [
+      { ...only(0), ingress: [{ from: [only(1)], ports: [{ port: 8080 }] }] },
+      { ...only(2), policyTypes: ['Egress'] },
+    ]) {
+      const policies = [{ metadata: { name: 'policy', namespace: 'default' }, spec }];
+      await table.sync(policyRules({ nodeName: 'node0', pods, policies, namespaces: [] }));
+      for (const agent of [lab.node, ...lab.pods.slice(0, 2)])
+        t.has(await agent.request('10.96.1.1', 80), { name: 'pod0' }, agent.name);
+      t.same(await lab.pods[2]!.request('10.96.1.1', 80, { timeout: 500 }), { error: 'timeout' });
+    }
+  });
+
+  await t.test('a host port does not capture cluster IPs', async (t) => {
+    const rule = `fib daddr type local tcp dport 80 dnat to ${Lab.podIp(2)}:8080`;
+    run('nft', `table ip host-port { chain in { type nat hook prerouting priority -100; ${rule}; }; }`);
+    t.teardown(() => void run('nft', 'delete table ip host-port'));
+    await apply({ ...web, pods: [0] });
+    t.has(await lab.pods[1]!.request(nodeIp, 80), { name: 'pod2' });
+    t.has(await lab.pods[1]!.request('10.96.1.1', 80), { name: 'pod0' });
   });
 }
