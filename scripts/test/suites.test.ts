@@ -37,7 +37,11 @@ t.test("CI's integration tests run on the shipped stack, and npm test on the hos
   const inCi = shipped('slow', 'ci-stacks');
   t.strictSame(
     filesOf('integration').filter((file) => !inCi.includes(file) && !file.includes('/installation/')),
-    ['test/integration/kubelet/host-containerd.test.ts', 'test/integration/kubelet/power-cuts.test.ts'],
+    [
+      'test/integration/network/proxy-ipvs.test.ts',
+      'test/integration/kubelet/host-containerd.test.ts',
+      'test/integration/kubelet/power-cuts.test.ts',
+    ],
   );
   t.strictSame([shipped(), shipped('host-stack'), shipped('--stack=host', 'integration')], [[], [], []]);
   t.strictSame(shipped('--stack=shipped', 'tour'), filesOf('tour'));

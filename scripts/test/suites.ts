@@ -30,7 +30,7 @@ const alone = [
   // These use the host's own cgroups, or watch its disk and memory.
   ...['kubelet', 'recorded-node'],
   // These keep both cores busy.
-  ...['chaos', 'replicated-', 'small-heap'],
+  ...['chaos', 'proxy-ipvs', 'replicated-', 'small-heap'],
   // These expect a timeout to pass, or not to.
   ...['console', 'data-plane', 'plugins', 'stalled-api'],
 ];
@@ -69,8 +69,9 @@ const hostSelection: Run & Pick<Suite, 'groups'> = {
   jobs: 2,
 };
 
-/** The integration tests, except those of installations that use the host's programs, and the power cuts, which use both. */
-const onShippedStack = /^test\/integration\/(?!installation\/|kubelet\/(host-containerd|power-cuts)\.)/;
+/** The integration tests, except those of installations that use the host's programs, the emulated one of IPVS, and the power cuts, which use both. */
+const onShippedStack =
+  /^test\/integration\/(?!installation\/|network\/proxy-ipvs\.|kubelet\/(host-containerd|power-cuts)\.)/;
 
 export const stackOf = (run: Run, file: string): Stack => run.stack ?? (onShippedStack.test(file) ? 'shipped' : 'host');
 
