@@ -43,6 +43,7 @@ function optionCells(row: OptionRow): string[] {
   const values = unlisted ? `. Values: ${row.choices?.map(code).join(', ')}` : '';
   return [
     [`--${kebab(row.name)}`, environmentName(row.name), row.name].map(code).join('<br>'),
+    row.scope,
     row.kind,
     fallback === '' ? markdown(detected) : code(fallback),
     markdown(help) + values,
@@ -50,7 +51,7 @@ function optionCells(row: OptionRow): string[] {
 }
 
 const optionSection = ([title, rows]: [string, readonly OptionRow[]]): string =>
-  `### ${title}\n\n${table(['flag, variable, key', 'type', 'default', 'meaning'], rows.map(optionCells))}`;
+  `### ${title}\n\n${table(['flag, variable, key', 'scope', 'type', 'default', 'meaning'], rows.map(optionCells))}`;
 
 export const configurationPage = (): string => `<!-- Generated from the options table; do not edit. -->
 # Configuration

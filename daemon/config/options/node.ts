@@ -3,46 +3,59 @@ import type { OptionGroups } from './row.ts';
 
 export const nodeOptions = {
   Node: [
-    { name: 'dataDir', kind: 'path', fallback: '/var/lib/balsa', help: 'directory for all state of this node' },
+    {
+      name: 'dataDir',
+      scope: 'node',
+      kind: 'path',
+      fallback: '/var/lib/balsa',
+      help: 'directory for all state of this node',
+    },
     {
       name: 'runDir',
+      scope: 'node',
       kind: 'path',
       fallback: '/run/balsa',
       help: 'directory for sockets and PID files; keep its path short',
     },
     {
       name: 'role',
+      scope: 'node',
       kind: 'list',
       isReplaced: () => true,
       fallback: ['server', 'agent'],
       choices: ['server', 'agent'],
       help: 'what this node runs: server (control plane), agent (pods) or both; with --join, a new node defaults to agent',
     },
-    { name: 'nodeName', kind: 'string', help: 'name of the Node object (default: the host name)' },
+    { name: 'nodeName', scope: 'node', kind: 'string', help: 'name of the Node object (default: the host name)' },
     {
       name: 'nodeIp',
+      scope: 'node',
       kind: 'ip',
       help: "address at which other nodes reach this one (default: the address of the default route's interface, followed when it changes)",
     },
     {
       name: 'nodeIpv6',
+      scope: 'node',
       kind: 'ip',
       help: 'IPv6 address of this node in a dual-stack cluster (default: one on the interface of --node-ip)',
     },
     {
       name: 'disable',
+      scope: 'cluster',
       kind: 'list',
       choices: partNames,
       help: `built-in parts to disable: ${partNames.join(', ')}; must be the same on every node (default: what the server had when this node joined)`,
     },
     {
       name: 'nodeExternalIp',
+      scope: 'node',
       kind: 'list',
       fallback: [],
       help: "addresses at which clients, and nodes beyond a NAT, reach this node; shown in the Node and in LoadBalancer Services, and added to a server's certificate",
     },
     {
       name: 'nodeLabel',
+      scope: 'node',
       kind: 'list',
       keyed: true,
       fallback: [],
@@ -50,12 +63,14 @@ export const nodeOptions = {
     },
     {
       name: 'nodeTaint',
+      scope: 'node',
       kind: 'list',
       fallback: [],
       help: 'taints for the Node, as key[=value]:effect; set only when the node first registers',
     },
     {
       name: 'logLevel',
+      scope: 'node',
       kind: 'choice',
       fallback: 'info',
       choices: ['trace', 'debug', 'info', 'warn', 'error', 'silent'],

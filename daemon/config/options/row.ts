@@ -16,6 +16,8 @@ export type OptionKind =
 
 export interface OptionRow {
   readonly name: string;
+  /** Whether the option describes one machine, or has one value for the whole cluster. A secret is never the cluster's. */
+  readonly scope: 'node' | 'cluster';
   readonly kind: OptionKind;
   /** The default. Absent: the option is unset, or detected at start (`host-facts.ts`) as `help` describes. */
   readonly fallback?: string | number | boolean | readonly string[];
