@@ -46,6 +46,8 @@ export interface KubeletOptions {
   readonly podLogsDir?: string;
   /** null: the node shall not have it. */
   readonly nodeLabels?: Readonly<Record<string, string | null>>;
+  /** Set only on a new Node. */
+  readonly nodeAnnotations?: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
   readonly maxPods?: number;
   /** Default: those of a node without options. */

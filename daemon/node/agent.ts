@@ -28,6 +28,7 @@ import { limitPodBandwidth } from '../network/bandwidth.ts';
 import { configuredPodCidrs, ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
 import { type Network, startNetwork } from '../network/network.ts';
 import { writeNetworkRecord } from '../network/network-record.ts';
+import { firstRoutingReport } from '../network/paths/routing-report.ts';
 import { releaseLeakedAddresses } from '../network/pod-attachments.ts';
 import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/policy/network-policy.ts';
 import { startProxy } from '../proxy/proxy.ts';
@@ -92,6 +93,7 @@ export function kubeletOptions(
       : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
     imageDirectory: { directory: config.imagesDir || join(config.dataDir, 'images'), create: !config.imagesDir },
     externalIps: nodeExternalIpsOf(config),
+    nodeAnnotations: isDisabled(config, 'network') ? {} : firstRoutingReport(config.podRouting),
     taints: nodeTaintsOf(config),
     nodeLabels: { ...nodeLabelsOf(config), [servingLabel]: runsHaproxy(config) ? 'true' : null },
     signal,

@@ -94,7 +94,7 @@ export const networkOptions = {
       kind: 'choice',
       fallback: 'auto',
       choices: ['auto', 'direct', 'vxlan'],
-      help: 'how pod traffic travels between this node and others on its subnet; auto probes direct routes, and falls back to VXLAN',
+      help: 'how pod traffic travels between this node and others on its subnet; auto uses a direct route where a probe has passed, and VXLAN elsewhere',
     },
     {
       name: 'proxyMode',

@@ -44,6 +44,7 @@ export function createNodeParts(
     nodeName,
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
+    annotations: options.nodeAnnotations ?? {},
     taints: options.taints ?? [],
     events,
     logger,

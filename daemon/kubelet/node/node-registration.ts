@@ -26,6 +26,8 @@ export interface RegistrationOptions {
   readonly nodeName: string;
   /** null: the node shall not have it. */
   readonly labels: Readonly<Record<string, string | null>>;
+  /** Set only on a new Node, like the taints. */
+  readonly annotations: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly localPathRoot: string;
   readonly facts: () => Promise<NodeFacts>;
@@ -170,6 +172,7 @@ export class NodeRegistration {
         annotations: {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
           [localPathRootAnnotation]: localPathRoot,
+          ...this.#options.annotations,
           ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),
         },
       },

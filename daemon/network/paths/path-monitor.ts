@@ -84,9 +84,10 @@ export class PathMonitor {
     const previous: NetworkState | undefined = this.#state;
     this.#state = state;
     if (previous === undefined) {
-      this.#direct = new DirectProbes(this.#send, routingReportOf(state.own)?.unreached ?? []);
+      this.#direct = new DirectProbes(this.#send, routingReportOf(state.own)?.reached ?? []);
       this.#problem = findingsOn(state.own).problem;
     }
+    this.#direct.setPeers(state.isEncrypted ? [] : state.peers);
     this.#publish();
     const hasWork = state.peers.length > 0 || this.#problem !== undefined;
     if (hasWork && (previous === undefined || outlineOf(previous) !== outlineOf(state))) this.#rounds.request();
@@ -99,9 +100,9 @@ export class PathMonitor {
   }
 
   #findings(): PathFindings {
-    const { peers, subnets } = this.#state;
-    const report: RoutingReport = { mode: this.#options.mode, subnets, unreached: this.#direct.unreached };
-    return { routing: peers.length === 0 ? undefined : JSON.stringify(report), problem: this.#problem };
+    const subnets = this.#state.peers.length === 0 ? [] : this.#state.subnets;
+    const report: RoutingReport = { mode: this.#options.mode, subnets, reached: this.#direct.reached };
+    return { routing: JSON.stringify(report), problem: this.#problem };
   }
 
   #publish(): void {
@@ -112,7 +113,7 @@ export class PathMonitor {
     const { own, peers, isEncrypted, mtu } = this.#state;
     const paths = pathsToCheck(own.metadata.name ?? '', peers, isEncrypted);
     const [hasUnprobed, checked] = await Promise.all([
-      this.#direct.run(isEncrypted ? [] : peers).finally(() => this.#publish()),
+      this.#direct.run().finally(() => this.#publish()),
       Promise.all(paths.map((path) => checkPath(path, mtu, this.#send))),
     ]);
     if (this.#stopped.signal.aborted) return;
@@ -153,6 +154,6 @@ const outlineOf = ({ peers, isEncrypted, mtu }: NetworkState): string =>
     mtu,
     peers.map(({ cidr, ownCidr, ip, route, probeVia, report }) => [
       [cidr, ip, route, probeVia],
-      report?.unreached.includes(ownCidr ?? ''),
+      report?.reached.includes(ownCidr ?? ''),
     ]),
   ]);

@@ -11,6 +11,7 @@ import { findingsOn } from './node-writer.ts';
 import { checkPath, pathsToCheck } from './path-checks.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { peersOf } from './peers.ts';
+import { firstRoutingReport } from './routing-report.ts';
 
 const subnets = ['192.0.2.0/24'];
 const uplinkOn = (cidrs = subnets) => ({ index: 2, name: 'eth0', mtu: 1500, onLink: cidrs.map(parsePrefix) });
@@ -18,7 +19,9 @@ const uplinkOn = (cidrs = subnets) => ({ index: 2, name: 'eth0', mtu: 1500, onLi
 /** `report`: fields of its routing report, or the annotation's text. */
 function reportingNode(n: number, report: object | string | null = {}, ready = 'True') {
   const text =
-    typeof report === 'string' ? report : JSON.stringify({ mode: 'auto', subnets, unreached: [], ...report });
+    typeof report === 'string'
+      ? report
+      : JSON.stringify({ mode: 'auto', subnets, reached: ['10.244.1.0/24', '10.244.2.0/24'], ...report });
   return {
     metadata: { name: `n${n}`, annotations: report === null ? {} : { [routingAnnotation]: text } },
     spec: { podCIDRs: [`10.244.${n}.0/24`] },
@@ -29,25 +32,21 @@ function reportingNode(n: number, report: object | string | null = {}, ready = '
   };
 }
 
-const failed = { unreached: ['10.244.1.0/24', '10.244.2.0/24'] };
+const failed = { reached: [] };
 const many = Array.from({ length: 40 }, (_, i) => reportingNode(10 + i));
 
 t.test('both nodes of a pair choose the same route', async (t) => {
   for (const [what, a, b, route] of [
     ['both probes pass', {}, {}, 'direct'],
-    ['both fail', failed, failed, 'vxlan'],
+    ['one has just registered', failed, firstRoutingReport('auto')[routingAnnotation], 'vxlan'],
+    ['neither has passed', failed, failed, 'vxlan'],
     ['one fails, as when the other node is down', failed, {}, 'direct'],
     ['only one has the other on its subnet', {}, { subnets: [] }, 'vxlan'],
     ['VXLAN is forced', { mode: 'vxlan' }, {}, 'vxlan'],
     ['direct is forced', { ...failed, mode: 'direct' }, failed, 'direct'],
     ['both are forced', { mode: 'vxlan' }, { mode: 'direct' }, 'vxlan'],
     ['an earlier release takes no VXLAN from its subnet', { ...failed, mode: 'vxlan' }, null, 'direct'],
-    ...['', '{', 'null', '{"subnets":[1],"unreached":[]}'].map((text) => [
-      `the report ${text}`,
-      failed,
-      text,
-      'direct',
-    ]),
+    ...['', '{', 'null', '{"subnets":[1],"reached":[]}'].map((text) => [`the report ${text}`, failed, text, 'direct']),
   ]) {
     const pair = [reportingNode(1, a), reportingNode(2, b)];
     const routes = [a, b].map((report, i) => peersOf(pair[i], pair, uplinkOn(report?.subnets))[0].route);
@@ -58,13 +57,27 @@ t.test('both nodes of a pair choose the same route', async (t) => {
 t.test('a round probes a bounded number of direct routes, and each gets its turn', async (t) => {
   const sent = [];
   const probes = new DirectProbes(
-    async ({ to }) => sent.push(to) && to !== '10.244.48.255',
+    async ({ to }) => sent.push(to) && to === '10.244.48.255',
     ['10.244.49.0/24', 'gone'],
   );
-  const peers = peersOf(many[0], many, uplinkOn());
-  t.same([await probes.run(peers), sent.length, probes.unreached], [true, 16, ['10.244.49.0/24']]);
-  t.same([await probes.run(peers), await probes.run(peers)], [true, false]);
-  t.same([new Set(sent).size, probes.unreached], [39, ['10.244.48.0/24']]);
+  probes.setPeers(peersOf(many[0], many, uplinkOn()));
+  t.same([await probes.run(), sent.length, probes.reached], [true, 16, ['10.244.49.0/24']]);
+  t.same([await probes.run(), await probes.run()], [true, false]);
+  t.same([new Set(sent).size, probes.reached], [39, ['10.244.48.0/24']]);
+});
+
+t.test('the direct route to an upgraded node stays until a probe fails', async (t) => {
+  const probes = new DirectProbes(async () => false, []);
+  const routeWith = (report) => {
+    const peers = peersOf(reportingNode(1, { reached: probes.reached }), [reportingNode(2, report)], uplinkOn());
+    probes.setPeers(peers);
+    return peers[0].route;
+  };
+  t.equal(routeWith(null), 'direct');
+  await probes.run();
+  t.same([routeWith(failed), routeWith(failed)], ['direct', 'direct']);
+  await probes.run();
+  t.equal(routeWith(failed), 'vxlan');
 });
 
 t.test('eight nodes check each node, unless it is down or of an earlier release', async (t) => {

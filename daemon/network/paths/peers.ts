@@ -19,7 +19,7 @@ export interface Peer {
   readonly report: RoutingReport | undefined;
 }
 
-/** A node's own address inside a tunnel: the first of its pod CIDR, which no pod gets. */
+/** A node's own address inside a tunnel, and that of its Ingress proxy: the first of its pod CIDR, which no pod gets. */
 export const tunnelAddress = (cidr: string): string => nthAddress(cidr, 0);
 
 /** A node's own address for probes over a direct route: the last of its pod CIDR. */
@@ -58,7 +58,7 @@ export function peersOf(own: Node, all: readonly Node[], uplink: Uplink): Peer[]
     if (!isNear || !hasOnLink(report, nodeIpOf(own, family)) || modes.includes('vxlan')) return by('vxlan');
     if (modes.includes('direct')) return by('direct');
     // A probe is a round trip, so either node's success proves both directions. A node that is down changes no route.
-    return by(ownReport.unreached.includes(cidr) && report.unreached.includes(ownCidr) ? 'vxlan' : 'direct', gateway);
+    return by(ownReport.reached.includes(cidr) || report.reached.includes(ownCidr) ? 'direct' : 'vxlan', gateway);
   };
   return all
     .filter((node) => node.metadata.name !== own.metadata.name)

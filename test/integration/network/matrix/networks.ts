@@ -2,7 +2,13 @@ import type { Namespace } from '../../../harness/namespace.ts';
 import type { Programs } from '../../../harness/test-node.ts';
 import type { Cluster } from './cluster.ts';
 import { natNetworks } from './nat-networks.ts';
-import { breakAndMendPaths, expectRoutes, filterForcedRoute, lowerMtuAsAdvised } from './path-faults.ts';
+import {
+  breakAndMendPaths,
+  expectNoDirectRoute,
+  expectRoutes,
+  filterForcedRoute,
+  lowerMtuAsAdvised,
+} from './path-faults.ts';
 import { filterFrames, sh, type Topology } from './topology.ts';
 import { inVpn, sourceFilter } from './underlays.ts';
 
@@ -52,6 +58,7 @@ export const networks: readonly Network[] = [
       filterFrames(subnet, ...sourceFilter);
       return machinesOn([topology.host(subnet), topology.host(subnet)]);
     },
+    prepare: expectNoDirectRoute,
     afterwards: breakAndMendPaths,
   },
   {

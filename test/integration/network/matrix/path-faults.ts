@@ -20,6 +20,11 @@ export async function expectRoutes({ server, pods: [first, ...others] }: Cluster
   }
 }
 
+/** Right after a join, before a probe can have timed out. */
+export async function expectNoDirectRoute({ nodes }: Cluster): Promise<void> {
+  for (const { namespace } of nodes) assert.doesNotMatch(sh(namespace, 'ip route show proto 98'), /\/24 .* dev eth0/);
+}
+
 async function metricsOf(server: Cluster['server'], node: string): Promise<string> {
   const all = await server.kubectl(['get', '--raw', `/api/v1/nodes/${node}/proxy/metrics`]);
   return String(all.match(/^balsa_pod_network.*/gm));
