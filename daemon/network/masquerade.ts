@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import { ipFamilies } from '../netlink/ip-families.ts';
 import { touchesTable } from '../netlink/kernel-watch.ts';
@@ -10,14 +11,18 @@ import type {
 } from '../netlink/netlink.ts';
 import {
   accept,
+  compare,
   concatenatedType,
   dataTypes,
   firstRegister,
   hooks,
+  hostOrder,
   inSet,
+  loadMeta,
   masquerade,
   priorities,
   setFlags,
+  sourceNat,
   verdict,
 } from '../netlink/nftables/expressions.ts';
 import { PacketFields } from '../netlink/nftables/packet-fields.ts';
@@ -26,12 +31,28 @@ import { intervalElements } from './intervals.ts';
 
 export const tableName = 'balsa-network';
 
+const chain = 'nat-postrouting';
+
+/**
+ * Gives the Ingress proxy's connections over direct routes the source that they have in a tunnel. A source on the routes
+ * would also change the answers of the host's UDP servers, which pods would then drop.
+ */
+export interface IngressSource {
+  /** The proxy's user. */
+  readonly uid: number;
+  /** This node's pod CIDRs: the first address of each is the source. */
+  readonly from: readonly string[];
+  /** Pod CIDRs of other nodes. */
+  readonly to: readonly string[];
+}
+
 /** Lets pods reach the world beyond the cluster under the node's address. Packets between pods keep their source. */
 export class MasqueradeTable {
   readonly #netlink: Netlink;
   readonly #clusterPodCidrs: readonly string[];
   /** The last `keepSourceTo` that was written, as text to compare. */
   #written: string | undefined;
+  #writtenIngress: IngressSource | undefined;
   #changedByOthers = false;
 
   constructor(netlink: Netlink, clusterPodCidrs: readonly string[]) {
@@ -47,10 +68,12 @@ export class MasqueradeTable {
   }
 
   /** `keepSourceTo`: addresses that have a route to the pods, which are the nodes on our link. One transaction. */
-  async sync(keepSourceTo: readonly string[], hasTunnel: boolean): Promise<void> {
+  async sync(keepSourceTo: readonly string[], hasTunnel: boolean, ingress?: IngressSource): Promise<void> {
     const kept = new Set(keepSourceTo);
     const mayKeepFewer = this.#written?.split(',').some((ip) => ip !== '' && !kept.has(ip)) ?? true;
     let current = this.#written === keepSourceTo.join() && !this.#changedByOthers;
+    current &&= isDeepStrictEqual(this.#writtenIngress, ingress);
+    this.#writtenIngress = ingress;
     this.#changedByOthers = false;
     this.#written = undefined;
     const operations: NftablesOperation[] = [];
@@ -59,6 +82,7 @@ export class MasqueradeTable {
       const pods = prefixesOf(this.#clusterPodCidrs, family);
       if (pods.length === 0) continue;
       operations.push(...create(family, pods, prefixesOf(keepSourceTo, family)));
+      if (ingress !== undefined) operations.push(...translateIngress(family, ingress));
       current &&= (await this.#netlink.nftablesTable(family, tableName)) !== null;
     }
     if (!current) await this.#netlink.nftablesCommit(operations);
@@ -96,57 +120,45 @@ function remove(family: NftablesFamily): NftablesOperation[] {
   ];
 }
 
+function rule(family: NftablesFamily, ...expressions: NftablesExpression[]): NftablesOperation {
+  return { operation: 'addRule', family, table: tableName, chain, expressions };
+}
+
+function prefixSet(family: 'ip' | 'ip6', name: string, prefixes: readonly Prefix[]): NftablesOperation[] {
+  const set = { family, table: tableName, set: name, keyLength: family === 'ip' ? 4 : 16 };
+  const keyType = concatenatedType(family === 'ip' ? dataTypes.address4 : dataTypes.address6);
+  return [
+    { operation: 'addSet', ...set, flags: setFlags.interval, keyType },
+    { operation: 'addElements', ...set, ...intervalElements(prefixes) },
+  ];
+}
+
 function create(family: 'ip' | 'ip6', pods: readonly Prefix[], keep: readonly Prefix[]): NftablesOperation[] {
-  const length = family === 'ip' ? 4 : 16;
-  const chain = 'nat-postrouting';
-  const r = firstRegister;
   const fields = new PacketFields(family);
   const multicast = parsePrefix(family === 'ip' ? '224.0.0.0/4' : 'ff00::/8')!;
-  const rule = (...expressions: NftablesExpression[]): NftablesOperation => ({
-    operation: 'addRule',
-    family,
-    table: tableName,
-    chain,
-    expressions,
-  });
-  const operations: NftablesOperation[] = [
+  const isKept = [fields.destination(firstRegister), inSet('keep-source', firstRegister)];
+  // Before the host's own source translation, and before the proxy's.
+  const priority = priorities.sourceNat - 5;
+  return [
     { operation: 'addTable', family, table: tableName },
-    {
-      operation: 'addSet',
-      family,
-      table: tableName,
-      set: 'keep-source',
-      flags: setFlags.interval,
-      keyType: concatenatedType(family === 'ip' ? dataTypes.address4 : dataTypes.address6),
-      keyLength: length,
-    },
-    // Before the host's own source translation, and before the proxy's.
-    {
-      operation: 'addChain',
-      family,
-      table: tableName,
-      chain,
-      type: 'nat',
-      hook: hooks.postrouting,
-      priority: priorities.sourceNat - 5,
-    },
+    { operation: 'addChain', family, table: tableName, chain, type: 'nat', hook: hooks.postrouting, priority },
+    ...prefixSet(family, 'keep-source', [...pods, ...keep, multicast]),
+    ...pods.flatMap((prefix) => [
+      rule(family, ...fields.sourceWithin('equal', prefix), ...isKept, verdict(accept)),
+      rule(family, ...fields.sourceWithin('equal', prefix), masquerade),
+    ]),
   ];
-  const intervals = intervalElements([...pods, ...keep, multicast]);
-  operations.push({
-    operation: 'addElements',
-    family,
-    table: tableName,
-    set: 'keep-source',
-    keyLength: length,
-    ...intervals,
-  });
-  for (const prefix of pods) {
-    operations.push(
-      rule(...fields.sourceWithin('equal', prefix), fields.destination(r), inSet('keep-source', r), verdict(accept)),
-      rule(...fields.sourceWithin('equal', prefix), masquerade),
-    );
-  }
-  return operations;
+}
+
+function translateIngress(family: 'ip' | 'ip6', { uid, from, to }: IngressSource): NftablesOperation[] {
+  const [[own], others] = [prefixesOf(from, family), prefixesOf(to, family)];
+  if (own === undefined || others.length === 0) return [];
+  const isFromProxy = [loadMeta('skuid', firstRegister), compare(firstRegister, 'equal', hostOrder(uid))];
+  const isToPod = [new PacketFields(family).destination(firstRegister), inSet('direct-pods', firstRegister)];
+  return [
+    ...prefixSet(family, 'direct-pods', others),
+    rule(family, ...isFromProxy, ...isToPod, ...sourceNat(own.first, firstRegister)),
+  ];
 }
 
 function prefixesOf(cidrs: readonly string[], family: 'ip' | 'ip6'): Prefix[] {

@@ -18,7 +18,7 @@ import { removeUnusedShapers, shaperPrefix } from './bandwidth.ts';
 import { ipamDirOf, writeCniConfig } from './cni-config.ts';
 import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { keepHostPorts } from './host-ports.ts';
-import { MasqueradeTable, removeMasquerade } from './masquerade.ts';
+import { type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
 import { describeOverlaps, findOverlaps } from './overlap.ts';
 import { findingsOn } from './paths/node-writer.ts';
 import { isReady } from './paths/path-checks.ts';
@@ -52,6 +52,8 @@ export interface NetworkOptions {
   readonly serviceCidr?: string;
   /** `--pod-routing`. Default: `auto`. */
   readonly routing?: string;
+  /** The user of the Ingress proxy, if this node runs one. */
+  readonly ingressUid?: (() => number) | undefined;
   readonly netlink?: Netlink;
   readonly logger: Logger;
 }
@@ -134,7 +136,8 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     const hasTunnel = isEncrypted || routing === 'vxlan' || tunnelled.length > 0;
     const mtu = Math.max(uplink.mtu - (hasTunnel ? tunnel.overhead : 0), hasIpv6 ? minIpv6Mtu : 0);
     if (!isEncrypted) firewall.setTunnelPeers([...new Set(tunnelled.map(({ ip }) => ip))].sort(), tunnel);
-    await masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel);
+    const ingress = isEncrypted ? undefined : ingressSourceOf(options, podCidrs, peers);
+    await masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel, ingress);
     const restored = await restorePodLinks(netlink, await readPodAttachments(ipamDir));
     if (restored.length > 0) logger.warn({ links: restored }, 'restored routes to pods that another program removed');
     if (hasShapers) {
@@ -230,6 +233,16 @@ function directlyReached(all: readonly Node[], tunnelled: readonly Peer[], uplin
     )
     .filter((ip) => isOnLink(uplink, ip))
     .sort();
+}
+
+/** Leaves out nodes of an earlier release, whose policies admit another node only under its own address. */
+function ingressSourceOf(
+  { ingressUid }: NetworkOptions,
+  from: readonly string[],
+  peers: readonly Peer[],
+): IngressSource | undefined {
+  const to = peers.filter(({ route, report }) => route === 'direct' && report !== undefined).map(({ cidr }) => cidr);
+  return ingressUid === undefined || to.length === 0 ? undefined : { uid: ingressUid(), from, to };
 }
 
 const pathIdentity = (node: Node): string => JSON.stringify([findingsOn(node), isReady(node)]);

@@ -45,10 +45,11 @@ export async function replaceRoutes(netlink: Netlink, wanted: readonly RouteChan
 
 export const removeRoutes = (netlink: Netlink): Promise<void> => replaceRoutes(netlink, []);
 
-/** Holds this node's probe addresses while another node is on its link. */
+/** Holds this node's addresses in its pod CIDRs while another node is on its link. Connections from them outlive a change of route. */
 async function syncProbeLink({ netlink, peers, uplink }: RoutesOptions): Promise<void> {
   const near = peers.filter(({ route, probeVia }) => route === 'direct' || probeVia !== undefined);
-  const addresses = [...new Set(near.flatMap(({ ownCidr }) => ownCidr ?? []))].map(probeAddress);
+  const ownCidrs = [...new Set(near.flatMap(({ ownCidr }) => ownCidr ?? []))];
+  const addresses = ownCidrs.flatMap((cidr) => [tunnelAddress(cidr), probeAddress(cidr)]);
   if (addresses.length === 0) return removeLink(netlink, probeLinkName);
   await setAddresses(netlink, await ensureDummyLink(netlink, probeLinkName), addresses, { deprecated: true });
   // ARP would ask from a probe's address. A source filter drops that, and with it all that waits for the answer.

@@ -22,6 +22,7 @@ import { hostChecker } from '../kubelet/node/host-checks.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { hostOf } from '../lib/host-port.ts';
+import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { NodeBalancer } from '../loadbalancer/node-balancer.ts';
 import { limitPodBandwidth } from '../network/bandwidth.ts';
@@ -134,6 +135,7 @@ export function startPodNetwork({ access }: Needs, { config, logger }: Context, 
     clusterPodCidr: config.podCidr,
     serviceCidr: config.serviceCidr,
     routing: config.podRouting,
+    ingressUid: runsHaproxy(config) ? () => unprivilegedUser('haproxy').uid : undefined,
     logger,
   });
 }

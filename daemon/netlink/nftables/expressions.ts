@@ -46,7 +46,7 @@ export const loadPayload = (
   dreg: number,
 ): NftablesExpression => ({ kind: 'payload', base: base === 'network' ? 1 : 2, offset, length, dreg });
 
-const metaKeys = { mark: 3, iifname: 6, oifname: 7, nfproto: 15, l4proto: 16 } as const;
+const metaKeys = { mark: 3, iifname: 6, oifname: 7, skuid: 10, nfproto: 15, l4proto: 16 } as const;
 export const loadMeta = (key: keyof typeof metaKeys, dreg: number): NftablesExpression => ({
   kind: 'meta',
   key: metaKeys[key],
@@ -153,6 +153,11 @@ export const destinationNat = (
   addressRegister: number,
   portRegister: number,
 ): NftablesExpression => ({ kind: 'nat', type: 1, family: family === 'ip' ? 2 : 10, addressRegister, portRegister });
+
+export const sourceNat = (address: Uint8Array, register: number): NftablesExpression[] => [
+  { kind: 'immediate', dreg: register, data: address },
+  { kind: 'nat', type: 0, family: address.length === 4 ? 2 : 10, addressRegister: register },
+];
 
 /** To the address of the outgoing link, from a random port (`NF_NAT_RANGE_PROTO_RANDOM_FULLY`). */
 export const masquerade: NftablesExpression = { kind: 'masq', flags: 0x10 };

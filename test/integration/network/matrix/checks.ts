@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { eventually, kubectls } from '../../../harness/test-node.ts';
 import { ask, type Cluster, curl, type EchoPod } from './cluster.ts';
+import { ipv6Of } from './topology.ts';
 
 /** Waits until `read` returns the wanted fields. */
 export function expectFields(what: string, read: () => Promise<object>, wanted: object): Promise<boolean> {
@@ -27,6 +28,14 @@ async function exchangeLargePackets(from: EchoPod, to: EchoPod, hosts: readonly 
     const source = from === to ? {} : { client: from.ips[family] };
     await expectAnswer(from, 'tcp', { host, port, bytes: 200_000 }, { pod: to.name, bytes: 200_000, ...source });
     await expectAnswer(from, 'udp', { host, port, bytes: 4000 }, { bytes: 4000 });
+  }
+}
+
+async function expectIngressFromPodRange(pods: readonly EchoPod[]): Promise<void> {
+  for (const [{ node }, { name }] of pairsOf(pods)) {
+    const read = () => curl(node, '-H', `Host: ${name}.example`, `http://${node.namespace.address}/`);
+    await expectFields(`${name} through ${node.name}`, read, { pod: name });
+    assert.match((await read()).client, /^(10\.244\.|fd00:10:244:)/);
   }
 }
 
@@ -61,10 +70,7 @@ export const checks: Record<string, (cluster: Cluster) => Promise<void>> = {
       http: { paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }] },
     }));
     await server.apply(object('networking.k8s.io/v1', 'Ingress', 'echo', { spec: { rules } }));
-    for (const [{ node }, { name }] of pairsOf(pods)) {
-      const read = () => curl(node, '-H', `Host: ${name}.example`, `http://${node.namespace.address}/`);
-      await expectFields(`${name} through ${node.name}`, read, { pod: name });
-    }
+    await expectIngressFromPodRange(pods);
   },
   async logs({ server, pods }) {
     for (const { name } of pods) await expectText(() => server.kubectl(['logs', name]), RegExp(`${name} listens`));
@@ -128,6 +134,17 @@ export const checks: Record<string, (cluster: Cluster) => Promise<void>> = {
       await Promise.all(to.ips.map((host) => expectAnswer(from, 'tcp', { host, port: 8080 }, wanted)));
     }
     await server.kubectl(['delete', 'networkpolicy', 'echo']);
+  },
+  async 'a policy for the nodes admits their Ingress proxies'({ server, pods }) {
+    const [from, to] = [pods[0], pods.at(-1)!];
+    if (from === to) return;
+    const { address } = from.node.namespace;
+    const blocks = [`${address}/32`, `${ipv6Of(address)}/128`].map((cidr) => ({ ipBlock: { cidr } }));
+    const spec = { podSelector: { matchLabels: { app: to.name } }, ingress: [{ from: blocks }] };
+    await server.apply(object('networking.k8s.io/v1', 'NetworkPolicy', 'nodes', { spec }));
+    await expectAnswer(from, 'tcp', { host: to.ips[0], port: 8080 }, { error: 'ABORT_ERR' });
+    await expectIngressFromPodRange([from, to]);
+    await server.kubectl(['delete', 'networkpolicy', 'nodes']);
   },
   async top({ server, pods }) {
     for (const { name, node } of pods) {

@@ -55,6 +55,7 @@ export async function breakAndMendPaths(cluster: Cluster): Promise<void> {
   await expectRoutes(cluster, 'direct');
   await expectHealthy(cluster);
   await checks['pod to pod'](cluster);
+  await checks['Ingress through each node'](cluster);
 }
 
 /** Between two subnets, behind a link that drops large packets without a word: the advice in the report works. */
