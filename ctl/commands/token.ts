@@ -33,7 +33,9 @@ export function addToken(program: Command): void {
       tell(flags, reply.token, { ...reply, role });
       if (flags.output === 'json') return;
       const asServer = role === 'server' ? ' --role server,agent' : '';
-      process.stderr.write(`hint: balsad join ${reply.address}${asServer} --token ${reply.token}\n`);
+      const { address, externalAddress } = reply;
+      process.stderr.write(`hint: balsad join ${externalAddress ?? address}${asServer} --token ${reply.token}\n`);
+      if (externalAddress) process.stderr.write(`hint: in the server's own network, join at ${address}\n`);
     });
   token
     .command('list')

@@ -38,6 +38,7 @@ export function startEarlyControl(
   { config, node, log }: NodeContext,
 ): EarlyControl {
   const { pki, removedNodes } = needs.certificates;
+  const externalIp = config.nodeExternalIp.find((ip) => !ip.includes(':') && ip !== config.nodeIp);
   return openControlEarly({
     config,
     snapshots: needs.snapshots,
@@ -56,6 +57,7 @@ export function startEarlyControl(
     plugins: () => node.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,
+    externalJoinAddress: externalIp && `${externalIp}:${config.joinPort}`,
     version,
     logger: log('control'),
   });

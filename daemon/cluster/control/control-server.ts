@@ -72,6 +72,7 @@ export interface ControlServerOptions {
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
+  readonly externalJoinAddress?: string | undefined;
   readonly version: string;
   readonly logger: Logger;
 }
@@ -139,7 +140,9 @@ function controlHandlers(options: ControlServerOptions, adapters: CallAdapters):
       refuseOnTestCluster(store, 'join port');
       if (role === 'server') requireHiddenFromEtcd(options);
       const made = await createToken(caller, { role, ttlSeconds: Number(ttlSeconds), description });
-      return { token: formatToken({ ...made, caHash: hash() }), address: options.joinAddress };
+      // Servers reach each other at their own addresses only.
+      const externalAddress = role === 'server' ? undefined : options.externalJoinAddress;
+      return { token: formatToken({ ...made, caHash: hash() }), address: options.joinAddress, externalAddress };
     }),
     listTokens: unary(async (caller) => ({
       tokens: (await listTokens(caller)).map(({ expires, ...token }) => ({

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import type { Namespace, Switch } from '../../../harness/namespace.ts';
 import { builtPrograms } from '../../../harness/test-node.ts';
 import { kernelHasWireguard, withOwnWireguardSockets } from '../lab/wireguard.ts';
@@ -63,6 +64,11 @@ export const natNetworks: readonly Network[] = [
   {
     name: 'agents with one private address at two sites',
     joinsInTurn: true,
+    async afterwards({ server }) {
+      const hintFor = async (role: string) => (await server.balsactl('token', 'create', `--role=${role}`)).stderr;
+      assert.match(await hintFor('agent'), /balsad join 203\.0\.113\.100:6441 .*\n.*join at 10\.77\.1\./);
+      assert.match(await hintFor('server'), /balsad join 10\.77\.1\./);
+    },
     inCi: 'dual-stack',
     build(topology) {
       const { internet, server, join } = cloudServer(topology);
