@@ -5,6 +5,9 @@ import type { Node } from './types/core-v1.ts';
 /** On a Node that was deleted and has registered again: the ranges that its pods have addresses from, separated by commas. */
 export const previousPodCidrsAnnotation = 'balsa.io/previous-pod-cidrs';
 
+/** The address of a server whose host has none: IPv4's dummy address (RFC 7600). Unlike loopback, pods can reach it. */
+export const fallbackNodeIp = '192.0.0.8';
+
 export function podCidrsOf(node: Node): string[] {
   const cidrs = node.spec?.podCIDRs ?? [];
   if (cidrs.length > 0) return cidrs;

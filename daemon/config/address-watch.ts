@@ -1,9 +1,10 @@
+import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
 import { every } from '../lib/periodic.ts';
-import { defaultNodeIp, defaultRouteLink, type HostAddress, hostAddresses } from './host-facts.ts';
+import { defaultNodeIp, defaultRouteLink, type HostAddress, hostAddresses, isLocalAddress } from './host-facts.ts';
 
 const pollMs = 1000;
 /** Polls for which a new address must have been there. Another link takes longer: a cable may be pulled for a moment. */
-const settledAfter = { sameLink: 2, otherLink: 30 };
+const settledAfter = { sameLink: 2, otherLink: 30, none: 10 };
 
 /**
  * The address that takes the place of the node's; undefined while the host still has that one, or has no other. A new default
@@ -23,30 +24,55 @@ export function successorOf(
   return candidates.find(({ link }) => link === own.link) ?? candidates.find(({ link }) => link === uplink);
 }
 
-/** Calls `onChange` once, when the host has another address in place of `nodeIp`. Returns what ends the watch. */
-export function watchNodeIp(nodeIp: string, onChange: (nodeIp: string) => void): () => void {
-  const held = hostAddresses().find(({ address }) => address === nodeIp);
-  const successor = (): { address: string; polls: number } | undefined => {
-    const addresses = hostAddresses();
-    if (held === undefined) {
-      // The node started before its network did.
-      const address = defaultNodeIp();
-      const stays = address === '127.0.0.1' || addresses.some((each) => each.address === nodeIp);
-      return stays ? undefined : { address, polls: settledAfter.sameLink };
-    }
-    if (addresses.some(({ address }) => address === nodeIp)) return undefined;
-    const next = successorOf(held, addresses, defaultRouteLink());
-    return next && { address: next.address, polls: settledAfter[next.link === held.link ? 'sameLink' : 'otherLink'] };
-  };
+/** Where the node should be instead of at `nodeIp`, and after how many polls. `held`: its last address on one of the host's links. */
+function nextAddress(nodeIp: string, held: HostAddress | undefined): { address: string; polls: number } | undefined {
+  const addresses = hostAddresses();
+  if (addresses.some(({ address }) => address === nodeIp)) return undefined;
+  const isOnFallback = nodeIp === fallbackNodeIp;
+  if (held === undefined) {
+    // The node started before its network did.
+    const address = defaultNodeIp();
+    if (address !== '127.0.0.1') return { address, polls: settledAfter.sameLink };
+  } else {
+    const next =
+      addresses.find(({ address }) => address === held.address) ?? successorOf(held, addresses, defaultRouteLink());
+    if (next !== undefined)
+      return {
+        address: next.address,
+        polls: settledAfter[isOnFallback || next.link === held.link ? 'sameLink' : 'otherLink'],
+      };
+  }
+  return isOnFallback || isLocalAddress(nodeIp) ? undefined : { address: fallbackNodeIp, polls: settledAfter.none };
+}
+
+export interface AddressWatch {
+  readonly nodeIp: string;
+  /** The node's last address on one of the host's links. */
+  readonly held: HostAddress | undefined;
+  /** Whether the node takes the fallback address while the host has none for it. */
+  readonly mayFallBack: () => Promise<boolean>;
+  readonly onChange: (nodeIp: string) => void;
+}
+
+/** Calls `onChange` once, when the node should have another address. Returns what ends the watch. */
+export function watchNodeIp({ nodeIp, held, mayFallBack, onChange }: AddressWatch): () => void {
   let last: string | undefined;
   let polls = 0;
+  let isEnded = false;
+  const end = (): void => {
+    isEnded = true;
+    void timer.stop();
+  };
+  const moveTo = async (address: string): Promise<void> => {
+    if ((address === fallbackNodeIp && !(await mayFallBack())) || isEnded) return;
+    end();
+    onChange(address);
+  };
   const timer = every(pollMs, {}, () => {
-    const next = successor();
+    const next = nextAddress(nodeIp, held);
     polls = next?.address === last ? polls + 1 : 1;
     last = next?.address;
-    if (next === undefined || polls < next.polls) return;
-    void timer.stop();
-    onChange(next.address);
+    return next === undefined || polls < next.polls ? undefined : moveTo(next.address);
   });
-  return () => void timer.stop();
+  return end;
 }

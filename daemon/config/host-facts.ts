@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
 
 /** The default name of this node: the host name as a DNS-1123 subdomain. */
 export function defaultNodeName(): string {
@@ -18,13 +19,19 @@ export interface HostAddress {
   readonly link: string;
 }
 
-/** The IPv4 addresses of the links that are up, without loopback. */
+/** The IPv4 addresses of the links that are up, without loopback and the fallback address. */
 export function hostAddresses(): HostAddress[] {
   return Object.entries(networkInterfaces()).flatMap(([link, addresses = []]) =>
     addresses
-      .filter(({ family, internal }) => family === 'IPv4' && !internal)
+      .filter(({ family, internal, address }) => family === 'IPv4' && !internal && address !== fallbackNodeIp)
       .map(({ address, cidr }) => ({ address, prefixLength: Number(cidr?.split('/')[1] ?? 32), link })),
   );
+}
+
+/** Whether the host delivers this IPv4 address to itself, as it also does while the link has no carrier. */
+export function isLocalAddress(address: string): boolean {
+  const leaves = readFileSync('/proc/net/fib_trie', 'utf8').split('|-- ');
+  return leaves.some((leaf) => leaf.startsWith(`${address}\n`) && leaf.includes('/32 host LOCAL'));
 }
 
 /** The interface that holds the IPv4 default route. */

@@ -1,6 +1,7 @@
 import { bytesToNumber, formatIp, type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Netlink } from './netlink.ts';
 import { mainTable } from './route-changes.ts';
+import { serviceLinkName } from './service-address.ts';
 
 /** The link that leads to the other nodes. */
 export interface Uplink {
@@ -17,7 +18,8 @@ const defaultMtu = 1500;
 /** The link that has one of the node's addresses, else that of the default route. */
 export async function uplinkOf(netlink: Netlink, nodeIps: readonly string[]): Promise<Uplink> {
   const [links, addresses] = await Promise.all([netlink.links(), netlink.addresses()]);
-  const own = addresses.find((address) => address.index !== loopbackIndex && nodeIps.includes(address.address));
+  const hostOnly = [loopbackIndex, links.find(({ name }) => name === serviceLinkName)?.index];
+  const own = addresses.find(({ index, address }) => !hostOnly.includes(index) && nodeIps.includes(address));
   // There is a route for each Service: they are read only when needed.
   const routes = own === undefined ? await netlink.routes() : [];
   const standard = routes.find((route) => route.table === mainTable && route.prefixLength === 0 && route.index > 0);

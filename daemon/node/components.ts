@@ -29,6 +29,7 @@ import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
 import * as checkpoint from './checkpoint.ts';
 import { deleteObjectsOfDisabledParts, removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
+import { canUseFallbackAddress, holdFallbackAddress } from './fallback-address.ts';
 import * as leader from './leader.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
 import { prepareNetworkEncryption, setNetworkEncryption } from './network-encryption.ts';
@@ -50,6 +51,8 @@ export interface NodeEnv {
   readonly log: (component: string) => Logger;
   readonly node: {
     isLeader: boolean;
+    /** Set while the embedded store runs. */
+    isOnlyServer?: () => Promise<boolean>;
     /** Set while the API server runs. */
     removal: NodeRemoval | undefined;
     /** Set on a server with `--plugin-dir`. */
@@ -133,6 +136,7 @@ const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
 /** Everything that starts and stops on a node, in the order of the start. */
 export const nodeComponents = {
   'network-guard': on('agent', { start: prepareNetworkEncryption }),
+  'fallback-address': on('agent', { when: canUseFallbackAddress, start: holdFallbackAddress }),
   // It needs a second to come up, and does so beside the store and the API.
   containerd: on('agent', {
     when: (config) => config.containerRuntimeEndpoint === '',

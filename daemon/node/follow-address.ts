@@ -1,12 +1,19 @@
+import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
 import { readMembership } from '../cluster/join/membership-file.ts';
 import { watchNodeIp } from '../config/address-watch.ts';
 import type { Config } from '../config/config.ts';
-import { hostAddresses } from '../config/host-facts.ts';
+import { type HostAddress, hostAddresses } from '../config/host-facts.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
+import { canUseFallbackAddress } from './fallback-address.ts';
 
 /** Connections from the old address are dead, and each component takes some seconds to give up on its own. */
 const stopTimeoutMs = 90_000;
+
+export interface StartedNode extends Stoppable {
+  /** Whether the node works without other hosts, and so takes the fallback address when it loses its own. */
+  mayFallBack(): Promise<boolean>;
+}
 
 export interface FollowAddressOptions {
   readonly config: Config;
@@ -14,7 +21,7 @@ export interface FollowAddressOptions {
    * Starts all components. `givenUp`: the address has changed or the node is to stop, so a start that waits for other nodes should
    * fail. `stopping`: any start should. Neither is aborted by a stop that comes after the start.
    */
-  readonly start: (config: Config, givenUp: AbortSignal, stopping: AbortSignal) => Promise<Stoppable>;
+  readonly start: (config: Config, givenUp: AbortSignal, stopping: AbortSignal) => Promise<StartedNode>;
   /** The node could not be restarted; the process should end. */
   readonly onFatal: (error: unknown) => void;
   readonly logger: Logger;
@@ -28,9 +35,11 @@ export interface RunningNode {
 }
 
 /** A node that has joined keeps its address while the host has it, or has no other. */
-function firstNodeIp({ dataDir, nodeIp }: Config): string {
+function firstNodeIp(config: Config): string {
+  const { dataDir, nodeIp, join } = config;
   const last = readMembership(dataDir)?.nodeIp;
-  if (last === undefined) return nodeIp;
+  if (last === undefined)
+    return nodeIp === '127.0.0.1' && join === '' && canUseFallbackAddress(config) ? fallbackNodeIp : nodeIp;
   return nodeIp === '127.0.0.1' || hostAddresses().some(({ address }) => address === last) ? last : nodeIp;
 }
 
@@ -41,7 +50,8 @@ function firstNodeIp({ dataDir, nodeIp }: Config): string {
 export function startFollowingAddress({ config, start, onFatal, logger }: FollowAddressOptions): RunningNode {
   let nodeIp = config.nodeIpIsDetected ? firstNodeIp(config) : config.nodeIp;
   /** Undefined while the node starts or stops. */
-  let running: Stoppable | undefined;
+  let running: StartedNode | undefined;
+  let held: HostAddress | undefined;
   let stopping: Promise<void> = Promise.resolve();
   let unwatch = (): void => {};
   let stopped = false;
@@ -72,7 +82,15 @@ export function startFollowingAddress({ config, start, onFatal, logger }: Follow
       givenUp.abort();
       if (running !== undefined) restart().catch(onFatal);
     };
-    if (config.nodeIpIsDetected) unwatch = watchNodeIp(nodeIp, onMoved);
+    if (config.nodeIpIsDetected) {
+      held = hostAddresses().find(({ address }) => address === nodeIp) ?? held;
+      unwatch = watchNodeIp({
+        nodeIp,
+        held,
+        mayFallBack: async () => running?.mayFallBack() ?? false,
+        onChange: onMoved,
+      });
+    }
     abortStart = () => {
       givenUp.abort();
       stop.abort();

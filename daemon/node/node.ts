@@ -9,7 +9,7 @@ import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
 import { ineffectiveOptions } from '../config/ineffective-options.ts';
 import { isDisabled } from '../config/parts.ts';
-import type { ComponentStatus, Stoppable } from '../lib/components/component.ts';
+import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -18,6 +18,8 @@ import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import { version } from '../lib/version.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
+import { canUseFallbackAddress } from './fallback-address.ts';
+import type { StartedNode } from './follow-address.ts';
 import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import { OfflineMode } from './offline.ts';
 import { adminKubeconfigPath } from './server-api.ts';
@@ -55,7 +57,7 @@ export async function startNode(
   logger: Logger,
   startup: Startup = {},
   stopping: AbortSignal = new AbortController().signal,
-): Promise<Stoppable> {
+): Promise<StartedNode> {
   const startedAt = process.hrtime.bigint();
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   collectProcessMetrics(metrics);
@@ -95,5 +97,8 @@ export async function startNode(
   process.stdout.write(
     `\nBalsa ${version}: node ${config.nodeName} ${state} after ${seconds.toFixed(1)} s${further}\n\n${tour}Ctrl-C stops the daemon; pods go on running.\n`,
   );
-  return { stop: () => manager.stop() };
+  return {
+    stop: () => manager.stop(),
+    mayFallBack: async () => canUseFallbackAddress(config) && (await env.node.isOnlyServer?.()) === true,
+  };
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../api/api-server.ts';
 import { startStep } from '../api/bootstrap/start-step.ts';
+import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { holdApiAddress } from '../cluster/api-address.ts';
@@ -131,10 +132,12 @@ export function followServerList(
 ): Stoppable {
   const server = httpsUrl(config.nodeIp, config.apiPort);
   const shared = config.apiAddress === undefined ? undefined : httpsUrl(config.apiAddress, config.apiPort);
+  // A copy of the file outlives the fallback address.
+  const own = config.nodeIp === fallbackNodeIp ? httpsUrl('127.0.0.1', config.apiPort) : server;
   const writeAdminKubeconfig = (): void => {
     const each = [...new Set([server, ...servers])];
     const all = each.length > 1 || shared !== undefined ? { servers: each } : {};
-    const context = { server: shared ?? server, ...all, ca: pki.cas.ca.cert, ...pki.leaves.admin };
+    const context = { server: shared ?? own, ...all, ca: pki.cas.ca.cert, ...pki.leaves.admin };
     try {
       writeSecretFile(adminKubeconfigPath(config), writeKubeconfig('balsa', 'kubernetes-admin', context));
     } catch (err) {

@@ -77,7 +77,7 @@ async function connectToEtcd(
 
 async function startEmbedded(
   { certificates: { pki, removedNodes, lastAddress } }: NodeNeeds<'certificates'>,
-  { config, membership, logger, onStop }: NodeContext,
+  { config, membership, node, logger, onStop }: NodeContext,
 ): Promise<ServerStore> {
   const { renewals } = pki;
   // Where to look for other servers: where the user says, and at this one's old address, in case they have swapped.
@@ -119,7 +119,8 @@ async function startEmbedded(
     throw error instanceof ClonedMemberError ? new LeftClusterError(error.message) : error;
   });
   onStop(() => running.stop());
-  const isOnlyServer = (await running.store.members()).length === 1;
+  node.isOnlyServer = async () => (await running.store.members()).length === 1;
+  const isOnlyServer = await node.isOnlyServer();
   if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);
   return { running, isOnlyServer };
 }

@@ -1,5 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
+import { fallbackNodeIp } from '../../apimachinery/node-addresses.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { externalAddressesAnnotation, externalAddressesOf } from '../../apimachinery/server-addresses.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
@@ -108,8 +109,10 @@ function withExternalAddresses(slice: EndpointSlice, own: ServiceAddress): Endpo
 }
 
 async function setEndpoints(registry: Registry, servers: readonly string[], own: ServiceAddress): Promise<void> {
-  // As on a host without a network. No pod could reach it there, and no endpoint may have such an address.
-  const addresses = servers.filter((address) => !address.startsWith('127.') && address !== '::1');
+  // No endpoint may have a loopback address, and only a server's own pods reach the fallback address.
+  const addresses = servers
+    .filter((address) => !address.startsWith('127.') && address !== '::1')
+    .filter((address) => address !== fallbackNodeIp || servers.length === 1);
   const ports = [{ name: 'https', port: own.port, protocol: 'TCP' }];
   const subsets = addresses.length === 0 ? undefined : [{ addresses: addresses.map((ip) => ({ ip })), ports }];
   const endpoints: Endpoints = {

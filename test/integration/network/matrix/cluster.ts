@@ -81,6 +81,7 @@ export async function startCluster(t: Test, network: Network, stack: IpStack): P
   });
   const machines = await network.build(topology);
   nodes.push(...machines.map(({ host, flags, programs }) => new TestNode(host, flags, programs)));
+  for (const [index, node] of nodes.entries()) if (machines[index].detectsAddress) node.detectAddress();
   const [server, ...others] = nodes;
   server.configure(...stackFlags[stack]);
   await server.start(180_000);

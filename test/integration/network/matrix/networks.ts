@@ -2,6 +2,7 @@ import type { Namespace } from '../../../harness/namespace.ts';
 import type { Programs } from '../../../harness/test-node.ts';
 import type { Cluster } from './cluster.ts';
 import { natNetworks } from './nat-networks.ts';
+import { noAddress } from './no-address.ts';
 import {
   breakAndMendPaths,
   expectNoDirectRoute,
@@ -17,6 +18,8 @@ export type IpStack = 'IPv4' | 'dual-stack';
 export interface Machine {
   /** Its `address` is the node's `--node-ip`. */
   readonly host: Namespace;
+  /** The node gets no `--node-ip`. */
+  readonly detectsAddress?: boolean;
   readonly flags?: readonly string[];
   readonly programs?: Programs;
   /** The address that it joins by. Default: the server's own. */
@@ -50,6 +53,7 @@ function twoSites(topology: Topology, mtu?: number): Namespace[] {
 
 export const networks: readonly Network[] = [
   ...natNetworks,
+  noAddress,
   {
     name: 'source filter',
     inCi: 'dual-stack',
