@@ -17,7 +17,15 @@ export function podCidrsOf(node: Node): string[] {
 const addressesOf = (node: Node, wanted: string): string[] =>
   (node.status?.addresses ?? []).filter(({ type }) => type === wanted).map(({ address }) => address);
 
-export const internalIpsOf = (node: Node): string[] => addressesOf(node, 'InternalIP');
+/** On a Node whose status has a cloud's addresses: those that the node itself uses, separated by commas. */
+export const nodeIpsAnnotation = 'balsa.io/node-ips';
+
+export const hasCloudProvider = (node: Node): boolean => node.metadata?.annotations?.[nodeIpsAnnotation] !== undefined;
+
+/** Where the cluster reaches the node. A cloud may call that address external, or list another first. */
+export const internalIpsOf = (node: Node): string[] =>
+  node.metadata?.annotations?.[nodeIpsAnnotation]?.split(',').filter((ip) => isIP(ip) !== 0) ??
+  addressesOf(node, 'InternalIP');
 
 export const externalIpsOf = (node: Node): string[] => addressesOf(node, 'ExternalIP');
 

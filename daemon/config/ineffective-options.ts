@@ -24,6 +24,7 @@ const dependencies: readonly Dependency[] = [
     needs: "balsad's own containerd",
     isMet: (config) => config.containerRuntimeEndpoint === '',
   },
+  { options: /^providerId$/, needs: '--role agent', isMet: (config) => config.role.includes('agent') },
   { options: /^pluginDir$/, needs: '--role server', isMet: (config) => config.role.includes('server') },
 ];
 

@@ -11,6 +11,7 @@ import type { KubeletContext } from './context.ts';
 import type { KubeletHost } from './host.ts';
 import type { ImageDirectoryOptions } from './images/image-directory.ts';
 import { createKubeletMetrics } from './kubelet-metrics.ts';
+import type { CloudOptions } from './node/cloud-provider.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
 import type { ServingOptions } from './server/server.ts';
 import type { Simulation } from './simulation.ts';
@@ -49,6 +50,7 @@ export interface KubeletOptions {
   /** Set only on a new Node. */
   readonly nodeAnnotations?: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
+  readonly cloud?: CloudOptions;
   readonly maxPods?: number;
   /** Default: those of a node without options. */
   readonly settings?: KubeletSettings;

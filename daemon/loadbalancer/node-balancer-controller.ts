@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { findCondition, isConditionTrue, isPodTerminal } from '../apimachinery/conditions.ts';
 import { hostPortsOf } from '../apimachinery/host-ports.ts';
+import { hasCloudProvider } from '../apimachinery/node-addresses.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { formatTime } from '../apimachinery/time.ts';
 import type { Pod, Service } from '../apimachinery/types/core-v1.ts';
@@ -24,6 +25,8 @@ export interface NodeBalancerControllerOptions {
   /** The API groups of the CRDs that are installed. */
   readonly customGroups: () => readonly string[];
   readonly lacksProxy?: boolean;
+  /** This server has `--cloud-provider external`. Any node that has it counts too. */
+  readonly isInCloud?: boolean;
   readonly logger: Logger;
 }
 
@@ -140,6 +143,7 @@ export async function startNodeBalancerController(
       if (wasServed && !status?.loadBalancer?.ingress?.length) clearedAt.set(metadata.uid ?? '', now);
     }
     const [installed] = options.customGroups().flatMap((group) => own(otherLoadBalancers, group) ?? []);
+    const isInCloud = options.isInCloud || nodeInformer.lister.list().some(hasCloudProvider);
     const assignments = assignNodes({
       services: all,
       lacksProxy: options.lacksProxy === true,
@@ -147,6 +151,7 @@ export async function startNodeBalancerController(
       slicesOf: (service) => sliceInformer.lister.byIndex(byService, keyOf(service)),
       hostPortUser: (node, port) => podInformer.lister.byIndex(byHostPort, `${node} ${port}`).map(keyOf)[0],
       otherLoadBalancer({ metadata }) {
+        if (isInCloud) return 'the cluster runs with --cloud-provider external';
         if (installed !== undefined) return `the CRDs of ${installed} are installed`;
         return clearedAt.has(metadata.uid ?? '') ? "it removed the nodes' addresses from this Service" : undefined;
       },

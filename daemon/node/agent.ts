@@ -18,6 +18,7 @@ import { linuxHost } from '../kubelet/host.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
 import type { Kubelet, KubeletOptions } from '../kubelet/kubelet.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
+import type { CloudOptions } from '../kubelet/node/cloud-provider.ts';
 import { hostChecker } from '../kubelet/node/host-checks.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -66,6 +67,16 @@ export function startOwnContainerd(_: unknown, { config, logger }: Context): Pro
   return startContainerd({ dataDir, runDir, ...cni, snapshotter, defaultRuntime, pauseImage, logger });
 }
 
+function cloudOptions(config: Config, nodeIps: readonly string[]): CloudOptions {
+  const providedIps = config.nodeIpIsDetected
+    ? []
+    : nodeIps.filter((ip) => [config.nodeIp, config.nodeIpv6].includes(ip));
+  return {
+    providerId: config.providerId,
+    external: config.cloudProvider === 'external' ? { nodeIps, providedIps } : undefined,
+  };
+}
+
 export function kubeletOptions(
   { access, addresses, containerd }: Needs<'addresses' | 'containerd'>,
   { config, logger, signal }: Context,
@@ -95,6 +106,7 @@ export function kubeletOptions(
     imageDirectory: { directory: config.imagesDir || join(config.dataDir, 'images'), create: !config.imagesDir },
     externalIps: nodeExternalIpsOf(config),
     nodeAnnotations: isDisabled(config, 'network') ? {} : firstRoutingReport(config.podRouting),
+    cloud: cloudOptions(config, addresses),
     taints: nodeTaintsOf(config),
     nodeLabels: { ...nodeLabelsOf(config), [servingLabel]: runsHaproxy(config) ? 'true' : null },
     signal,

@@ -1,5 +1,6 @@
 import type { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
+import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
@@ -258,8 +259,10 @@ function pathOf(pod: Pod): string {
 }
 
 function addressOf(node: Node): string | undefined {
+  const [internal] = internalIpsOf(node);
+  if (internal !== undefined) return internal;
   const addresses = node.status?.addresses ?? [];
-  for (const type of ['InternalIP', 'Hostname', 'InternalDNS', 'ExternalDNS', 'ExternalIP']) {
+  for (const type of ['Hostname', 'InternalDNS', 'ExternalDNS', 'ExternalIP']) {
     const found = addresses.find((address) => address.type === type);
     if (found !== undefined) return found.address;
   }

@@ -1,3 +1,4 @@
+import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { Stoppable } from '../../lib/components/component.ts';
 import { parseIp } from '../../lib/ip.ts';
@@ -10,7 +11,7 @@ export function bypassProxyForNodes(registry: Registry): Stoppable {
     registry.hub
       .cacheOf(registry.require('', 'v1', 'nodes'))
       .list('')
-      .flatMap(({ object }) => (object as Node).status?.addresses ?? [])
-      .flatMap(({ type, address }) => (type === 'InternalIP' && parseIp(address) !== undefined ? address : [])),
+      .flatMap(({ object }) => internalIpsOf(object as Node))
+      .filter((address) => parseIp(address) !== undefined),
   );
 }

@@ -1,5 +1,6 @@
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { publicKeyAnnotation, relaysAnnotation } from '../../apimachinery/network-encryption.ts';
+import { nodeIpsAnnotation } from '../../apimachinery/node-addresses.ts';
 import { splitKey } from '../../apimachinery/object-key.ts';
 import { routingAnnotation } from '../../apimachinery/pod-network.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
@@ -61,7 +62,10 @@ function annotationsOf({ metadata }: KubernetesObject, ...names: string[]): obje
 const trimNode = ({ apiVersion, kind, ...node }: Node): object => ({
   apiVersion,
   kind,
-  metadata: { ...identityOf(node), ...annotationsOf(node, publicKeyAnnotation, relaysAnnotation, routingAnnotation) },
+  metadata: {
+    ...identityOf(node),
+    ...annotationsOf(node, nodeIpsAnnotation, publicKeyAnnotation, relaysAnnotation, routingAnnotation),
+  },
   spec: node.spec,
   status: { addresses: node.status?.addresses },
 });

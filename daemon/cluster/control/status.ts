@@ -9,6 +9,7 @@ import type {
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { duplicateConditionOf } from '../../apimachinery/duplicate-node.ts';
 import { wireguardFailureOf } from '../../apimachinery/network-encryption.ts';
+import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import { brokenPathsOf } from '../../apimachinery/pod-network.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -36,7 +37,7 @@ function nodeReply(node: Node): NodeReply {
       ready.status === 'True'
         ? ((duplicateConditionOf(node) ?? wireguardFailureOf(node) ?? brokenPathsOf(node))?.message ?? '')
         : ready.message || ready.reason || 'no status yet',
-    internalIp: node.status?.addresses?.find((address) => address.type === 'InternalIP')?.address ?? '',
+    internalIp: internalIpsOf(node)[0] ?? '',
     version: node.status?.nodeInfo?.kubeletVersion ?? '',
     unschedulable: node.spec?.unschedulable ?? false,
     createdUnixSeconds: BigInt(Math.floor(Date.parse(node.metadata.creationTimestamp ?? '') / 1000) || 0),

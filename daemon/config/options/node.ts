@@ -69,6 +69,20 @@ export const nodeOptions = {
       help: 'taints for the Node, as key[=value]:effect; set only when the node first registers',
     },
     {
+      name: 'cloudProvider',
+      scope: 'node',
+      kind: 'choice',
+      fallback: 'none',
+      choices: ['none', 'external'],
+      help: "external: a cloud controller manager initializes the Node, and owns its addresses and the cluster's load balancers",
+    },
+    {
+      name: 'providerId',
+      scope: 'node',
+      kind: 'string',
+      help: "the cloud's ID of this machine, for the Node's spec.providerID; cannot be changed once set",
+    },
+    {
       name: 'logLevel',
       scope: 'node',
       kind: 'choice',

@@ -9,6 +9,14 @@ import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
 import type { KubeletEvents } from '../events.ts';
+import {
+  type CloudOptions,
+  cloudAddresses,
+  cloudAnnotations,
+  cloudAnnotationsPatch,
+  newNodeSpec,
+  unappliedCloudOption,
+} from './cloud-provider.ts';
 import { DuplicateMachineError, type DuplicateMachineGuard } from './duplicate-machine.ts';
 import { architecture } from './host-facts.ts';
 import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
@@ -30,6 +38,7 @@ export interface RegistrationOptions {
   readonly annotations: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly localPathRoot: string;
+  readonly cloud: CloudOptions;
   readonly facts: () => Promise<NodeFacts>;
   readonly podRanges: PodRanges;
   readonly duplicates: DuplicateMachineGuard | undefined;
@@ -64,6 +73,7 @@ export class NodeRegistration {
     for (;;) {
       try {
         await this.#register(signal);
+        await this.#applyCloudOptions();
         this.#isOurs = true;
         this.#options.events.node('Normal', 'Starting', 'Starting kubelet.');
         await this.#report();
@@ -136,7 +146,7 @@ export class NodeRegistration {
   }
 
   async #register(signal?: AbortSignal): Promise<void> {
-    const { client, nodeName, labels, taints, podRanges, duplicates, logger, localPathRoot } = this.#options;
+    const { client, nodeName, labels, taints, cloud, podRanges, duplicates, logger, localPathRoot } = this.#options;
     const wanted = { ...labels, ...this.#standardLabels() };
     try {
       const node = await client.get(nodes, { name: nodeName });
@@ -173,10 +183,11 @@ export class NodeRegistration {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
           [localPathRootAnnotation]: localPathRoot,
           ...this.#options.annotations,
+          ...cloudAnnotations(cloud),
           ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),
         },
       },
-      spec: taints.length === 0 ? {} : { taints: [...taints] },
+      spec: newNodeSpec(cloud, taints),
       status: nodeStatus(await this.#options.facts(), {}),
     };
     try {
@@ -189,8 +200,20 @@ export class NodeRegistration {
     }
   }
 
+  async #applyCloudOptions(): Promise<void> {
+    const { client, nodeName: name, cloud, events, logger } = this.#options;
+    if (this.#node === undefined) return;
+    const unapplied = unappliedCloudOption(cloud, this.#node);
+    if (unapplied !== undefined) {
+      logger.warn(unapplied);
+      events.node('Warning', 'CloudOptionNotApplied', unapplied);
+    }
+    if (cloud.providerId && !this.#node.spec?.providerID)
+      this.#node = await client.patch(nodes, { name }, { spec: { providerID: cloud.providerId } }, { type: 'merge' });
+  }
+
   async #report(): Promise<void> {
-    const { client, nodeName, podRanges, duplicates, events } = this.#options;
+    const { client, nodeName, cloud, podRanges, duplicates, events } = this.#options;
     const facts = await this.#options.facts();
     try {
       // As it is now: others write conditions too, such as Unknown while no sign of life got through.
@@ -198,13 +221,21 @@ export class NodeRegistration {
       const node = (await duplicates?.check(read)) ?? read;
       const rangeProblem = podRanges.check(node);
       const old = node.status ?? {};
-      const next = nodeStatus({ ...facts, problem: facts.problem ?? rangeProblem }, old);
+      const addresses = cloudAddresses(cloud, node) ?? facts.addresses;
+      // In one write with the heartbeat, by which a duplicate machine is recognized.
+      const annotations = cloudAnnotationsPatch(cloud, node);
+      const next = nodeStatus({ ...facts, addresses, problem: facts.problem ?? rangeProblem }, old);
       this.#node = node;
-      if (!differs(old, next) && performance.now() - this.#reportedAt < REPORT_MS) return;
-      this.#node = await client.patch(nodes, { name: nodeName }, patchOf(old, next), {
-        type: 'strategic',
-        subresource: 'status',
-      });
+      if (!annotations && !differs(old, next) && performance.now() - this.#reportedAt < REPORT_MS) return;
+      this.#node = await client.patch(
+        nodes,
+        { name: nodeName },
+        { ...annotations, ...patchOf(old, next) },
+        {
+          type: 'strategic',
+          subresource: 'status',
+        },
+      );
       duplicates?.remember(this.#node);
       this.#reportedAt = performance.now();
       this.#tell(old, next);

@@ -1,5 +1,6 @@
 import type { Namespace } from '../../../harness/namespace.ts';
 import type { Programs } from '../../../harness/test-node.ts';
+import { cloudProvider } from './cloud-provider.ts';
 import type { Cluster } from './cluster.ts';
 import { natNetworks } from './nat-networks.ts';
 import { noAddress } from './no-address.ts';
@@ -54,6 +55,7 @@ function twoSites(topology: Topology, mtu?: number): Namespace[] {
 export const networks: readonly Network[] = [
   ...natNetworks,
   noAddress,
+  cloudProvider,
   {
     name: 'source filter',
     inCi: 'dual-stack',
