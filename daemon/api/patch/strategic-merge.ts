@@ -140,7 +140,7 @@ function mergeList(original: unknown[], patch: unknown[], field: PatchField, isD
   }
   const { mergeKey } = field;
   if (mergeKey === '') throw bad('cannot merge lists without merge key');
-  const { kept, changes } = applyListDirectives(original, patch, mergeKey);
+  const { kept, changes, order } = applyListDirectives(original, patch, mergeKey);
   const places = new Map<unknown, number>();
   for (const [at, item] of kept.entries())
     if (isObject(item) && !places.has(item[mergeKey])) places.set(item[mergeKey], at);
@@ -149,7 +149,7 @@ function mergeList(original: unknown[], patch: unknown[], field: PatchField, isD
     if (at === undefined) places.set(change[mergeKey], kept.push(withoutDirectives(change)) - 1);
     else kept[at] = mergeMap(kept[at] as JsonObject, change, field.element);
   }
-  return enforceOrder(kept, changes, original, mergeKey);
+  return enforceOrder(kept, order, original, mergeKey);
 }
 
 /** Elements with a `$patch` directive: deletes act at once, one `replace` makes the patch the whole list. */
@@ -157,7 +157,7 @@ function applyListDirectives(
   original: unknown[],
   patch: unknown[],
   mergeKey: string,
-): { kept: unknown[]; changes: JsonObject[] } {
+): { kept: unknown[]; changes: JsonObject[]; order: JsonObject[] } {
   const deleted = new Set<unknown>();
   let replace = false;
   const changes: JsonObject[] = [];
@@ -178,8 +178,8 @@ function applyListDirectives(
       throw unknownDirective(value, item);
     }
   }
-  if (replace) return { kept: changes.map(withoutDirectives), changes: [] };
-  return { kept: original.filter((item) => !isObject(item) || !deleted.has(item[mergeKey])), changes };
+  if (replace) return { kept: changes.map(withoutDirectives), changes: [], order: changes };
+  return { kept: original.filter((item) => !isObject(item) || !deleted.has(item[mergeKey])), changes, order: changes };
 }
 
 function requireMergeKey(item: JsonObject, mergeKey: string): void {
