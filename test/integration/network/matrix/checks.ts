@@ -31,11 +31,16 @@ async function exchangeLargePackets(from: EchoPod, to: EchoPod, hosts: readonly 
   }
 }
 
+/** A pod's Services for the Ingress: one for each IP family. */
+const backendsOf = ({ name, ips }: EchoPod): string[] => [name, `${name}-ipv6`].slice(0, ips.length);
+
 async function expectIngressFromPodRange(pods: readonly EchoPod[]): Promise<void> {
-  for (const [{ node }, { name }] of pairsOf(pods)) {
-    const read = () => curl(node, '-H', `Host: ${name}.example`, `http://${node.namespace.address}/`);
-    await expectFields(`${name} through ${node.name}`, read, { pod: name });
-    assert.match((await read()).client, /^(10\.244\.|fd00:10:244:)/);
+  for (const [{ node }, to] of pairsOf(pods)) {
+    for (const name of backendsOf(to)) {
+      const read = () => curl(node, '-H', `Host: ${name}.example`, `http://${node.namespace.address}/`);
+      await expectFields(`${name} through ${node.name}`, read, { pod: to.name });
+      assert.match((await read()).client, /^(10\.244\.|fd00:10:244:)/);
+    }
   }
 }
 
@@ -65,11 +70,15 @@ export const checks: Record<string, (cluster: Cluster) => Promise<void>> = {
     }
   },
   async 'Ingress through each node'({ server, pods }) {
-    const rules = pods.map(({ name }) => ({
+    const ipv6 = { ipFamilies: ['IPv6'], ports: [{ port: 80, targetPort: 8080 }] };
+    const services = pods
+      .filter(({ ips }) => ips.length > 1)
+      .map(({ name }) => object('v1', 'Service', `${name}-ipv6`, { spec: { ...ipv6, selector: { app: name } } }));
+    const rules = pods.flatMap(backendsOf).map((name) => ({
       host: `${name}.example`,
       http: { paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }] },
     }));
-    await server.apply(object('networking.k8s.io/v1', 'Ingress', 'echo', { spec: { rules } }));
+    await server.apply(...services, object('networking.k8s.io/v1', 'Ingress', 'echo', { spec: { rules } }));
     await expectIngressFromPodRange(pods);
   },
   async logs({ server, pods }) {
