@@ -36,9 +36,10 @@ async function nodeObject(client: ApiClient, name: string): Promise<Node | undef
 const isReady = (node: Node): boolean =>
   node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
 
-/** Only administrators, and a node about itself. */
-function admit(caller: Identity, node: string): void {
-  if (caller.groups.includes('system:masters') || caller.name === `system:node:${node}`) return;
+/** Only administrators, and an agent about itself. A server leaves with its administrator's certificate. */
+function admit(caller: Identity, node: string, isServer: boolean): void {
+  const isItself = caller.name === `system:node:${node}` && caller.groups.includes('system:nodes');
+  if (caller.groups.includes('system:masters') || (isItself && !isServer)) return;
   throw apiError('Forbidden', `user ${JSON.stringify(caller.name)} cannot remove the node ${JSON.stringify(node)}`);
 }
 
@@ -61,10 +62,10 @@ export async function* removeNode(
   { node: name, drainSeconds }: RemoveNodeRequest,
 ): AsyncGenerator<RemoveNodeStep> {
   const { client, store, ownName } = removal;
-  admit(caller, name);
   const node = await nodeObject(client, name);
   const members = await store.store.members();
   const member = members.find((candidate) => candidate.name === name);
+  admit(caller, name, member !== undefined);
   if (node === undefined && member === undefined) throw apiError('NotFound', `nodes ${JSON.stringify(name)} not found`);
   if (member !== undefined && !members.some(({ id, isLearner }) => id !== member.id && !isLearner))
     throw apiError('BadRequest', `${name} is the only server: the cluster would end with it`);

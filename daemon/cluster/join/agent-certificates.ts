@@ -7,7 +7,7 @@ import type {
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { createSigningRequest, type KeyPair, sign } from '../../transport/tls/certificate.ts';
-import { commonNameOf } from '../../transport/tls/subject.ts';
+import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { type AgentLeafRow, agentLeafRows } from '../pki/layout.ts';
 import { writePair, writeSecretFile } from '../pki/pki.ts';
 
@@ -83,7 +83,9 @@ export function isProof(text: string, certificate: X509Certificate, signature: B
 
 /** Whose certificate `kubelet` this is; undefined when it is none of a node. */
 export function nodeOf(certificate: X509Certificate): { name: string; ip: string } | undefined {
-  const name = /^system:node:(.+)/.exec(commonNameOf(certificate.toLegacyObject().subject) ?? '')?.[1];
+  const { subject } = certificate.toLegacyObject();
+  if (!valuesOf(subject?.O).includes('system:nodes')) return undefined;
+  const name = /^system:node:(.+)/.exec(commonNameOf(subject) ?? '')?.[1];
   const ip = /IP Address:([0-9a-fA-F.:]+)/.exec(certificate.subjectAltName ?? '')?.[1];
   return name === undefined || ip === undefined ? undefined : { name, ip };
 }

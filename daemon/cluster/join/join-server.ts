@@ -115,7 +115,7 @@ class Joins {
 
   async renewal(request: RenewAgentRequest, source: string | undefined): Promise<JoinAgentResponse> {
     const { certificate, requests, signature, authorityStep, nodeIp } = request;
-    const node = this.#holder(certificate, textOf(requests), signature);
+    const node = await this.#holder(certificate, textOf(requests), signature);
     this.#requireStep(authorityStep);
     const { name } = node;
     const ip = await this.#unlessServers(nodeIp || node.ip);
@@ -173,7 +173,7 @@ class Joins {
   }
 
   async confirmation({ certificate, authorityStep, signature }: ConfirmStepRequest): Promise<ConfirmStepResponse> {
-    const node = this.#holder(certificate, authorityStep, signature);
+    const node = await this.#holder(certificate, authorityStep, signature);
     this.#requireStep(authorityStep);
     await confirmStep(this.#options.client, node.name, authorityStep);
     return {};
@@ -196,10 +196,27 @@ class Joins {
    * Admits who holds the certificate of a node that still belongs to the cluster, and has signed `text` with its key. For this, and
    * nothing else, a certificate is good for as long again after it has expired: a node may have been off.
    */
-  #holder(certificate: string, text: string, signature: Buffer): { name: string; ip: string } {
+  async #holder(certificate: string, text: string, signature: Buffer): Promise<{ name: string; ip: string }> {
     const { node, held } = this.#identified(certificate, text, signature);
     if (this.#isRemoved(held)) throw joinAgain(`the node ${node.name} was removed from the cluster`);
+    if ((await this.#serverNamed(node.name)) !== undefined) throw joinAgain(`the name ${node.name} is a server's`);
     return node;
+  }
+
+  async #serverNamed(name: string): Promise<Member | undefined> {
+    return (await this.#options.store.store.members()).find((member) => member.name === name);
+  }
+
+  /** A server need not have a Node. One that repeats its own join is checked when it is added. */
+  async #refuseServerName(role: TokenRole, name: string, nodeIp: string): Promise<void> {
+    const server = await this.#serverNamed(name);
+    if (server === undefined) return;
+    const isAtAddress = server.peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(nodeIp));
+    if (role === 'server' && (isAtAddress || isExternal(this.#options.store))) return;
+    throw new Refusal(
+      status.ALREADY_EXISTS,
+      `the name ${name} is a server's: choose another with --node-name, or if that server is gone for good, \`balsactl node remove ${name}\` first`,
+    );
   }
 
   #isRemoved(held: X509Certificate): boolean {
@@ -374,6 +391,7 @@ class Joins {
           `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
         );
     }
+    await this.#refuseServerName(role, nodeName, nodeIp);
     const holder = await this.#addresses.otherHolder(nodeName, address, source);
     if (holder !== undefined)
       throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${holder}`);

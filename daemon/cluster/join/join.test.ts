@@ -230,6 +230,8 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   const cases: readonly [ReturnType<typeof attempt>, RegExp][] = [
     [attempt('n1', '10.9.8.4', token), /the name n1 is a server's/],
     [attempt('kubernetes.default.svc', '10.9.8.4', token), /is a server's/],
+    [attempt('n9', '10.9.8.4', token), /the name n9 is a server's/],
+    [attempt('n9', '10.9.8.4', token.replace('abc123', 'srv123'), '--role', 'server'), /the name n9 is a server's/],
     [attempt('balsa-control', '10.9.8.4', token), /is a server's/],
     [attempt('n4', '10.9.8.1', token), /the address 10\.9\.8\.1 is a server's/],
     [attempt('n4', '10.9.8.3', token), /the address 10\.9\.8\.3 is that of the node n3/],

@@ -1,0 +1,94 @@
+// Who may call each method of the control and join ports. credentials.test.ts tries every credential on every row,
+// and fails for a method in proto/balsa/control/ or proto/balsa/join/ that has no row.
+
+import { proveHolder } from '../../../daemon/cluster/join/agent-certificates.ts';
+import { version } from '../../../daemon/lib/version.ts';
+import { agentName, type Credential, type CredentialKind, serverName } from './credentials.ts';
+
+export interface MethodRow {
+  /** `<service>/<method>`, and after a space what sets this row apart from others of the method. */
+  readonly method: string;
+  /** Every other credential must be refused. */
+  readonly admits: readonly CredentialKind[];
+  /** It is really sent, so make it harmless: any answer but a refusal counts as admitted, such as "not found". */
+  readonly request?: object | ((credential: Credential) => object);
+}
+
+const administrator = ['administrator'] as const;
+/** For methods that act through the Kubernetes API, as the caller. */
+const writers = ['cluster-admin by RBAC', ...administrator] as const;
+const readers = ['reader of pods and nodes', ...writers] as const;
+
+const pod = { namespace: 'default', pod: 'absent' };
+const object = { resource: 'pods', namespace: 'default', name: 'absent' };
+const member = { member: 'absent' };
+const node = { node: 'absent' };
+const configMap = '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"applied"}}';
+
+const joining =
+  (fields: object = {}) =>
+  ({ token = '' }: Credential) => ({ token, nodeName: 'new', nodeIp: '192.0.2.50', version, ...fields });
+const signed = ({ pair }: Credential, text = ''): object =>
+  pair === undefined ? {} : { certificate: pair.cert, signature: proveHolder(text, pair.key) };
+
+export const methodRows: readonly MethodRow[] = [
+  { method: 'Join/JoinAgent', admits: ['agent token', 'server token'], request: joining() },
+  { method: 'Join/JoinServer', admits: ['server token'], request: joining({ usesExternalEtcd: true }) },
+  { method: 'Join/RenewAgent', admits: ['agent'], request: signed },
+  { method: 'Join/ConfirmStep', admits: ['agent'], request: signed },
+  {
+    method: 'Join/Belong',
+    admits: ['agent', 'removed agent', "node with a server's name"],
+    request: (credential) => signed(credential, credential.pair?.cert),
+  },
+
+  { method: 'Control/Status', admits: readers },
+  { method: 'Control/Get', admits: readers, request: object },
+  { method: 'Control/Watch', admits: writers, request: { resource: 'serviceaccounts', namespace: 'default' } },
+  { method: 'Control/Raw', admits: writers, request: { path: '/api/v1/secrets' } },
+  { method: 'Control/Apply', admits: writers, request: { documents: configMap, namespace: 'default' } },
+  { method: 'Control/Patch', admits: writers, request: { ...object, type: 1, patch: Buffer.from('{}') } },
+  { method: 'Control/Delete', admits: writers, request: { ...object, resource: 'secrets' } },
+  { method: 'Control/Logs', admits: writers, request: pod },
+  {
+    method: 'Control/Exec',
+    admits: writers,
+    request: { request: { $case: 'start', value: { ...pod, container: '', command: ['true'] } } },
+  },
+  {
+    method: 'Control/PortForward',
+    admits: writers,
+    request: { request: { $case: 'start', value: { ...pod, port: 80 } } },
+  },
+  { method: 'Control/CreateToken', admits: writers, request: { role: 'server', ttlSeconds: 60n } },
+  { method: 'Control/ListTokens', admits: writers },
+  { method: 'Control/DeleteToken', admits: writers, request: { id: 'absent' } },
+  { method: 'Control/RemoveMember', admits: administrator, request: member },
+  { method: 'Control/PromoteMember', admits: administrator, request: member },
+  { method: 'Control/DemoteMember', admits: administrator, request: member },
+  { method: 'Control/TransferLeader', admits: administrator, request: member },
+  { method: 'Control/SaveSnapshot', admits: administrator },
+  { method: 'Control/UploadSnapshot', admits: administrator },
+  { method: 'Control/ListUploadedSnapshots', admits: administrator },
+  { method: 'Control/ListSnapshots', admits: administrator },
+  { method: 'Control/ScheduleSnapshots', admits: administrator },
+  { method: 'Control/Compact', admits: administrator },
+  { method: 'Control/ListCertificates', admits: administrator },
+  { method: 'Control/DaemonLogs', admits: administrator },
+
+  { method: 'Images/List', admits: writers, request: node },
+  { method: 'Images/Import', admits: writers, request: node },
+  { method: 'Images/Remove', admits: writers, request: node },
+
+  { method: 'Nodes/Drain', admits: administrator, request: node },
+  { method: 'Nodes/Remove of another node', admits: administrator, request: node },
+  { method: 'Nodes/Remove of the agent', admits: ['agent', ...administrator], request: { node: agentName } },
+  { method: 'Nodes/Remove of a server', admits: administrator, request: { node: serverName } },
+
+  { method: 'SecretsEncryption/Status', admits: administrator },
+  { method: 'SecretsEncryption/Rotate', admits: administrator },
+  { method: 'SecretsEncryption/ExchangeKeys', admits: administrator },
+
+  // Stays last: it ends all of the credentials.
+  { method: 'Authorities/Rotate', admits: administrator },
+];

@@ -1,0 +1,50 @@
+import { readdirSync } from 'node:fs';
+import { Client, credentials, Metadata, type MethodDefinition, type ServiceError, status } from '@grpc/grpc-js';
+import { controlChannel } from '../../../daemon/transport/grpc/channel-options.ts';
+import type { Credential } from './credentials.ts';
+
+export interface Method extends MethodDefinition<object, object> {
+  readonly port: number;
+  /** Fills in the fields that a request leaves out. */
+  complete(fields: object): object;
+}
+
+/** Every method of the control and join ports, by `<service>/<method>`. */
+export const methods = new Map<string, Method>();
+
+for (const [folder, port] of Object.entries({ control: 6440, join: 6441 })) {
+  const directory = new URL(`../../../proto/generated/balsa/${folder}/v1/`, import.meta.url);
+  const modules = await Promise.all(readdirSync(directory).map((file) => import(new URL(file, directory).href)));
+  for (const [name, service] of modules.flatMap(Object.entries))
+    for (const method of name.endsWith('Service') ? Object.values<Method>(service) : []) {
+      const complete = (fields: object): object => ({ ...method.requestDeserialize(Buffer.alloc(0)), ...fields });
+      methods.set(method.path.replace(/.*\./, ''), { ...method, port, complete });
+    }
+}
+
+/** Whether the server lets the credential call the method. Throws when the answer shows neither. */
+export async function isAdmitted(
+  server: { readonly host: string; readonly ca: string },
+  name: string,
+  { pair, token }: Credential,
+  request: object = {},
+): Promise<boolean> {
+  const { port, path, requestSerialize, responseDeserialize, complete } = methods.get(name)!;
+  const tls = [server.ca, pair?.key, pair?.cert].map((pem) => (pem === undefined ? null : Buffer.from(pem)));
+  const client = new Client(`${server.host}:${port}`, credentials.createSsl(...tls), controlChannel);
+  const metadata = new Metadata();
+  if (token !== undefined) metadata.set('authorization', `Bearer ${token}`);
+  const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);
+  const error = await new Promise<Pick<ServiceError, 'code'> | undefined>((resolve) => {
+    call.on('error', resolve).on('end', resolve);
+    // Apply reports a refusal in its reply.
+    call.on('data', (reply) => resolve(/forbidden/.test(reply.error) ? { code: status.PERMISSION_DENIED } : undefined));
+    call.end(complete(request));
+  });
+  call.cancel();
+  client.close();
+  if (error?.code === status.UNIMPLEMENTED || error?.code === status.INTERNAL) throw error;
+  // A certificate that TLS refuses shows as a failed connection.
+  const refusals = [status.UNAUTHENTICATED, status.PERMISSION_DENIED, status.UNAVAILABLE];
+  return error === undefined || !refusals.includes(error.code);
+}
