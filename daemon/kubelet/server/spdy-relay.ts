@@ -88,4 +88,6 @@ export function relaySpdy(client: Duplex, runtime: Duplex, isPortForward: boolea
   });
   client.pipe(input).pipe(runtime);
   runtime.pipe(output).pipe(client);
+  // A reset closes the socket without an `end`.
+  runtime.on('close', () => output.end());
 }

@@ -18,7 +18,7 @@ function collect(socket: Socket): () => Buffer {
   return () => Buffer.concat(chunks);
 }
 
-async function session(t: Test, path: string) {
+async function dial(t: Test, path: string) {
   const listen = async () => {
     const server = createServer().listen(0, '127.0.0.1');
     t.teardown(() => void server.close());
@@ -32,10 +32,22 @@ async function session(t: Test, path: string) {
   const done = passThrough(request, served, head, new URL(`http://127.0.0.1:${streaming.port}/`));
   const [, runtime] = await streaming.upgraded;
   t.teardown(() => void [client, served, runtime].map((socket) => socket.destroy()));
+  return { client, served, runtime, done };
+}
+
+async function session(t: Test, path: string) {
+  const { client, served, runtime, done } = await dial(t, path);
   runtime.write(`HTTP/1.1 101 Switching Protocols\r\n${upgrade}`);
   await once(client, 'data');
   return { client, served, runtime, done, input: collect(runtime), output: collect(client) };
 }
+
+t.test('a runtime that closes without a response leaves the client open for the error', async (t) => {
+  const { served, runtime, done } = await dial(t, '/exec/n/p/c');
+  runtime.end();
+  await t.rejects(done, /without a response/);
+  t.ok(served.writable);
+});
 
 t.test('a slow client that pings gets all output', async (t) => {
   const { client, served, runtime, done, input, output } = await session(t, '/exec/n/p/c');
@@ -69,3 +81,14 @@ for (const verb of ['portForward', 'exec'])
     await once(client, 'end');
     t.same(output(), Buffer.concat(frames.slice(verb === 'exec' ? 0 : 1)));
   });
+
+t.test('output that has arrived survives a reset by the runtime', async (t) => {
+  const { client, served, runtime, done, output } = await session(t, '/exec/n/p/c');
+  served.cork();
+  const sent = frame(1, 'exit code 3');
+  runtime.write(sent);
+  await eventually('the output is queued', () => served.writableLength > 0);
+  runtime.resetAndDestroy();
+  await Promise.all([done, once(client, 'end')]);
+  t.same(output(), sent);
+});

@@ -66,12 +66,16 @@ function relay(client: Duplex, upstream: Duplex, first: Buffer, isPortForward: b
   client.write(head);
   upstream.pause().unshift(first.subarray(head.length));
   if (/^HTTP\/1.1 101 .*\nupgrade: spdy/is.test(head.toString())) relaySpdy(client, upstream, isPortForward);
-  else client.pipe(upstream).pipe(client);
+  else
+    client
+      .pipe(upstream)
+      .on('close', () => client.end())
+      .pipe(client);
 }
 
 /**
  * Hands a client's connection over to the runtime's streaming server: its request goes there as it came, but for the path,
- * and from then on the session (SPDY or WebSocket) is relayed.
+ * and from then on the session (SPDY or WebSocket) is relayed. Rejects if the runtime sent nothing: the caller then answers the client.
  */
 export function passThrough(request: IncomingMessage, client: Duplex, head: Buffer, target: URL): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -95,16 +99,16 @@ export function passThrough(request: IncomingMessage, client: Duplex, head: Buff
     upstream.once('data', (first: Buffer) => relay(client, upstream, first, isPortForward));
     upstream.on('error', (error) => {
       clearTimeout(timer);
-      client.destroy();
-      reject(error);
+      // Later errors only end the session: a runtime that closes with input unread resets the connection.
+      if (upstream.bytesRead === 0) reject(error);
     });
     client.on('error', () => upstream.destroy());
     client.on('close', () => upstream.destroy());
     upstream.on('close', () => {
       // The client closes last: a closed socket would answer its input with a reset, which discards unread output.
-      if (upstream.bytesRead > 0) client.unpipe().resume();
-      else client.destroy();
-      resolve();
+      client.unpipe().resume();
+      if (upstream.bytesRead > 0) resolve();
+      else reject(new Error("the runtime's streaming server closed the connection without a response"));
     });
   });
 }
