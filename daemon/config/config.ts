@@ -6,6 +6,7 @@ import { errorMessage } from '../lib/errors.ts';
 import { nthAddress, parsePrefix } from '../lib/ip.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir } from './host-facts.ts';
+import { explainK3sFlags } from './k3s-options.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from './node-options.ts';
 import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
@@ -33,7 +34,7 @@ export function addConfigOptions(command: Command, warn: Warn = warnOnStderr): C
       addsUp ? new ListOption(usage, help).argParser(mergeRepeated(row, flag, warn)) : new Option(usage, help),
     );
   }
-  return command;
+  return explainK3sFlags(command);
 }
 
 /**

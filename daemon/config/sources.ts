@@ -4,6 +4,7 @@ import { InputError, readTextFile } from '../apimachinery/text-file.ts';
 import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { lineOfVariable, serviceOptionsFile } from './environment-file.ts';
+import { k3sAdvice } from './k3s-options.ts';
 import { environmentName, kebab, optionRows } from './options.ts';
 import { ConfigError } from './parse.ts';
 
@@ -20,7 +21,7 @@ const spelling = (key: string): string => key.toLowerCase().replace(/^balsa_|[-_
 
 function unknownKey(key: string): string {
   const meant = optionRows.find(({ name }) => spelling(name) === spelling(key));
-  return `unknown option ${JSON.stringify(key)}${meant === undefined ? '' : `: write ${meant.name}`}`;
+  return `unknown option ${JSON.stringify(key)}${meant === undefined ? k3sAdvice(kebab(key)) : `: write ${meant.name}`}`;
 }
 
 function readConfigFile({ value, source }: GivenOption): GivenOptions {
