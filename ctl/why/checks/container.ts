@@ -227,13 +227,15 @@ const crashed: Check<Subject> = (subject, walk) => {
       next: 'keep its program in the foreground, or run it as a Job',
       command: editTemplate(pod, walk),
     };
-  const mismatch = eventOf(subject, walk, 'ImageArchitectureMismatch', /^/)?.message;
+  const warnings = ['ImageArchitectureMismatch', 'ArgumentListTooLong'].map(
+    (reason) => eventOf(subject, walk, reason, /^/)?.message ?? '',
+  );
   const isFinal = pod.spec.restartPolicy === 'Never' || pod.status?.phase === 'Failed';
   return {
     ...found,
     id: run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop',
     summary: `${title} ${isFinal ? 'failed' : 'keeps crashing'} with ${exitText(run)}`,
-    evidence: [...found.evidence, mismatch ?? ''],
+    evidence: [...found.evidence, ...warnings],
     next: 'read its whole log',
   };
 };

@@ -40,3 +40,15 @@ t.test('the event of a failed pull names the way out', async (t) => {
   await node.create('never', {}, { image: 'absent:v1', imagePullPolicy: 'Never' });
   t.match(await node.warning('never', 'ErrImageNeverPull'), 'balsactl image import');
 });
+
+t.test('what is too large for execve is named', async (t) => {
+  const node = await startHollowNode(t);
+  const half = { name: 'HALF', value: 'é'.repeat(32 * 1024) };
+  const copies = Array.from({ length: 32 }, (_, at) => ({ name: `V${at}`, value: '$(HALF)' }));
+  await node.create('variable', {}, { env: [half, { name: 'BIG', value: '$(HALF)$(HALF)' }] });
+  await node.create('argument', {}, { env: [half], args: ['-c', '$(HALF)$(HALF)'] });
+  await node.create('total', {}, { env: [half, ...copies] });
+  t.match(await node.warning('variable', 'ArgumentListTooLong'), /^Environment variable BIG takes 131077 bytes[^é]+$/);
+  t.match(await node.warning('argument', 'ArgumentListTooLong'), 'args[1] takes 131073 bytes');
+  t.match(await node.warning('total', 'ArgumentListTooLong'), 'enableServiceLinks');
+});

@@ -5,6 +5,7 @@ import type { Container, EphemeralContainer, Pod } from '../../apimachinery/type
 import { errorMessage } from '../../lib/errors.ts';
 import { containerConfig } from '../container/container-config.ts';
 import { containerEnvironment } from '../container/environment.ts';
+import { execSizeWarning } from '../container/exec-limits.ts';
 import { annotations, uidOf } from '../container/labels.ts';
 import { reportLostMountOptions } from '../container/lost-mount-options.ts';
 import { withMountRemedy } from '../container/mount-remedies.ts';
@@ -155,6 +156,8 @@ export async function startContainer(context: KubeletContext, request: StartRequ
       context.logger.warn({ err: error, uid: uidOf(pod), container: container.name }, 'cannot configure a container');
     throw fail('CreateContainerConfigError', errorMessage(error));
   }
+  const tooLong = execSizeWarning(config);
+  if (tooLong !== undefined) events.container(pod, container, 'Warning', 'ArgumentListTooLong', tooLong);
 
   let id: string;
   try {
