@@ -165,3 +165,10 @@ export function prefixContains(prefix: Prefix, address: string): boolean {
 
 export const cidrsContain = (cidrs: readonly string[], address: string): boolean =>
   cidrs.flatMap((cidr) => parsePrefix(cidr) ?? []).some((prefix) => prefixContains(prefix, address));
+
+/** Whether every address of `inner` is in `outer`. */
+export function cidrCovers(outer: string, inner: string): boolean {
+  const prefix = parsePrefix(outer);
+  const [address = '', length] = inner.split('/');
+  return prefix !== undefined && prefix.length <= Number(length) && prefixContains(prefix, address);
+}

@@ -45,8 +45,8 @@ export interface Netlink {
 }
 
 export interface KernelEvent {
-  /** `overflow`: events were lost, so anything may have changed. */
-  readonly kind: 'table' | 'link' | 'address' | 'route' | 'neighbour' | 'overflow';
+  /** `overflow`: events were lost, so anything may have changed. `policy-route`: one outside the main table, named by its CIDR. */
+  readonly kind: 'table' | 'link' | 'address' | 'route' | 'policy-route' | 'neighbour' | 'overflow';
   /** The name of the nftables table or the link, the address, the route's destination, or the index of the neighbour's link. */
   readonly name: string;
 }

@@ -5,7 +5,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { parsePrefix, prefixContains } from '../lib/ip.ts';
+import { cidrCovers, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { watchKernel } from '../netlink/kernel-watch.ts';
@@ -27,6 +27,7 @@ import { type Peer, peersOf } from './paths/peers.ts';
 import { readPodAttachments } from './pod-attachments.ts';
 import { restorePodLinks } from './pod-links.ts';
 import { removeNetworkPolicy } from './policy/network-policy.ts';
+import { syncThrowRoutes } from './policy-routing.ts';
 import { advertisementSysctls } from './router-advertisements.ts';
 import { removeRoutes, syncRoutes } from './routes.ts';
 import { createEncryption } from './wireguard/encryption.ts';
@@ -96,7 +97,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
   }
   const ipamDir = ipamDirOf(options.dataDir);
   const masquerade = new MasqueradeTable(netlink, clusterPodCidrs);
-  const firewall = startFirewall({ netlink, clusterPodCidrs, logger });
+  const firewall = startFirewall({ netlink, clusterPodCidrs, onProblem: () => loop.request(), logger });
   const hostPorts = keepHostPorts({ netlink, ipamDir, cniBinDir: options.cniBinDir, logger });
   const encryption = createEncryption({
     settingClient: options.settingClient ?? client,
@@ -148,11 +149,12 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     try {
       if (isEncrypted) wireguardPeers = (await encryption.syncLink(own, all, mtu)).sort();
       else tunnelIndex = await syncRoutes({ netlink, own, peers, uplink, mtu });
+      await syncThrowRoutes(netlink, clusterPodCidrs);
     } catch (error) {
       failure = errorMessage(error);
       throw error;
     } finally {
-      paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure });
+      paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure, blocked: firewall.problem() });
       if (isEncrypted) firewall.setTunnelPeers(wireguardPeers, tunnel);
       // A failed route to another node does not keep pods from starting here.
       const written = await writeCniConfig({ confDir: options.cniConfDir, ipamDir, podCidrs, mtu });
@@ -167,6 +169,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     kind === 'link' ||
     kind === 'address' ||
     (kind === 'route' && podRanges.some((range) => prefixContains(range, name))) ||
+    (kind === 'policy-route' && clusterPodCidrs.some((cidr) => cidrCovers(name, cidr))) ||
     (kind === 'neighbour' && Number(name) === tunnelIndex);
   const watch = watchKernel({
     netlink,
@@ -220,6 +223,7 @@ export async function removePodNetwork(netlink: Netlink): Promise<void> {
   await removeMasquerade(netlink);
   await removeFirewallRules(netlink);
   await removeRoutes(netlink);
+  await syncThrowRoutes(netlink, []);
   await removeUnusedShapers(netlink);
   await removeWireguard(netlink);
 }

@@ -1,6 +1,6 @@
 import { cidrsContain, nthAddress, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Link, Route } from '../netlink/netlink.ts';
-import { routeProtocol } from '../netlink/route-changes.ts';
+import { routeProtocol, routeTypes } from '../netlink/route-changes.ts';
 
 export interface ClusterRanges {
   readonly podCidrs: readonly string[];
@@ -16,7 +16,6 @@ export interface Overlap {
 }
 
 const localTable = 255;
-const unicast = 1;
 
 /** The host's routes that share addresses with the cluster's ranges. */
 export function findOverlaps(ranges: ClusterRanges, routes: readonly Route[], links: readonly Link[]): Overlap[] {
@@ -28,7 +27,7 @@ export function findOverlaps(ranges: ClusterRanges, routes: readonly Route[], li
     const isOurs = route.protocol === routeProtocol || link?.name.startsWith('balsa-');
     const toPod =
       link?.kind === 'veth' && route.gateway === undefined && route.prefixLength === (route.family === 'ip' ? 32 : 128);
-    return route.type === unicast && route.table !== localTable && !isDefault && !isOurs && !toPod;
+    return route.type === routeTypes.unicast && route.table !== localTable && !isDefault && !isOurs && !toPod;
   });
   const overlapsOf = (option: Overlap['option'], cidr: string): Overlap[] => {
     const range = parsePrefix(cidr);

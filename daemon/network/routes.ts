@@ -1,6 +1,6 @@
 import { fullPrefix } from '../lib/ip.ts';
 import type { Netlink, RouteChange } from '../netlink/netlink.ts';
-import { applyRouteChanges, routeProtocol } from '../netlink/route-changes.ts';
+import { applyRouteChanges, mainTable, routeProtocol } from '../netlink/route-changes.ts';
 import { ensureDummyLink, serviceLinkName } from '../netlink/service-address.ts';
 import { applySysctls } from '../netlink/sysctls.ts';
 import { findLink, removeLink, setAddresses } from './own-links.ts';
@@ -64,7 +64,7 @@ function routeTo(target: string, gateway: string, index: number): RouteChange {
 
 /** Routes on the Service link are the proxy's. */
 async function applyRoutes(netlink: Netlink, wanted: readonly RouteChange[]): Promise<void> {
-  const routes = await netlink.routes();
+  const routes = (await netlink.routes()).filter(({ table }) => table === mainTable);
   const serviceLink = await findLink(netlink, serviceLinkName);
   const present = routes.filter((route) => route.protocol === routeProtocol && route.index !== serviceLink?.index);
   await applyRouteChanges(netlink, present, wanted);

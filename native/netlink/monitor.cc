@@ -61,10 +61,14 @@ void ReadRouteEvent(const nlmsghdr* message, Events* events) {
     case RTM_NEWROUTE:
     case RTM_DELROUTE: {
       const auto header = HeaderOf<rtmsg>(message);
-      if (header.rtm_table != RT_TABLE_MAIN) return;
+      if (header.rtm_table == RT_TABLE_LOCAL) return;
       const Attribute destination = AttributesOf(message, sizeof header).Find(RTA_DST);
-      if (destination.present()) {
-        events->emplace("route", FormatAddress(header.rtm_family, destination.data, destination.size));
+      std::string address = header.rtm_family == AF_INET6 ? "::" : "0.0.0.0";
+      if (destination.present()) address = FormatAddress(header.rtm_family, destination.data, destination.size);
+      if (header.rtm_table != RT_TABLE_MAIN) {
+        events->emplace("policy-route", address + "/" + std::to_string(header.rtm_dst_len));
+      } else if (destination.present()) {
+        events->emplace("route", address);
       }
       return;
     }

@@ -13,9 +13,9 @@ export const checkNodePaths: Check<Node> = (node, { facts }) => {
   return {
     id: 'PodNetworkDegraded',
     severity: 'fault',
-    summary: 'pod traffic between this node and others is lost',
+    summary: 'pod traffic to or from this node is lost',
     evidence: [`for ${age(condition.lastTransitionTime, facts)}: ${condition.message}`],
-    next: "correct the network or its security groups as the message says; to check the host's firewall, run on both nodes",
+    next: "correct the network or the firewall as the message says; to check the host's firewall, run on each node concerned",
     command: 'balsactl doctor',
   };
 };

@@ -8,17 +8,21 @@ import type { Netlink } from '../../netlink/netlink.ts';
 import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
 import { acceptRules, installLines, removeLines } from './accept-rules.ts';
 import { findFilterTables } from './filter-tables.ts';
-import { findBlockingFirewalls } from './nftables-firewalls.ts';
+import { type BlockingFirewall, findBlockingFirewalls } from './nftables-firewalls.ts';
 
 export interface FirewallOptions {
   readonly netlink: Netlink;
   readonly clusterPodCidrs: readonly string[];
+  /** Called when `problem` changes. */
+  readonly onProblem: () => void;
   readonly logger: Logger;
 }
 
 export interface Firewall {
   /** The addresses of the nodes behind the tunnel. Nothing is written before the first call. */
   setTunnelPeers(addresses: readonly string[], tunnel: Tunnel): void;
+  /** Names the firewalls that are certain to deny pod traffic, with the commands that allow it. */
+  problem(): string | undefined;
   stop(): Promise<void>;
 }
 
@@ -26,7 +30,7 @@ export interface Firewall {
  * Lets pod traffic pass the host's firewall: keeps accept rules in every iptables filter table that the host has, and logs
  * the commands for firewalls of other kinds. The rules stay when it stops.
  */
-export function startFirewall({ netlink, clusterPodCidrs, logger }: FirewallOptions): Firewall {
+export function startFirewall({ netlink, clusterPodCidrs, onProblem, logger }: FirewallOptions): Firewall {
   let tunnelPeers: readonly string[] | undefined;
   let tunnel: Tunnel = tunnels.vxlan;
   const withoutProgram = new Set<string>();
@@ -66,11 +70,17 @@ export function startFirewall({ netlink, clusterPodCidrs, logger }: FirewallOpti
   });
 
   let reported = new Set<string>();
+  let problem: string | undefined;
   const report = async (): Promise<void> => {
     const firewalls = await findBlockingFirewalls(clusterPodCidrs, tunnel);
-    for (const { name, commands } of firewalls) {
-      if (!reported.has(name)) logger.warn(`${name} denies pod traffic; to allow it, run: ${commands.join(' && ')}`);
-    }
+    for (const firewall of firewalls) if (!reported.has(firewall.name)) logger.warn(describe(firewall));
+    const previous = problem;
+    problem =
+      firewalls
+        .filter(({ isCertain }) => isCertain)
+        .map(describe)
+        .join('; ') || undefined;
+    if (problem !== previous) onProblem();
     reported = new Set(firewalls.map(({ name }) => name));
   };
   const reports = new SyncLoop({ sync: report, minInterval: 5000, maxInterval: 3_600_000, logger });
@@ -92,6 +102,7 @@ export function startFirewall({ netlink, clusterPodCidrs, logger }: FirewallOpti
       tunnelPeers = addresses;
       loop.request();
     },
+    problem: () => problem,
     async stop() {
       watch.stop();
       reportWatch.stop();
@@ -99,6 +110,9 @@ export function startFirewall({ netlink, clusterPodCidrs, logger }: FirewallOpti
     },
   };
 }
+
+const describe = ({ name, commands }: BlockingFirewall): string =>
+  `${name} denies pod traffic; to allow it, run: ${commands.join(' && ')}`;
 
 export async function removeFirewallRules(netlink: Netlink): Promise<void> {
   for (const { commands } of await findFilterTables(netlink)) {

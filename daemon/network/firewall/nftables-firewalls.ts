@@ -1,6 +1,7 @@
-import { parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { cidrCovers } from '../../lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
+import { mayAcceptPods, type Rule } from './nftables-rules.ts';
 
 /** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */
 export interface BlockingFirewall {
@@ -8,6 +9,8 @@ export interface BlockingFirewall {
   readonly name: string;
   /** Shell commands that let the traffic pass. */
   readonly commands: readonly string[];
+  /** False if it has rules that may accept pods in another way than by their range. */
+  readonly isCertain: boolean;
 }
 
 interface Chain {
@@ -16,12 +19,6 @@ interface Chain {
   readonly name: string;
   readonly hook?: string;
   readonly policy?: string;
-}
-
-type Statement = Readonly<Record<string, unknown>>;
-interface Rule {
-  readonly chain: string;
-  readonly expr: readonly Statement[];
 }
 
 interface Entry {
@@ -41,6 +38,7 @@ export async function findBlockingFirewalls(
   { port }: Tunnel = tunnels.vxlan,
 ): Promise<BlockingFirewall[]> {
   const found = new Map<string, Set<string>>();
+  const certain = new Set<string>();
   const chains = (await list('chains')).flatMap(({ chain }) => chain ?? []);
   const listings = new Map<string, Entry[]>();
   for (const chain of chains) {
@@ -56,7 +54,7 @@ export async function findBlockingFirewalls(
     if (!listed.some((entry) => entry.chain?.name === name)) continue;
     if (chain.policy !== 'drop' && !rules.some((rule) => rule.chain === name && deniesAll(rule))) continue;
     const prefixes = reachablePrefixes(rules, name);
-    for (const cidr of cidrs.filter((each) => !prefixes.some((prefix) => covers(prefix, each)))) {
+    for (const cidr of cidrs.filter((each) => !prefixes.some((prefix) => cidrCovers(prefix, each)))) {
       const where = [family, table, name].map(shellWord).join(' ');
       const [firewall, commands] =
         table === 'firewalld'
@@ -65,11 +63,14 @@ export async function findBlockingFirewalls(
               `nftables chain ${where}`,
               accepted(familyOf(cidr), cidr, port).map((match) => `nft insert rule ${where} ${match} accept`),
             ];
+      const namesSomePods = prefixes.some((prefix) => cidrCovers(cidr, prefix));
+      if (!namesSomePods && !mayAcceptPods(rules, name)) certain.add(firewall);
       found.set(firewall, new Set([...(found.get(firewall) ?? []), ...commands]));
     }
   }
   return [...found].map(([name, commands]) => ({
     name,
+    isCertain: certain.has(name),
     commands: [...commands, ...(name === 'firewalld' ? ['firewall-cmd --reload'] : [])],
   }));
 }
@@ -103,12 +104,6 @@ function reachablePrefixes(rules: readonly Rule[], first: string): string[] {
     }
   }
   return prefixes;
-}
-
-function covers(outer: string, cidr: string): boolean {
-  const prefix = parsePrefix(outer);
-  const [address = '', length] = cidr.split('/');
-  return prefix !== undefined && prefix.length <= Number(length) && prefixContains(prefix, address);
 }
 
 const familyOf = (cidr: string): string => (cidr.includes(':') ? 'ip6' : 'ip');

@@ -32,6 +32,8 @@ export interface NetworkState {
   readonly mtu: number;
   /** Why some routes could not be written. */
   readonly failure?: string | undefined;
+  /** How this host's firewall denies pod traffic. Reported in place of the paths that it breaks. */
+  readonly blocked?: string | undefined;
 }
 
 const roundIntervalMs = 10_000;
@@ -89,7 +91,7 @@ export class PathMonitor {
     }
     this.#direct.setPeers(state.isEncrypted ? [] : state.peers);
     this.#publish();
-    const hasWork = state.peers.length > 0 || this.#problem !== undefined;
+    const hasWork = state.peers.length > 0 || (this.#problem ?? state.blocked) !== undefined;
     if (hasWork && (previous === undefined || outlineOf(previous) !== outlineOf(state))) this.#rounds.request();
   }
 
@@ -137,21 +139,22 @@ export class PathMonitor {
   }
 
   #setProblem(description: string | undefined): void {
-    const { failure } = this.#state;
-    const problem = description && failure ? `${failure}; ${description}` : description;
+    const { failure, blocked } = this.#state;
+    const problem = blocked ?? (description && failure ? `${failure}; ${description}` : description);
     if (problem === this.#problem) return;
     if (problem === undefined) this.#options.logger.info('no path to another node fails its check any more');
-    else this.#options.logger.warn(problem);
+    else if (blocked === undefined) this.#options.logger.warn(problem);
     this.#problem = problem;
     this.#publish();
   }
 }
 
 /** What calls for a round at once when it changes. The network is also synced for every pod that comes or goes. */
-const outlineOf = ({ peers, isEncrypted, mtu }: NetworkState): string =>
+const outlineOf = ({ peers, isEncrypted, mtu, blocked }: NetworkState): string =>
   JSON.stringify([
     isEncrypted,
     mtu,
+    blocked,
     peers.map(({ cidr, ownCidr, ip, route, probeVia, report }) => [
       [cidr, ip, route, probeVia],
       report?.reached.includes(ownCidr ?? ''),

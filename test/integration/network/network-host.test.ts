@@ -141,6 +141,15 @@ await survives([
   'cd /proc/sys/net; echo 0 | tee ipv4/ip_forward ipv6/conf/all/forwarding ipv4/conf/all/route_localnet',
 ]);
 
+// As Tailscale with an exit node. The table stays, for --clean.
+const vpnRoutes = `ip route add throw ${outside.address} table 52; ip route add throw 10.100.0.0/16 table 52;
+  ip route add throw 2001:db8::/64 table 52; for v in 4 6; do ip -$v route add default dev vpn0 table 52; done`;
+await survives([
+  `ip link add vpn0 up type veth peer vpn1; ip link set vpn1 up; ${vpnRoutes}; for v in 4 6; do ip -$v rule add pref 5270 lookup 52; done`,
+  `for v in 4 6; do ip -$v route flush table 52; done; ${vpnRoutes}`,
+  'for v in 4 6; do ip -$v rule delete pref 5270; done',
+]);
+
 await t.test('a flushed policy table is enforced again', async (t) => {
   await sh('nft flush table ip balsa-policy');
   t.ok(await policyHolds());
@@ -171,6 +180,8 @@ await t.test('a native nftables firewall is reported with commands that work', a
   await t.rejects(paths['node port']());
   await eventually('the log warns', async () => readFileSync(node.log, 'utf8').includes('inet host out denies pod'));
   const [, commands = 'false'] = /inet host out denies pod traffic\n +-> run: (.*)/.exec(await doctor()) ?? [];
+  const isInStatus = async () => (await node.balsactl('status')).stdout.includes(commands);
+  await eventually('status has the commands', isInStatus);
   await sh(commands);
   await allPathsWork();
   t.notMatch(await doctor(), 'inet host out');
@@ -188,6 +199,10 @@ await t.test('doctor names what a running node is missing', async (t) => {
     process.kill(node.pid, 'SIGCONT');
   }
   await allPathsWork();
+});
+
+await t.test('status is clear once the firewall accepts pods', async (t) => {
+  t.ok(await eventually('no report', async () => /Ready(?!.*denies)/.test((await node.balsactl('status')).stdout)));
 });
 
 await t.test('a start removes the route to the whole Service CIDR that a release left', async (t) => {
@@ -215,5 +230,5 @@ await t.test('--clean removes our rules and leaves those of the host', async (t)
   const saved = await sh('for p in iptables ip6tables; do $p-nft-save; $p-legacy-save; done');
   t.notMatch(saved, /BALSA/);
   t.match(saved, '-A FORWARD -j REJECT');
-  t.equal(await sh('ip route show proto 98'), '');
+  t.equal(await sh('ip route show table all proto 98'), '');
 });
