@@ -16,6 +16,8 @@ t.test('the jump goes after particular rules and before general denials', async 
   t.same(jumps(particular, '-A FORWARD -j REJECT --reject-with icmp-host-prohibited'), second);
   t.same(jumps(particular, '-A FORWARD -m comment --comment "all -j else" -j DROP'), second);
   t.same(jumps(particular, '-A FORWARD -p tcp -m state --state NEW -j REJECT'), second);
+  t.same(jumps(particular, '-A FORWARD ! -o lo -j DROP'), second);
+  t.same(jumps('-A FORWARD ! -i local0 -j DROP'), last);
   t.same(jumps('-A FORWARD -m conntrack --ctstate INVALID -j DROP'), last);
   t.same(jumps(':deny - [0:0]', particular, '-A FORWARD -j deny', '-A deny -j DROP'), second);
   t.same(jumps(':user - [0:0]', '-A FORWARD -j user', '-A user -j RETURN', '-A user -j DROP'), last);

@@ -109,8 +109,8 @@ function jumpPosition(table: SavedTable, rules: readonly string[]): number {
   return position;
 }
 
-/** Matches that single out no address, port or interface. */
-const generalMatches = /-p \S+|-m (tcp|udp|state|conntrack)\b|--(ct)?state \S*NEW\S*/g;
+/** Matches that single out no address, port or interface. CSF's last rules spare only loopback. */
+const generalMatches = /! -[io] lo(?!\S)|-p \S+|-m (tcp|udp|state|conntrack)\b|--(ct)?state \S*NEW\S*/g;
 
 /** The second is how ufw lets everything for this host skip a chain that drops the rest. */
 const generalReturns = ['-j RETURN', '-m addrtype --dst-type LOCAL -j RETURN'];
