@@ -71,7 +71,7 @@ export async function nfsOutage(cluster: Cluster): Promise<void> {
 
   await test('--stop-all does not wait for an NFS server that is away', async (t) => {
     await first.sh(cutServerOff);
-    t.match(await first.try('balsad --stop-all'), { code: 0 });
+    await t.resolves(first.sh('balsad --stop-all'));
     t.notMatch(await first.sh('cat /proc/mounts'), /kubelet\/pods/);
     await first.sh(`${bringServerBack}; systemctl start balsad`);
     await cluster.until(() => cluster.kubectl('exec media -- cat /data/file'), /^kept$/);

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -9,6 +10,7 @@ import { killPod } from './kill.ts';
 import { readPodRuntime } from './pod-runtime.ts';
 
 const maxGraceSeconds = 30;
+const retryDelayMs = 1000;
 
 /**
  * Stops every pod of a runtime without the API, and returns what failed. The runtime keeps its records, as over a reboot: by them the
@@ -19,11 +21,19 @@ export async function stopAllPods(runtime: ContainerRuntime, nodeName: string, l
   const sandboxes = (await runtime.listPodSandboxes()).flatMap(({ metadata }) => metadata ?? []);
   const failures: string[] = [];
   const stops = [...new Map(sandboxes.map((one) => [one.uid, one])).values()].map(async ({ name, namespace, uid }) => {
-    try {
+    const pod: Pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace, uid }, spec: { containers: [] } };
+    const stop = async (): Promise<void> => {
       const state = await readPodRuntime(runtime, uid);
       const wanted = Number(state.containers[0]?.status.annotations[annotations.podGracePeriod] ?? maxGraceSeconds);
-      const pod: Pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace, uid }, spec: { containers: [] } };
       await killPod(context, pod, state, { graceSeconds: Math.min(wanted, maxGraceSeconds) });
+    };
+    try {
+      await stop().catch(async (err: unknown) => {
+        // containerd fails with "ttrpc: closed" when a container exits just as it is killed.
+        logger.debug({ err, pod: name }, 'stopping the pod failed; retrying');
+        await sleep(retryDelayMs);
+        await stop();
+      });
     } catch (error) {
       failures.push(`pod ${namespace}/${name}: ${errorMessage(error)}`);
     }
