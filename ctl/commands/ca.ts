@@ -9,8 +9,10 @@ export function addCa(program: Command): void {
     .command('ca')
     .description("manage the cluster's certificate authorities (CAs)")
     .command('rotate')
-    .description('rotate the CAs and reissue every certificate while the cluster runs; resumes if it was interrupted')
-    .option('--force', 'do not wait for unreachable nodes: they will have to join again', false)
+    .description(
+      'replace the CAs, certificates and service account tokens while the cluster runs, and delete the join tokens',
+    )
+    .option('--force', 'wait only 30 s for nodes and pods: unreachable nodes will have to join again', false)
     .addOption(jsonOption())
     .action(async (flags: OutputFlags & { force: boolean }) => {
       const client = connect(program.opts<ConnectionFlags>(), AuthoritiesClient);

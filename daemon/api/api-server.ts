@@ -16,6 +16,7 @@ import type { AccessOptions } from './access.ts';
 import type { AggregatedResources } from './aggregation/aggregated-resources.ts';
 import type { AuditRotation } from './audit/audit-file.ts';
 import { AuditedClient } from './audit/audited-client.ts';
+import type { TokenSettings } from './authentication/service-account-token.ts';
 import { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import { InProcessClient } from './in-process-client.ts';
 import type { Fence } from './registry/fence.ts';
@@ -43,12 +44,7 @@ export interface ApiServerOptions {
   };
   /** Default: TLS 1.2. */
   readonly tlsMinVersion?: TlsVersion;
-  /** Keys in PEM. */
-  readonly serviceAccount: {
-    readonly signingKey: string;
-    readonly verificationKeys: readonly string[];
-    readonly issuer: string;
-  };
+  readonly serviceAccount: TokenSettings;
   /** What this server shows to kubelets, and the CA of their serving certificates. PEM. */
   readonly kubeletClient: { readonly cert: string; readonly key: string; readonly ca: string };
   /** What this server shows to extension servers: a certificate of the front proxy's CA. PEM. */

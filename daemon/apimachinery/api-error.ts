@@ -70,3 +70,13 @@ export function isTooLate(error: unknown): error is ApiError {
   if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return true;
   return isApiError(error, 'Invalid') && error.causes.some(({ field }) => field === 'metadata.uid');
 }
+
+/** The result of a request; undefined when its object does not exist. */
+export async function unlessNotFound<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
+}

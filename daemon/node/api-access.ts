@@ -16,6 +16,12 @@ export function accessOf(config: Config): AccessOptions {
   if (config.oidcIssuerUrl !== '' && (config.oidcClientId === '' || !config.oidcIssuerUrl.startsWith('https://'))) {
     throw new ConfigError('--oidc-issuer-url: needs --oidc-client-id, and an https:// URL');
   }
+  for (const issuer of config.serviceAccountIssuer) {
+    if (/\s/.test(issuer) || (issuer.includes(':') && !URL.canParse(issuer)))
+      throw new ConfigError(`--service-account-issuer: ${JSON.stringify(issuer)} is not a valid URL`);
+    if (issuer === config.oidcIssuerUrl)
+      throw new ConfigError('--service-account-issuer: must differ from --oidc-issuer-url');
+  }
   if (config.authorizationMode.includes('Webhook') && config.authorizationWebhookConfigFile === '') {
     throw new ConfigError('--authorization-mode: Webhook needs --authorization-webhook-config-file');
   }

@@ -6,7 +6,7 @@ import type { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
 import type { NodeRemoval } from '../cluster/control/node-removal.ts';
 import type { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import type { Membership } from '../cluster/join/membership-file.ts';
-import type { RotationFollower } from '../cluster/pki/rotation.ts';
+import type { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
@@ -76,7 +76,7 @@ export interface NodeParts {
   'early-control': control.EarlyControl;
   'membership-check': ReturnType<typeof startMembershipCheck>;
   api: ApiServer;
-  'certificate-changes': RotationFollower;
+  'certificate-changes': RotationSecretFollower;
   leader: leader.Leader;
   informers: SharedInformers;
   'plugin-controllers': Stoppable | undefined;
@@ -157,7 +157,11 @@ export const nodeComponents = {
     children: (host) => host.components(),
   }),
   // A restart of this row or of `store` would take the member out of its quorum. A store that fails ends the process.
-  certificates: on('server', { onUncaught: 'report', start: store.openCertificates }),
+  certificates: on('server', {
+    onUncaught: 'report',
+    start: store.openCertificates,
+    health: ({ rotation }) => rotation.problem(),
+  }),
   'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
   store: on('server', { onUncaught: 'report', needs: ['certificates'], start: store.startStore }),
   // Runs the pods while the rows below wait for a quorum or a server.
@@ -202,7 +206,7 @@ export const nodeComponents = {
     start: api.startApiAddress,
   }),
   'server-list': on('server', { needs: ['certificates', 'api'], start: api.followServerList }),
-  'certificate-changes': on('server', { needs: ['certificates', 'api'], start: api.followCertificateChanges }),
+  'certificate-changes': on('server', { needs: ['certificates', 'store', 'api'], start: api.followCertificateChanges }),
   'cluster-defaults': on('server', { needs: ['store', 'api'], start: api.applyClusterDefaults }),
   'network-encryption': on('server', {
     when: (config) => config.networkEncryption !== undefined,

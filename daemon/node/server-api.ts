@@ -12,7 +12,7 @@ import { followServers } from '../cluster/join/server-list.ts';
 import { applyNewClusterDefaults } from '../cluster/new-cluster.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { writeSecretFile } from '../cluster/pki/pki.ts';
-import { RotationFollower } from '../cluster/pki/rotation.ts';
+import { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import type { Config } from '../config/config.ts';
 import { nodeExternalIpsOf } from '../config/node-options.ts';
 import { isDisabled } from '../config/parts.ts';
@@ -40,7 +40,11 @@ export async function startApi(
   const { running, isOnlyServer } = needs.store;
   const { renewals } = pki;
   const { ca } = pki.cas;
-  const issuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
+  // The default stays valid, so that running pods keep their access when an issuer is set.
+  const [issuer, ...otherIssuers] = new Set([
+    ...config.serviceAccountIssuer,
+    `https://kubernetes.default.svc.${config.clusterDomain}`,
+  ]);
   onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
   const api = await startApiServer({
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
@@ -49,7 +53,7 @@ export async function startApi(
     externalAddresses: nodeExternalIpsOf(config),
     withoutPodNetwork: !config.role.includes('agent'),
     tls: live<ApiServerOptions['tls']>({
-      cert: () => pki.leaves.apiserver.cert,
+      cert: () => pki.leaves.apiserver.cert + pki.crossSigned,
       key: () => pki.leaves.apiserver.key,
       clientCa: () => ca.cert,
       requestHeaderCa: () => pki.cas['front-proxy-ca'].cert,
@@ -57,11 +61,12 @@ export async function startApi(
       isRevoked: () => removedNodes.isRevoked,
     }),
     tlsMinVersion: config.tlsMinVersion,
-    serviceAccount: {
-      signingKey: pki.serviceAccount.privateKey,
-      verificationKeys: [pki.serviceAccount.publicKey],
-      issuer,
-    },
+    serviceAccount: live<ApiServerOptions['serviceAccount']>({
+      signingKey: () => pki.serviceAccount.privateKey,
+      verificationKeys: () => [pki.serviceAccount.publicKey],
+      issuer: () => issuer!,
+      otherIssuers: () => otherIssuers,
+    }),
     kubeletClient: clientTlsOf(pki, pki.leaves['apiserver-kubelet-client']),
     proxyClient: pki.leaves['front-proxy-client'],
     serviceCidr: config.serviceCidr,
@@ -161,15 +166,15 @@ export function followServerList(
 
 /** Follows what the cluster says about certificates: the nodes that were removed, and the steps of a CA rotation. */
 export async function followCertificateChanges(
-  { certificates: { pki, removedNodes }, api }: NodeNeeds<'certificates' | 'api'>,
-  { config: { nodeName, dataDir }, logger, signal, onStop }: NodeContext,
-): Promise<RotationFollower> {
+  { certificates: { pki, removedNodes }, store, api }: NodeNeeds<'certificates' | 'store' | 'api'>,
+  { config: { nodeName }, logger, signal, onStop }: NodeContext,
+): Promise<RotationSecretFollower> {
   const client = api.clientFor(administrator);
   const informers = createSharedInformers(client, logger, { signal });
   onStop(() => informers.stop());
   removedNodes.follow(informers);
-  const rotation = new RotationFollower();
-  rotation.follow({ informers, client, nodeName, dataDir, pki, logger });
+  const servers = () => store.running.store.members();
+  const rotation = new RotationSecretFollower({ informers, client, nodeName, servers, pki, logger });
   await informers.start();
   return rotation;
 }

@@ -51,6 +51,7 @@ export function startEarlyControl(
     }),
     api: ownApi(config, pki),
     store: needs.store.running,
+    rotation: needs.certificates.rotation,
     isRevoked: removedNodes.isRevoked,
     removal: () => node.removal,
     components: node.components,

@@ -14,6 +14,7 @@ import { markIfNew } from '../cluster/new-cluster.ts';
 import { certifiedAddress } from '../cluster/pki/certified-address.ts';
 import { type LivePki, openPki } from '../cluster/pki/live-pki.ts';
 import { RemovedNodes, removedNodesFile } from '../cluster/pki/removed-nodes.ts';
+import { ServerRotation } from '../cluster/pki/rotation.ts';
 import { waitForQuorum } from '../cluster/quorum.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -28,6 +29,7 @@ const membershipCheckTimeoutMs = 1500;
 
 export interface Certificates {
   readonly pki: LivePki;
+  readonly rotation: ServerRotation;
   readonly removedNodes: RemovedNodes;
   /** This server's address at its last start. */
   readonly lastAddress: string | undefined;
@@ -38,7 +40,7 @@ export async function openCertificates(_: unknown, { config, logger, onStop }: N
   const lastAddress = certifiedAddress(config.dataDir);
   const pki = await openPki(config, logger, (now) => removedNodes.issuingTime(config.nodeName, now));
   onStop(() => pki.stop());
-  return { pki, removedNodes, lastAddress };
+  return { pki, rotation: new ServerRotation(pki, logger), removedNodes, lastAddress };
 }
 
 export interface ServerStore {
@@ -68,8 +70,8 @@ async function connectToEtcd(
   { certificates: { pki } }: NodeNeeds<'certificates'>,
   { config, logger, onStop }: NodeContext,
 ): Promise<ServerStore> {
-  const { publicKey } = pki.serviceAccount;
-  const running = new ExternalEtcd({ config, publicKey, onFatal: (error) => exitWith(error, logger), logger });
+  const publicKeys = (): string => pki.serviceAccount.publicKey + pki.retiredPublicKeys;
+  const running = new ExternalEtcd({ config, publicKeys, onFatal: (error) => exitWith(error, logger), logger });
   onStop(() => running.stop());
   logger.info({ endpoints: config.storeEndpoints }, 'the store is an external etcd: balsad takes no snapshots of it');
   return { running, isOnlyServer: false };

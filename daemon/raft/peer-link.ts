@@ -7,6 +7,7 @@ import {
   SnapshotPiece,
 } from '../../proto/generated/raft/messages.ts';
 import type { Logger } from '../lib/logger.ts';
+import { guarded } from '../lib/uncaught-errors.ts';
 import { version } from '../lib/version.ts';
 import { GrpcSession, type GrpcUpload } from '../transport/grpc/client.ts';
 import type { Revocations } from '../transport/tls/revocations.ts';
@@ -58,7 +59,7 @@ function entriesBytes({ entries }: Message): number {
 export class PeerLink {
   readonly url: string;
   readonly #options: LinkOptions;
-  readonly #session: GrpcSession;
+  #session: GrpcSession;
   /** Snapshots have a connection of their own: they must not hold up heartbeats. */
   #bulk: GrpcSession | undefined;
   #stream: GrpcUpload | undefined;
@@ -146,6 +147,22 @@ export class PeerLink {
   /** Opens the way again though there is nothing to say: a refusal tells more than silence. */
   #probe(): void {
     if (!this.#closed && this.#stream === undefined) this.#open();
+  }
+
+  /** Moves to a new connection, which shows the current certificate. What is in flight on the old one still arrives. */
+  reconnect(): void {
+    const [session, stream, waiting] = [this.#session, this.#stream, this.#waiting];
+    this.#session = this.#newSession();
+    this.#stream = undefined;
+    this.#waiting = [];
+    this.#congested = false;
+    this.#retryAt = 0;
+    stream?.end();
+    setTimeout(
+      guarded(this.#options.logger, () => session.close()),
+      questionTimeout,
+    ).unref();
+    if (waiting.length > 0) this.send(waiting);
   }
 
   /** The peer has been heard from. */

@@ -158,8 +158,11 @@ class GrpcPeerTransport implements PeerServer {
   }
 
   renewTls(tls: PeerTls): void {
+    // In a CA rotation, peers end the connections that showed a certificate of the old CA.
+    const hasNewIssuer = tls.cert !== this.#tls?.cert && tls.ca !== this.#tls?.ca;
     this.#tls = tls;
     this.#renewed?.();
+    if (hasNewIssuer) for (const link of this.#links.values()) link.reconnect();
   }
 
   setPeers(peers: ReadonlyMap<number, readonly string[]>): void {

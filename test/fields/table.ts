@@ -547,6 +547,7 @@ const optionRows: readonly Row[] = [
     `enableAdmissionPlugins disableAdmissionPlugins admissionControlConfigFile authenticationConfig authorizationConfig
     auditLogMaxsize auditLogMaxbackup auditLogMaxage`,
   ),
+  options(integration('trust/lost-disk'), 'serviceAccountIssuer'),
   options(integration('cluster/cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
   options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),
   options(integration('cluster/cluster-servers'), 'certificateLifetime'),

@@ -15,7 +15,7 @@ function serverOf(stored: () => ObjectMeta | undefined): ServiceAccountTokens {
       known = stored();
     },
   };
-  return new ServiceAccountTokens({ signingKey, verificationKeys: [], issuer: 'i', objects });
+  return new ServiceAccountTokens({ signingKey, verificationKeys: [], issuer: 'i' }, objects);
 }
 
 const issue = async () =>

@@ -11,6 +11,7 @@ import {
 } from 'jose';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
+import { publicKeysOf } from '../../transport/tls/bundle.ts';
 import { authenticated, credentialIdKey } from './authenticator.ts';
 import { isFrom, type TokenSource } from './bearer-token.ts';
 
@@ -71,29 +72,54 @@ export function serviceAccountIdentity(namespace: string, name: string, uid?: st
   });
 }
 
+/** The keys, in PEM, are read at each use: a rotation replaces them. */
+export interface TokenSettings {
+  readonly signingKey: string;
+  /** Each text may hold several. The signing key's public half always verifies. */
+  readonly verificationKeys: readonly string[];
+  readonly issuer: string;
+  /** Their tokens are accepted too. */
+  readonly otherIssuers?: readonly string[] | undefined;
+}
+
+/** The keys of one moment, and the tokens that they have verified. */
+interface KeyRing {
+  readonly pems: readonly string[];
+  readonly signingKey: KeyObject;
+  /** The signing key's comes first. */
+  readonly byId: Promise<ReadonlyMap<string, { key: KeyObject; jwk: JWK }>>;
+  readonly verified: Map<string, VerifiedToken>;
+}
+
+function keyRingOf({ signingKey, verificationKeys }: TokenSettings): KeyRing {
+  const keys = [signingKey, ...verificationKeys.flatMap(publicKeysOf)].map((pem) => createPublicKey(pem));
+  const entries = keys.map(async (key) => {
+    const jwk = await exportJWK(key);
+    const kid = await calculateJwkThumbprint(jwk);
+    return [kid, { key, jwk: { use: 'sig', kid, alg: algorithmOf(key), ...jwk } }] as const;
+  });
+  return {
+    pems: [signingKey, ...verificationKeys],
+    signingKey: createPrivateKey(signingKey),
+    byId: Promise.all(entries).then((all) => new Map(all)),
+    verified: new Map(),
+  };
+}
+
 /** Signs and verifies service-account tokens (`kubernetes.io` claims, bound to objects). */
 export class ServiceAccountTokens {
   readonly issuer: string;
-  readonly #signingKey: KeyObject;
-  readonly #verificationKeys: readonly KeyObject[];
+  readonly issuers: readonly string[];
+  readonly #settings: TokenSettings;
   readonly #objects: TokenObjects;
-  #keys: Promise<ReadonlyMap<string, { key: KeyObject; jwk: JWK }>> | undefined;
-  readonly #verified = new Map<string, VerifiedToken>();
+  #ring: KeyRing;
 
-  /** Keys in PEM; the signing key's public half is always among those that verify. */
-  constructor(options: {
-    readonly signingKey: string;
-    readonly verificationKeys: readonly string[];
-    readonly issuer: string;
-    readonly objects: TokenObjects;
-  }) {
-    this.issuer = options.issuer;
-    this.#signingKey = createPrivateKey(options.signingKey);
-    this.#verificationKeys = [
-      createPublicKey(this.#signingKey),
-      ...options.verificationKeys.map((pem) => createPublicKey(pem)),
-    ];
-    this.#objects = options.objects;
+  constructor(settings: TokenSettings, objects: TokenObjects) {
+    this.issuer = settings.issuer;
+    this.issuers = [settings.issuer, ...(settings.otherIssuers ?? [])];
+    this.#settings = settings;
+    this.#objects = objects;
+    this.#ring = keyRingOf(settings);
   }
 
   async sign(options: {
@@ -132,13 +158,15 @@ export class ServiceAccountTokens {
   }
 
   async signClaims(claims: JWTPayload): Promise<string> {
-    const kid = [...(await this.#byId()).keys()][0]!;
-    return new SignJWT(claims).setProtectedHeader({ alg: algorithmOf(this.#signingKey), kid }).sign(this.#signingKey);
+    const { byId, signingKey } = this.#keys();
+    const kid = [...(await byId).keys()][0]!;
+    return new SignJWT(claims).setProtectedHeader({ alg: algorithmOf(signingKey), kid }).sign(signingKey);
   }
 
   /** `undefined`: not a token of ours. Throws when it was one. */
   async verify(token: string): Promise<VerifiedToken | undefined> {
-    const cached = this.#verified.get(token);
+    const { verified } = this.#keys();
+    const cached = verified.get(token);
     const result = cached ?? (await this.#check(token));
     if (result === undefined) return undefined;
     if (Date.now() >= result.expiresAt + leewayMs) throw new Error('service account token has expired');
@@ -149,8 +177,8 @@ export class ServiceAccountTokens {
       if (problem !== undefined) throw new Error(problem);
     }
     if (cached === undefined) {
-      if (this.#verified.size >= maxCached) this.#verified.clear();
-      this.#verified.set(token, result);
+      if (verified.size >= maxCached) verified.clear();
+      verified.set(token, result);
     }
     return result;
   }
@@ -159,7 +187,7 @@ export class ServiceAccountTokens {
   async signedClaims(token: string, issuer: string): Promise<JWTPayload | undefined> {
     try {
       const { kid } = decodeProtectedHeader(token);
-      const keys = await this.#byId();
+      const keys = await this.#keys().byId;
       const found = kid === undefined ? undefined : keys.get(kid);
       const candidates = found === undefined ? [...keys.values()] : [found];
       return await firstThatVerifies(
@@ -175,7 +203,8 @@ export class ServiceAccountTokens {
   }
 
   async #check(token: string): Promise<VerifiedToken | undefined> {
-    const payload = isFrom(this.issuer, token) ? await this.signedClaims(token, this.issuer) : undefined;
+    const issuer = this.issuers.find((each) => isFrom(each, token));
+    const payload = issuer === undefined ? undefined : await this.signedClaims(token, issuer);
     if (payload === undefined) return undefined;
     const claims = payload['kubernetes.io'] as KubernetesClaims | undefined;
     const { namespace } = claims ?? {};
@@ -230,12 +259,12 @@ export class ServiceAccountTokens {
 
   /** `/openid/v1/jwks` */
   async jwks(): Promise<object> {
-    return { keys: [...(await this.#byId()).values()].map(({ jwk }) => jwk) };
+    return { keys: [...(await this.#keys().byId).values()].map(({ jwk }) => jwk) };
   }
 
   /** `/.well-known/openid-configuration` */
   async configuration(jwksUri: string): Promise<object> {
-    const algorithms = new Set(this.#verificationKeys.map(algorithmOf));
+    const algorithms = new Set([...(await this.#keys().byId).values()].map(({ jwk }) => jwk.alg));
     return {
       issuer: this.issuer,
       jwks_uri: jwksUri,
@@ -245,17 +274,11 @@ export class ServiceAccountTokens {
     };
   }
 
-  #byId() {
-    this.#keys ??= (async () => {
-      const keys = new Map<string, { key: KeyObject; jwk: JWK }>();
-      for (const key of this.#verificationKeys) {
-        const jwk = await exportJWK(key);
-        const kid = await calculateJwkThumbprint(jwk);
-        keys.set(kid, { key, jwk: { use: 'sig', kid, alg: algorithmOf(key), ...jwk } });
-      }
-      return keys;
-    })();
-    return this.#keys;
+  #keys(): KeyRing {
+    const [pems, known] = [[this.#settings.signingKey, ...this.#settings.verificationKeys], this.#ring.pems];
+    if (pems.length !== known.length || pems.some((pem, index) => pem !== known[index]))
+      this.#ring = keyRingOf(this.#settings);
+    return this.#ring;
   }
 }
 

@@ -44,14 +44,11 @@ export function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop
   );
 
   const { issuer } = options.serviceAccount;
-  const tokens = new ServiceAccountTokens({
-    ...options.serviceAccount,
-    objects: {
-      metadataOf: (resource, namespace, name) => cacheOf('', resource).get(cacheKey(namespace, name))?.object.metadata,
-      catchUp: () => registry.reads.reach(undefined),
-    },
+  const tokens = new ServiceAccountTokens(options.serviceAccount, {
+    metadataOf: (resource, namespace, name) => cacheOf('', resource).get(cacheKey(namespace, name))?.object.metadata,
+    catchUp: () => registry.reads.reach(undefined),
   });
-  const audiences = [issuer];
+  const audiences = [...tokens.issuers];
   const config = followAuthenticationConfig(access, issuer, { logger, onStop });
   const bearers = bearerTokens(
     access,

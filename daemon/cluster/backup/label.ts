@@ -36,6 +36,7 @@ export interface ClusterLabel {
 /** Every file of the PKI directory that belongs to the cluster, not to this node: certificates of nodes are made again. */
 export function sharedKeys(directory: string): ClusterLabel['keys'] {
   const own = new Set(leafRows.flatMap(({ name }) => [`${name}.crt`, `${name}.key`]));
+  own.add('checkpoint.key');
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(crt|key|pub)$/.test(path) && !own.has(path))

@@ -13,6 +13,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
+import { certificatesOf, hasDroppedCa, isSignedBy } from '../../transport/tls/bundle.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import type { createRestCallers, RestCaller } from './rest-caller.ts';
@@ -50,14 +51,16 @@ interface AuthenticatedCall {
     sslPeerCertificate?: {
       subject?: { CN?: string | string[]; O?: string | string[]; OU?: string | string[] };
       valid_from?: string;
+      raw?: Buffer;
     };
   };
 }
 
+const unauthorized = (message: string) => new ApiError({ code: 401, reason: 'Unauthorized', message, metadata: {} });
+
 /** The caller is the subject of its certificate, as the Kubernetes API reads it. */
 function callerIdentity(call: AuthenticatedCall, isRevoked: ClientTrust['isRevoked']): Identity {
   const { subject, valid_from: validFrom = '' } = call.getAuthContext().sslPeerCertificate ?? {};
-  const unauthorized = (message: string) => new ApiError({ code: 401, reason: 'Unauthorized', message, metadata: {} });
   const name = commonNameOf(subject);
   if (name === undefined) throw unauthorized('the client certificate names no user');
   const [node] = [subject?.OU ?? []].flat();
@@ -71,10 +74,18 @@ export type CallAdapters = ReturnType<typeof callAdapters>;
 /** Turns functions into gRPC handlers that authenticate the caller, and answer errors with a gRPC status. */
 export function callAdapters(
   callers: ReturnType<typeof createRestCallers>,
+  tls: Pick<ClientTrust, 'clientCa'>,
   isRevoked: ClientTrust['isRevoked'],
   logger: Logger,
 ) {
-  const callerOf = (call: unknown): Identity => callerIdentity(call as AuthenticatedCall, isRevoked);
+  const firstCas = tls.clientCa;
+  const callerOf = (call: unknown): Identity => {
+    const { raw } = (call as AuthenticatedCall).getAuthContext().sslPeerCertificate ?? {};
+    // TLS checked the certificate when the connection began, which may have been before a rotation.
+    if (raw !== undefined && hasDroppedCa(firstCas, tls.clientCa) && !isSignedBy(certificatesOf(tls.clientCa), raw))
+      throw unauthorized('the CAs were rotated: copy admin.kubeconfig again, or get a new certificate');
+    return callerIdentity(call as AuthenticatedCall, isRevoked);
+  };
 
   const unary =
     <In, Out>(handle: (caller: RestCaller, request: In) => Promise<Out>) =>
@@ -98,13 +109,21 @@ export function callAdapters(
     };
 
   const streaming =
-    <In, Out>(handle: (caller: RestCaller, request: In, signal: AbortSignal) => AsyncIterable<Out>) =>
+    <In, Out>(
+      handle: (caller: RestCaller, request: In, signal: AbortSignal) => AsyncIterable<Out>,
+      { outlivesCertificate = false } = {},
+    ) =>
     async (call: ServerWritableStream<In, Out>): Promise<void> => {
+      let checkedWith = tls.clientCa;
       const ended = new AbortController();
       guardListeners(logger, call).on('cancelled', () => ended.abort());
       try {
-        for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal))
+        for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal)) {
+          // A watch must not outlive its certificate's CA.
+          if (!outlivesCertificate && checkedWith !== tls.clientCa) callerOf(call);
+          checkedWith = tls.clientCa;
           await writeReply(call, reply);
+        }
         call.end();
       } catch (error) {
         if (!ended.signal.aborted) call.emit('error', toServiceError(error, logger));

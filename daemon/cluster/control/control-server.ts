@@ -6,6 +6,7 @@ import {
   AuthoritiesService,
   type RotateAuthoritiesRequest,
   type RotateAuthoritiesStep,
+  type TakeStepRequest,
 } from '../../../proto/generated/balsa/control/v1/authorities.ts';
 import {
   type ControlServer,
@@ -36,14 +37,16 @@ import type { Logger } from '../../lib/logger.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
+import { rotateCas } from '../ca-rotation/rotate.ts';
+import { answerStep, type OwnServer, stepSender } from '../ca-rotation/servers.ts';
 import { type ClusterStore, isExternal, refuseOnTestCluster, requireEmbedded } from '../cluster-store.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
 import { caHash, formatToken } from '../join/token.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
+import type { ServerRotation } from '../pki/rotation.ts';
 import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
-import { rotateCas } from './ca-rotation.ts';
 import { type CallAdapters, callAdapters, requireAdministrator } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
@@ -64,6 +67,7 @@ export interface ControlServerOptions {
   /** Undefined on an external etcd. */
   readonly snapshots: RunningSchedule | undefined;
   readonly secretsKeys: SecretsKeys;
+  readonly rotation: ServerRotation;
   readonly config: Config;
   /** Undefined until the API server has started. */
   readonly removal: () => NodeRemoval | undefined;
@@ -100,7 +104,7 @@ function removalOf(options: ControlServerOptions): NodeRemoval {
   return started;
 }
 
-/** For Secrets that hold the keys of the CAs, or lead to them. */
+/** For Secrets that lead to the keys of the CAs. */
 function requireHiddenFromEtcd({ store, secretsKeys }: ControlServerOptions): void {
   const { hasProviderConfig, set } = secretsKeys;
   if (!isExternal(store) || hasProviderConfig || set.active !== '') return;
@@ -191,6 +195,26 @@ function controlHandlers(options: ControlServerOptions, adapters: CallAdapters):
   };
 }
 
+function caHandlers(options: ControlServerOptions, { administrative, streaming }: CallAdapters): AuthoritiesServer {
+  const { store, rotation, listen, api } = options;
+  const ownServer = (): OwnServer => {
+    refuseOnTestCluster(store, 'CA rotation');
+    return { memberId: store.memberId, client: removalOf(options).client, rotation };
+  };
+  return {
+    rotate: streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>(
+      (caller, { force }, signal) => {
+        requireAdministrator(caller.identity, 'rotate the CAs');
+        const own = ownServer();
+        const send = stepSender(own, { port: listen.port, tls: api.tls });
+        return rotateCas({ client: own.client, caller, store, send, force, signal });
+      },
+      { outlivesCertificate: true },
+    ),
+    takeStep: administrative('rotate the CAs', (request: TakeStepRequest) => answerStep(ownServer(), request)),
+  };
+}
+
 /** Nodes, images, the CAs and the keys of Secrets. */
 function addAdministrationServices(server: Server, options: ControlServerOptions, adapters: CallAdapters): void {
   const { store, listen, secretsKeys: keys } = options;
@@ -207,16 +231,7 @@ function addAdministrationServices(server: Server, options: ControlServerOptions
   server.addService(NodesService, nodes);
   const images: ImagesServer = { list: unary(listImages), import: duplex(importImages), remove: unary(removeImage) };
   server.addService(ImagesService, images);
-  const cas: AuthoritiesServer = {
-    rotate: (call) =>
-      streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>((_, request, signal) => {
-        requireAdministrator(callerOf(call), 'rotate the CAs');
-        refuseOnTestCluster(store, 'CA rotation');
-        requireHiddenFromEtcd(options);
-        return rotateCas(removalOf(options).client, store, request, signal);
-      })(call),
-  };
-  server.addService(AuthoritiesService, cas);
+  server.addService(AuthoritiesService, caHandlers(options, adapters));
   const exchange = exchangeKeys(keys, store.memberId, { port: listen.port, tls: options.api.tls });
   const encryption = { store: store.store, keys, exchange };
   const manageKeys = 'manage the keys of Secrets';
@@ -239,7 +254,7 @@ export async function startControlServer(
 ): Promise<{ port: number; stop(): Promise<void> }> {
   const { logger, listen, tls } = options;
   const callers = createRestCallers(options.api);
-  const adapters = callAdapters(callers, options.isRevoked, logger);
+  const adapters = callAdapters(callers, tls, options.isRevoked, logger);
   const server = new Server();
   server.addService(ControlService, controlHandlers(options, adapters));
   addAdministrationServices(server, options, adapters);

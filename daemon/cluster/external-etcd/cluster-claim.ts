@@ -1,6 +1,7 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import { fenceKey } from '../../store/fence-key.ts';
 import type { RangeResult, RequestOp, Store } from '../../store/store.ts';
+import { publicKeysOf } from '../../transport/tls/bundle.ts';
 import { serverPut } from './server-registry.ts';
 import type { MovedStore } from './store-choice.ts';
 
@@ -9,14 +10,21 @@ export const claimKey = Buffer.from('/balsa/cluster');
 const objects = { key: Buffer.from('/registry/'), rangeEnd: Buffer.from('/registry0') };
 const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
-/** The public key of service account tokens identifies a cluster: all its servers have it, and no rotation replaces it. */
-export const clusterIdOf = (publicKey: string): string =>
+/** The public key of service account tokens identifies a cluster: all its servers have it, and keep it after a rotation. */
+const clusterIdOf = (publicKey: string): string =>
   sha256(createPublicKey(publicKey).export({ type: 'spki', format: 'der' }));
+
+export const clusterIdsOf = (publicKeys: string): string[] => publicKeysOf(publicKeys).map(clusterIdOf);
 
 const claimOf = (clusterId: string): Buffer => Buffer.from(JSON.stringify({ format: 1, clusterId }));
 
-export const isClaimedBy = (clusterId: string, { kvs }: RangeResult): boolean =>
-  kvs[0]?.value.equals(claimOf(clusterId)) === true;
+export const isClaimedBy = (clusterIds: readonly string[], { kvs }: RangeResult): boolean =>
+  clusterIds.some((id) => kvs[0]?.value.equals(claimOf(id)));
+
+/** Names the cluster by its new key. A server that missed the rotation, and so trusts the old keys, then stops serving. */
+export async function renewClaim(store: Store, publicKey: string): Promise<void> {
+  await store.put({ key: claimKey, value: claimOf(clusterIdOf(publicKey)) });
+}
 
 /** Of a cluster that has no claim yet: its namespace kube-system as stored, with the uid that no other cluster has. */
 export async function fingerprintOf(store: Store, serializable = false): Promise<string | undefined> {
@@ -26,6 +34,8 @@ export async function fingerprintOf(store: Store, serializable = false): Promise
 
 export interface Claimant {
   readonly clusterId: string;
+  /** The same cluster before or after a rotation. */
+  readonly otherIds?: readonly string[];
   /** This node has never been part of a cluster, so it has nothing to lose in an empty one. */
   readonly isNew: boolean;
   readonly moved: MovedStore | undefined;
@@ -51,9 +61,9 @@ async function adopt(store: Store, { clusterId }: Claimant, moved: MovedStore, c
  * writes nothing to it: its objects, or their absence, would make nodes remove their pods. A StoreError means: try again.
  */
 export async function claimEtcd(store: Store, claimant: Claimant): Promise<void> {
-  const { clusterId, isNew, moved } = claimant;
+  const { clusterId, otherIds = [], isNew, moved } = claimant;
   const claim = await store.range({ key: claimKey });
-  const isOurs = isClaimedBy(clusterId, claim);
+  const isOurs = isClaimedBy([clusterId, ...otherIds], claim);
   if (moved !== undefined && (isOurs || (await fingerprintOf(store)) === moved.fingerprint)) {
     if (claim.revision < moved.revision)
       throw refusal(
@@ -68,7 +78,7 @@ export async function claimEtcd(store: Store, claimant: Claimant): Promise<void>
     throw refusal(
       isNew
         ? 'holds another Balsa cluster. To add this server to it, start with --join, --token and --role server. A new cluster needs an etcd of its own'
-        : "holds another Balsa cluster than this server's (pki/sa.pub differs): correct the option",
+        : "holds another Balsa cluster than this server's (pki/sa.pub differs): correct the option. If this server missed a CA rotation, remove it and join it again",
     );
   if ((await store.range({ ...objects, limit: 1, keysOnly: true })).kvs.length > 0)
     throw refusal(

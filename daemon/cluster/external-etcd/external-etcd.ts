@@ -9,7 +9,7 @@ import { readMembership } from '../join/membership-file.ts';
 import { endRemoved } from '../left-cluster.ts';
 import type { Startup } from '../startup.ts';
 import { etcdClientOptions } from './client-options.ts';
-import { claimEtcd, claimKey, clusterIdOf, isClaimedBy } from './cluster-claim.ts';
+import { claimEtcd, claimKey, clusterIdsOf, isClaimedBy } from './cluster-claim.ts';
 import { LeaseElection } from './lease-election.ts';
 import { ServerRegistry, serverId } from './server-registry.ts';
 import { hasServed, readMarker, writeMarker } from './store-choice.ts';
@@ -19,8 +19,8 @@ const warnEveryMs = 10_000;
 
 export interface ExternalEtcdOptions {
   readonly config: Config;
-  /** Of service account tokens. */
-  readonly publicKey: string;
+  /** Of service account tokens, PEM: the current ones, then the retired. */
+  readonly publicKeys: () => string;
   /** What this server has cached is no longer true; the process should end. */
   readonly onFatal: (error: Error) => void;
   readonly logger: Logger;
@@ -37,19 +37,19 @@ export class ExternalEtcd {
   readonly clusterId = 0n;
   readonly #options: ExternalEtcdOptions;
   readonly #client: ExternalStore;
-  readonly #cluster: string;
   #isClaimed = false;
 
   constructor(options: ExternalEtcdOptions) {
     const { config, logger } = options;
     this.#options = options;
-    this.#cluster = clusterIdOf(options.publicKey);
     this.#client = new ExternalStore({
       ...etcdClientOptions(config)!,
       guard: {
         key: claimKey,
         refusal: (answer) =>
-          !this.#isClaimed || isClaimedBy(this.#cluster, answer) ? undefined : 'it does not hold this cluster',
+          !this.#isClaimed || isClaimedBy(clusterIdsOf(options.publicKeys()), answer)
+            ? undefined
+            : 'it does not hold this cluster',
         onRewound: (reason) => options.onFatal(new Error(`${reason}, as after a restore: balsad must start again`)),
       },
       logger,
@@ -75,9 +75,10 @@ export class ExternalEtcd {
     const { dataDir, nodeName, nodeIp } = config;
     const marker = readMarker(dataDir);
     const isNew = marker === undefined && readMembership(dataDir) === undefined && !hasServed(dataDir);
+    const [clusterId = '', ...otherIds] = clusterIdsOf(this.#options.publicKeys());
     for (let warnAt = 0; ; await delay(retryMs, undefined, { signal }))
       try {
-        await claimEtcd(this.#client, { clusterId: this.#cluster, isNew, moved: marker?.moved, onCreating });
+        await claimEtcd(this.#client, { clusterId, otherIds, isNew, moved: marker?.moved, onCreating });
         this.#isClaimed = true;
         writeMarker(dataDir);
         if (!(await this.servers.announce(nodeName, nodeIp))) endRemoved(dataDir);

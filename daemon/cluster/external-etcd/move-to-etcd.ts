@@ -11,7 +11,7 @@ import { requireStoreClosed } from '../backup/store-holder.ts';
 import { claimDataFormat } from '../data-format.ts';
 import { readMembership, writeMembership } from '../join/membership-file.ts';
 import { refuseRemoved } from '../left-cluster.ts';
-import { rotationKey } from '../pki/rotation.ts';
+import { rotationKey } from '../pki/rotation-secret.ts';
 import { keyNameOf } from '../secrets-encryption/secrets-keys.ts';
 import { writeStateFile } from '../state-file.ts';
 import { fingerprintOf } from './cluster-claim.ts';

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
-import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { ObjectList } from '../../apimachinery/resource.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
@@ -83,6 +83,15 @@ export async function deleteToken(caller: RestCaller, id: string): Promise<void>
   await caller.json({ method: 'DELETE', path: `${collection}/${namePrefix}${id}`, body: '{}' });
 }
 
+/** Returns how many there were. */
+export async function deleteAllTokens(client: ApiClient): Promise<number> {
+  const namespace = 'kube-system';
+  const { items } = await client.list(secrets, { namespace, fieldSelector: `type=${secretType}` });
+  for (const { metadata } of items)
+    await unlessNotFound(client.delete(secrets, { namespace, name: metadata.name ?? '' }));
+  return items.length;
+}
+
 /** What `<id>.<secret>` admits to now: undefined when it is unknown, wrong, expired or for something else. */
 export async function admittedRole(client: ApiClient, token: string): Promise<TokenSummary | undefined> {
   const [, id, given] = /^([a-z0-9]{6})\.([a-z0-9]{16})$/.exec(token) ?? [];
@@ -94,6 +103,7 @@ export async function admittedRole(client: ApiClient, token: string): Promise<To
     if (isApiError(error, 'NotFound')) return undefined;
     throw error;
   }
+  if (secret.metadata.deletionTimestamp !== undefined) return undefined;
   const expected = Buffer.from(field(secret, 'token-secret'));
   const actual = Buffer.from(given);
   if (secret.type !== secretType || field(secret, 'token-id') !== id) return undefined;

@@ -35,15 +35,18 @@ import { certificatesOf } from '../../transport/tls/bundle.ts';
 import { backdateMs } from '../../transport/tls/certificate.ts';
 import { live } from '../../transport/tls/live.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
+import { hasReached } from '../../transport/tls/rotation-step.ts';
 import { succeeds } from '../backup/former-servers.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import type { ExternalEtcd } from '../external-etcd/external-etcd.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
+import { crossSignedFile } from '../pki/cross-signed.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { caRows } from '../pki/layout.ts';
-import { lifetimeOf, type Pki } from '../pki/pki.ts';
+import { lifetimeOf, type Pki, retiredKeysFile } from '../pki/pki.ts';
 import type { RemovedNodes } from '../pki/removed-nodes.ts';
-import { confirmStep, type RotationFollower } from '../pki/rotation.ts';
+import { confirmStep } from '../pki/rotation-record.ts';
+import type { RotationSecretFollower } from '../pki/rotation-secret.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { isProof, nodeOf, signCertificates, textOf } from './agent-certificates.ts';
 import { apiServersOf } from './api-servers.ts';
@@ -56,7 +59,7 @@ export interface JoinServerOptions {
   readonly config: Config;
   readonly pki: Pki & { readonly renewals?: Renewals };
   readonly removedNodes: RemovedNodes;
-  readonly rotation: Pick<RotationFollower, 'step'>;
+  readonly rotation: Pick<RotationSecretFollower, 'step'>;
   /** Handed to servers that join, never to agents. */
   readonly secretsKeys?: Pick<SecretsKeys, 'set'>;
   /** May read Secrets and write ConfigMaps in kube-system, and read Nodes and EndpointSlices. */
@@ -188,7 +191,8 @@ class Joins {
   }
 
   #requireStep(step: string): void {
-    if (step !== '' && step !== this.#options.rotation.step)
+    const { rotation, pki } = this.#options;
+    if (step !== '' && step !== rotation.step && !hasReached(pki.cas.ca.cert, step))
       throw new Refusal(status.UNAVAILABLE, 'this server has not reached that step of the CA rotation: try again');
   }
 
@@ -419,7 +423,7 @@ class Joins {
   }
 
   #files(): { path: string; text: string }[] {
-    const { cas, serviceAccount } = this.#options.pki;
+    const { cas, serviceAccount, retiredPublicKeys, crossSigned } = this.#options.pki;
     return [
       ...caRows.flatMap(({ name }) => [
         // The key goes first: a certificate without its key would look complete.
@@ -428,7 +432,9 @@ class Joins {
       ]),
       { path: 'sa.key', text: serviceAccount.privateKey },
       { path: 'sa.pub', text: serviceAccount.publicKey },
-    ];
+      { path: retiredKeysFile, text: retiredPublicKeys },
+      { path: crossSignedFile, text: crossSigned },
+    ].filter(({ text }) => text !== '');
   }
 }
 

@@ -1,5 +1,5 @@
 import { isIP, SocketAddress } from 'node:net';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -95,14 +95,5 @@ export class NodeAddresses {
       if (movedTo === address || held.includes(address)) holders.push(name);
     }
     return holders;
-  }
-}
-
-async function unlessNotFound<T>(get: Promise<T>): Promise<T | undefined> {
-  try {
-    return await get;
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
   }
 }

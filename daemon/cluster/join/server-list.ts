@@ -3,12 +3,15 @@ import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
 import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { phaseOf } from '../../transport/tls/rotation-step.ts';
 import { apiServersOf } from './api-servers.ts';
 import { reachableServers } from './reachable-servers.ts';
 
 const everyMs = 10_000;
+/** After a step of a CA rotation, the next is expected soon. */
+const rotating = { everyMs: 1000, forMs: 30_000 };
 
-/** On the endpoints of the API, while CAs are replaced and after: what nodes are to confirm. */
+/** On the endpoints of the API, while CAs are replaced: what nodes are to confirm. */
 export const caStepAnnotation = 'balsa.local/authority-step';
 
 const listeners = new WeakMap<readonly string[], Set<() => void>>();
@@ -42,6 +45,7 @@ export function followServers(options: {
 }): { stop(): Promise<void> } {
   const { client, servers, onChange, logger } = options;
   const stopping = new AbortController();
+  let last = { step: '', expectsNextUntil: 0 };
   const follow = async (): Promise<void> => {
     while (!stopping.signal.aborted) {
       try {
@@ -53,6 +57,8 @@ export function followServers(options: {
           .map(({ metadata }) => metadata?.annotations?.[caStepAnnotation])
           .find((each) => each !== undefined);
         if (step !== undefined) options.onCaStep?.(step);
+        if (step !== undefined && step !== last.step)
+          last = { step, expectsNextUntil: phaseOf(step) === 'forget' ? 0 : performance.now() + rotating.forMs };
         const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
         const found =
           options.ca === undefined
@@ -66,7 +72,8 @@ export function followServers(options: {
       } catch (error) {
         logger.debug({ err: error }, 'cannot list the API servers');
       }
-      await delay(everyMs, undefined, { signal: stopping.signal, ref: false }).catch(() => undefined);
+      const waitMs = performance.now() < last.expectsNextUntil ? rotating.everyMs : everyMs;
+      await delay(waitMs, undefined, { signal: stopping.signal, ref: false }).catch(() => undefined);
     }
   };
   const following = follow();

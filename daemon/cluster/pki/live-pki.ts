@@ -19,6 +19,8 @@ export interface LivePki extends Pki {
   readonly renewals: Renewals;
   /** Replaces what is due at that time; done by itself every so often. */
   renew(now: Date): Promise<void>;
+  /** Lets `write` change the PKI directory while no renewal reads it, and puts the result to use. */
+  change(write: (directory: string) => Promise<void>): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -114,7 +116,16 @@ export async function openPki(
   return {
     cas: livePairs(() => current.cas),
     leaves: livePairs(() => current.leaves),
-    serviceAccount: current.serviceAccount,
+    get serviceAccount() {
+      return current.serviceAccount;
+    },
+    get retiredPublicKeys() {
+      return current.retiredPublicKeys;
+    },
+    get crossSigned() {
+      return current.crossSigned;
+    },
+    change: (write) => renewing.run(() => write(directory).then(() => renewOnce(new Date()))),
     renewals: news.follow,
     renew,
     async stop() {

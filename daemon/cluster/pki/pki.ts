@@ -9,6 +9,7 @@ import { isDiskFull, renameDurably, replaceFile } from '../../lib/replace-file.t
 import { isValidAt } from '../../transport/tls/bundle.ts';
 import { backdateMs, createCa, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
+import { chainFrom, crossSignedFile } from './cross-signed.ts';
 import { type CaName, caRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
 
 /** Days that a certificate for people lives, who keep copies of it; the others' lifetime is configured. */
@@ -28,8 +29,20 @@ export function isDue(certificate: X509Certificate, now: Date): boolean {
 export interface Pki {
   readonly cas: Readonly<Record<CaName, KeyPair>>;
   readonly leaves: Readonly<Record<LeafName, KeyPair>>;
-  /** Service-account token keys, PEM. */
+  /** Service-account token keys, PEM. During a rotation, `publicKey` holds several. */
   readonly serviceAccount: { readonly privateKey: string; readonly publicKey: string };
+  /** The public keys that rotations have replaced. They verify nothing, but identify this cluster's older backups. */
+  readonly retiredPublicKeys: string;
+  /** What the API server sends after its certificate: see cross-signed.ts. */
+  readonly crossSigned: string;
+}
+
+export const retiredKeysFile = 'sa-retired.pub';
+
+/** Empty when the file is missing. */
+export function readOptional(directory: string, file: string): string {
+  const path = join(directory, file);
+  return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }
 
 const draftOf = (path: string): string => `${path}.new`;
@@ -187,7 +200,8 @@ export async function loadOrCreatePki(
     writeSecretFile(privateKey, serviceAccount.privateKey);
     writeSecretFile(publicKey, serviceAccount.publicKey);
   }
-  return { cas, leaves, serviceAccount };
+  const crossSigned = chainFrom(readOptional(directory, crossSignedFile), cas.ca.cert, now).join('');
+  return { cas, leaves, serviceAccount, crossSigned, retiredPublicKeys: readOptional(directory, retiredKeysFile) };
 }
 
 const signingKeyFiles = (directory: string) => ({

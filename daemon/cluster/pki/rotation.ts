@@ -1,60 +1,26 @@
 import { join } from 'node:path';
-import { isApiError } from '../../apimachinery/api-error.ts';
-import type { ConfigMap, Secret } from '../../apimachinery/types/core-v1.ts';
-import { configmaps, secrets } from '../../apimachinery/types/resources.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { SharedInformers } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { certificatesOf } from '../../transport/tls/bundle.ts';
-import type { KeyPair } from '../../transport/tls/certificate.ts';
+import { certificatesOf, publicKeysOf } from '../../transport/tls/bundle.ts';
+import { createCa, createSigningKey, type KeyPair } from '../../transport/tls/certificate.ts';
+import { type Phase, phaseOf, type Step } from '../../transport/tls/rotation-step.ts';
+import { addCrossSigned, crossSignedFile } from './cross-signed.ts';
+import { caRows } from './layout.ts';
 import type { LivePki } from './live-pki.ts';
-import { readPair, writePair } from './pki.ts';
+import { type Pki, readOptional, readPair, retiredKeysFile, writePair, writeSecretFile } from './pki.ts';
+import { requireCurrentStep } from './rotation-record.ts';
 
-/** CAs that are rotated. Extension servers hear of the front proxy's by a ConfigMap that they watch. */
-export const rotated = ['ca', 'etcd/ca', 'front-proxy-ca'] as const;
+/** All that a rotation replaces. It goes from server to server, and never into the store. */
+export type ClusterKeys = Pick<Pki, 'cas' | 'serviceAccount'>;
 
-/** In this order: believe the new CA too, sign with it, forget the old one. */
-export const phases = ['trust', 'sign', 'forget'] as const;
-export type Phase = (typeof phases)[number];
+/** A rotation that makes no progress for this long is reported. */
+const stalledMs = 120_000;
 
-/** A step of a rotation, as servers and agents confirm it: `<rotation>.<phase>`. */
-export type Step = string;
-
-export interface Rotation {
-  readonly id: string;
-  readonly phase: Phase;
-  readonly next: Readonly<Record<(typeof rotated)[number], KeyPair>>;
-}
-
-export const rotationKey = { namespace: 'kube-system', name: 'balsa-authorities' };
-export const confirmedKey = { namespace: 'kube-system', name: 'balsa-authorities-confirmed' };
-export const stepOf = ({ id, phase }: Rotation): Step => `${id}.${phase}`;
-
-const fieldOf = (name: string): string => name.replace('/', '-');
-
-export function readRotation({ data = {} }: Secret): Rotation {
-  const text = (field: string): string => Buffer.from(data[field] ?? '', 'base64').toString('utf8');
-  const pair = (name: string): KeyPair => ({ cert: text(`${fieldOf(name)}.crt`), key: text(`${fieldOf(name)}.key`) });
-  return {
-    id: text('rotation'),
-    phase: phases.find((phase) => phase === text('phase')) ?? 'trust',
-    next: { ca: pair('ca'), 'etcd/ca': pair('etcd/ca'), 'front-proxy-ca': pair('front-proxy-ca') },
-  };
-}
-
-export function writeRotation({ id, phase, next }: Rotation): Record<string, string> {
-  const fields = {
-    rotation: id,
-    phase,
-    ...Object.fromEntries(
-      rotated.flatMap((name) => [
-        [`${fieldOf(name)}.crt`, next[name].cert],
-        [`${fieldOf(name)}.key`, next[name].key],
-      ]),
-    ),
-  };
-  return Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, Buffer.from(text).toString('base64')]));
+export async function createClusterKeys(): Promise<ClusterKeys> {
+  const cas = caRows.map(async ({ name, commonName }) => [name, await createCa(commonName, new Date())]);
+  return { cas: Object.fromEntries(await Promise.all(cas)), serviceAccount: await createSigningKey() };
 }
 
 /** A CA as it is to be kept in a phase: its first certificate signs, all are believed. Any phase may follow any state. */
@@ -69,61 +35,61 @@ export function caIn(phase: Phase, current: KeyPair, next: KeyPair): KeyPair {
   return { cert: phase === 'forget' ? cert : `${cert}${old}`, key: next.key };
 }
 
-/** Remembers who has done a step, for whoever waits for all of them. */
-export async function confirmStep(client: ApiClient, node: string, step: Step): Promise<void> {
-  try {
-    await client.create(configmaps, { metadata: { ...confirmedKey }, data: { [node]: step } });
-  } catch (error) {
-    if (!isApiError(error, 'AlreadyExists')) throw error;
-    await client.patch(configmaps, confirmedKey, { data: { [node]: step } }, { type: 'merge' });
+/** Brings the CAs in the PKI directory to a phase. */
+export async function writeCas(directory: string, phase: Phase, cas: Partial<Pki['cas']>): Promise<void> {
+  for (const { name } of caRows) {
+    const [current, next] = [readPair(directory, name), cas[name]];
+    if (current === undefined) throw new Error(`the CA ${name} is missing from ${directory}`);
+    if (next === undefined) continue;
+    const wanted = caIn(phase, current, next);
+    if (name === 'ca' && wanted.key !== current.key) {
+      const chain = await addCrossSigned(readOptional(directory, crossSignedFile), current, next.cert);
+      writeSecretFile(join(directory, crossSignedFile), chain);
+    }
+    if (wanted.cert !== current.cert) writePair(directory, name, wanted);
   }
 }
 
-export const confirmedBy = ({ data = {} }: ConfigMap, step: Step): ReadonlySet<string> =>
-  new Set(Object.keys(data).filter((node) => data[node] === step));
+/** `sa.key` signs, and each key in `sa.pub` verifies. */
+function writeSigningKey(directory: string, phase: Phase, next: Pki['serviceAccount']): void {
+  const write = (file: string, keys: readonly string[]): void =>
+    writeSecretFile(join(directory, file), [...new Set(keys)].join(''));
+  const old = publicKeysOf(readOptional(directory, 'sa.pub')).filter((key) => key !== next.publicKey);
+  if (phase === 'forget') write(retiredKeysFile, [...publicKeysOf(readOptional(directory, retiredKeysFile)), ...old]);
+  write('sa.pub', [...(phase === 'forget' ? [] : old), next.publicKey]);
+  if (phase !== 'trust') write('sa.key', [next.privateKey]);
+}
 
-/** Does on this server what the rotation in flight asks for, and says so. */
-export class RotationFollower {
-  #done: Step = '';
+/** One server's part in a rotation. */
+export class ServerRotation {
+  readonly #pki: LivePki;
+  readonly #logger: Logger;
+  readonly #steps = new Mutex();
+  #steppedAt = performance.now();
 
-  /** The last step that this server has done. */
-  get step(): Step {
-    return this.#done;
+  constructor(pki: LivePki, logger: Logger) {
+    this.#pki = pki;
+    this.#logger = logger;
   }
 
-  follow(options: {
-    readonly informers: SharedInformers;
-    readonly client: ApiClient;
-    readonly nodeName: string;
-    readonly dataDir: string;
-    readonly pki: LivePki;
-    readonly logger: Logger;
-  }): void {
-    const { informers, client, nodeName, dataDir, pki, logger } = options;
-    const directory = join(dataDir, 'pki');
-    const apply = async (rotation: Rotation): Promise<void> => {
-      const step = stepOf(rotation);
-      if (step === this.#done) return;
-      for (const name of rotated) {
-        const current = readPair(directory, name);
-        if (current === undefined) throw new Error(`the CA ${name} is missing`);
-        // Rotations by versions that left this CA alone.
-        if (rotation.next[name].cert === '') continue;
-        const wanted = caIn(rotation.phase, current, rotation.next[name]);
-        if (wanted.cert !== current.cert) writePair(directory, name, wanted);
-      }
-      await pki.renew(new Date());
-      this.#done = step;
-      logger.info({ step }, 'CA rotation in progress');
-      await confirmStep(client, nodeName, step);
-    };
-    const applying = new Mutex();
-    const take = (secret: Secret): void => {
-      applying
-        .run(() => apply(readRotation(secret)))
-        .catch((error: unknown) => logger.error({ err: error }, 'CA rotation failed'));
-    };
-    const only = { namespace: rotationKey.namespace, fieldSelector: `metadata.name=${rotationKey.name}` };
-    informers.informer(secrets, only).addHandler({ onAdd: take, onUpdate: take });
+  /** Resolves when the step is on disk and in use. Refuses one of a rotation that another has superseded. */
+  takeStep(client: ApiClient, step: Step, keys: ClusterKeys): Promise<void> {
+    return this.#steps.run(async () => {
+      const phase = phaseOf(step);
+      if (phase === undefined) throw apiError('BadRequest', `${JSON.stringify(step)} is no step of a rotation`);
+      await requireCurrentStep(client, step);
+      await this.#pki.change(async (directory) => {
+        await writeCas(directory, phase, keys.cas);
+        writeSigningKey(directory, phase, keys.serviceAccount);
+      });
+      this.#steppedAt = performance.now();
+      this.#logger.info({ step }, 'CA rotation in progress');
+    });
+  }
+
+  problem(now: number = performance.now()): string | undefined {
+    if (publicKeysOf(this.#pki.serviceAccount.publicKey).length < 2 || now - this.#steppedAt < stalledMs)
+      return undefined;
+    return 'a CA rotation has not finished, so the old keys are still valid: unless it is running, run balsactl ca rotate again';
   }
 }

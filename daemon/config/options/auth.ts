@@ -17,6 +17,13 @@ export const authOptions = {
       help: 'CSV file of static API tokens, with token,user,uid,"group1,group2" on each line',
     },
     {
+      name: 'serviceAccountIssuer',
+      scope: 'cluster',
+      kind: 'list',
+      fallback: [],
+      help: 'issuers of service account tokens: the first issues, and all are accepted. https://kubernetes.default.svc.<cluster domain> is always the last',
+    },
+    {
       name: 'authenticationConfig',
       scope: 'cluster',
       kind: 'path',

@@ -178,6 +178,7 @@ export function createPodParts(
     isolate: async (pod, ips) => (isStatic(pod) ? undefined : options.isolate?.(pod, ips)),
     pressures: () => health.pressures,
     isShuttingDown: () => health.isShuttingDown,
+    expireVolumeSources: sources.expire,
     forgetTokens: (uid) => tokens.forget(uid),
   };
   const workers = new PodWorkers(context);

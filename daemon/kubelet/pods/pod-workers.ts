@@ -62,9 +62,11 @@ export class PodWorkers {
   }
 
   /** What volumes hold is made again soon, such as tokens, which the host's clock may have outrun. */
-  renewVolumes(): void {
-    for (const { state } of this.#workers.values()) state.volumesAt = Number.NEGATIVE_INFINITY;
-    this.wakeAll();
+  renewVolumes(workers: readonly PodWorker[] = this.all): void {
+    for (const worker of workers) {
+      worker.state.volumesAt = Number.NEGATIVE_INFINITY;
+      worker.wake();
+    }
   }
 
   /** Ends all workers; pods run on. A step that waits for a container's end is left to the next kubelet. */

@@ -72,6 +72,10 @@ export class AccessControl {
     throw new HttpError(403, `Forbidden (user=${identity.name}, ${wanted})\n`);
   }
 
+  clearCache(): void {
+    this.#remembered.clear();
+  }
+
   async #authenticate(request: IncomingMessage): Promise<Identity | undefined> {
     const socket = request.socket as TLSSocket;
     if (socket.authorized) {

@@ -21,6 +21,7 @@ import { DirectorySizes } from './directory-sizes.ts';
 import { HttpError } from './http-error.ts';
 import { handleImages } from './images.ts';
 import { kubeletMetrics, probeMetrics, resourceMetrics } from './metrics.ts';
+import { podCredentials } from './pod-credentials.ts';
 import { findPod, loggedContainer } from './pod-lookup.ts';
 import { statsSummary, UsageRates } from './stats.ts';
 import { passThrough, streamingUrl } from './streaming.ts';
@@ -104,6 +105,7 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
   const { context, workers, nodeName } = options;
   const rates = new UsageRates();
   const directories = new DirectorySizes(options.logger);
+  const refreshCredentials = podCredentials(context, workers);
   const ok: Handler = async (_, __, response) => send(response, 'text/plain; charset=utf-8', 'ok');
   const podList: Handler = async (_, __, response) => {
     const items = workers.pods.map((pod) => {
@@ -138,6 +140,10 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
       send(response, METRICS_TYPE, await write());
     },
     images: (url, request, response) => handleImages(context.importedImages, url, request, response),
+    'pod-credentials': async (url, request, response) => {
+      if (request.method !== 'POST') throw new HttpError(405, 'Method Not Allowed');
+      sendJson(response, await refreshCredentials(url.searchParams));
+    },
     configz: async (_, __, response) => sendJson(response, { kubeletconfig: kubeletConfiguration(context) }),
     exec: upgradeRequired,
     attach: upgradeRequired,
@@ -220,7 +226,11 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
       (request, response) => inBackground(logger, handle(request, response)),
     ),
   );
-  followRenewals(server, serving.renewals, tlsContext);
+  followRenewals(server, serving.renewals, () => {
+    // A rotation may have ended the tokens that were accepted.
+    access.clearCache();
+    return tlsContext();
+  });
   server.on('upgrade', (request, socket, head) => inBackground(logger, upgrade(request, socket, head)));
   server.requestTimeout = 0;
   server.keepAliveTimeout = serverKeepAliveMs;

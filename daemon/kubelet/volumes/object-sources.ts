@@ -17,7 +17,10 @@ interface Entry {
  * Reads the objects that pods name, one by one, as a node's permissions allow, and keeps each for a moment so that a
  * hundred pods of one Deployment cost one request.
  */
-export function createObjectSources(client: Pick<ApiClient, 'get'>, tokens: TokenManager): VolumeSources {
+export function createObjectSources(
+  client: Pick<ApiClient, 'get'>,
+  tokens: TokenManager,
+): VolumeSources & { expire(): void } {
   const cache = new Map<string, Entry>();
 
   function read<T extends KubernetesObject>(resource: Resource<T>, name: string, namespace?: string): Promise<T> {
@@ -40,6 +43,7 @@ export function createObjectSources(client: Pick<ApiClient, 'get'>, tokens: Toke
   }
 
   return {
+    expire: () => cache.clear(),
     configMap: (namespace, name) => read(configmaps, name, namespace),
     secret: (namespace, name) => read(secrets, name, namespace),
     // Claims and volumes are waited for until they are bound: always as they are now.

@@ -112,6 +112,23 @@ export async function extendCa(signingCa: KeyPair, now: Date): Promise<string> {
   return `${certificate.toString('pem')}\n`;
 }
 
+/** A certificate, PEM, for the key and subject of the CA `other`, signed by `signingCa`. */
+export async function crossSignCa(signingCa: KeyPair, other: string): Promise<string> {
+  const [issuer, ca] = [new x509.X509Certificate(signingCa.cert), new x509.X509Certificate(other)];
+  const certificate = await x509.X509CertificateGenerator.create({
+    serialNumber: serialNumber(),
+    subject: ca.subjectName,
+    issuer: issuer.subjectName,
+    notBefore: ca.notBefore,
+    notAfter: ca.notAfter,
+    signingAlgorithm: algorithm,
+    publicKey: ca.publicKey,
+    signingKey: await signingKeyOf(signingCa),
+    extensions: [...ca.extensions, await authorityKeyIdentifier(issuer)],
+  });
+  return `${certificate.toString('pem')}\n`;
+}
+
 /** A new key with a certificate signed by `authority`. */
 export async function issue(signingCa: KeyPair, request: LeafRequest, now: Date): Promise<KeyPair> {
   const { keys, text } = await newKey();

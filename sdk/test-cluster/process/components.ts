@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { RemovedNodes, removedNodesFile } from '../../../daemon/cluster/pki/removed-nodes.ts';
+import { ServerRotation } from '../../../daemon/cluster/pki/rotation.ts';
 import type { Config } from '../../../daemon/config/config.ts';
 import { type ComponentTable, componentsOf } from '../../../daemon/lib/components/component.ts';
 import { ComponentManager } from '../../../daemon/lib/components/manager.ts';
@@ -54,6 +55,7 @@ export function createCluster(
       onUncaught: 'report',
       start: () => ({
         pki,
+        rotation: new ServerRotation(pki, logger),
         removedNodes: new RemovedNodes(removedNodesFile(config.dataDir), logger),
         lastAddress: undefined,
       }),

@@ -199,7 +199,6 @@ await t.test('the authorities are replaced while everything runs', async (t) => 
   await eventually('exec on the agent', async () =>
     (await first.kubectl(['exec', pod, '--', 'hostname'])).includes(pod),
   );
-  // Pods have it from there, within the minute in which kubelets look at their volumes again.
   const path = 'jsonpath={.data.ca\\.crt}';
   await eventually('what pods are told to believe is the new authority alone', async () => {
     return (await third.kubectl(['get', 'configmap', 'kube-root-ca.crt', '-o', path])) === ca();

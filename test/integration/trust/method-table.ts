@@ -89,6 +89,7 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'SecretsEncryption/Rotate', admits: administrator },
   { method: 'SecretsEncryption/ExchangeKeys', admits: administrator },
 
+  { method: 'Authorities/TakeStep', admits: administrator },
   // Stays last: it ends all of the credentials.
   { method: 'Authorities/Rotate', admits: administrator },
 ];
