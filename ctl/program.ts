@@ -4,6 +4,7 @@ import { buildVersion } from '../daemon/lib/version.ts';
 import { addApply } from './commands/apply.ts';
 import { addCa } from './commands/ca.ts';
 import { addCompletion } from './commands/completion.ts';
+import { addConfig } from './commands/config.ts';
 import { addConsole } from './commands/console.ts';
 import { addDelete } from './commands/delete.ts';
 import { addDescribe } from './commands/describe.ts';
@@ -65,6 +66,7 @@ for (const add of [
   addImage,
   addCa,
   addSecretsEncrypt,
+  addConfig,
   addPlugin,
   addDoctor,
   addDescribe,

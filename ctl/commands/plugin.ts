@@ -2,10 +2,11 @@ import type { Command } from 'commander';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { withSettings } from '../client/settings-client.ts';
 import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
-import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 import { differingPlugins, printDifferingPlugins } from './status.ts';
 
 const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];
@@ -52,13 +53,20 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
 }
 
 export function addPlugin(program: Command): void {
-  program
-    .command('plugin')
-    .description('the TypeScript plug-ins in --plugin-dir')
+  const group = program.command('plugin').description("the cluster's TypeScript plug-ins");
+  group
     .command('list')
     .description(
       "every server's plug-ins with their state, restarts and last error; fails if one does not run, or servers differ",
     )
     .addOption(jsonOption())
     .action((flags: OutputFlags) => list(program, flags));
+  group
+    .command('remove <name>')
+    .description('remove a plug-in whose file no server has, as after a restore')
+    .addOption(jsonOption())
+    .action(async (name: string, flags: OutputFlags) => {
+      await withSettings(program, (client) => call((done) => client.removePlugin({ name }, done)));
+      tell(flags, `plug-in ${name} removed`, { name });
+    });
 }

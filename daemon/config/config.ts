@@ -67,14 +67,16 @@ export function resolveConfig(options: GivenOptions): Config {
   values['cniBinDir'] ??= defaultCniBinDir();
   values['podLogsDir'] ??= defaultPodLogsDir(String(values['dataDir']));
   values['clusterDns'] ??= nthAddress(String(values['serviceCidr']).split(',')[0]!, 10);
+  values['sources'] = Object.fromEntries([...given].map(([name, { source }]) => [name, source]));
   try {
-    return validate(values as Config);
+    return validateConfig(values as Config);
   } catch (error) {
     throw error instanceof ConfigError ? new ConfigError(withSources(error.message, given)) : error;
   }
 }
 
-function validate(config: Config): Config {
+/** Throws ConfigError. */
+export function validateConfig(config: Config): Config {
   if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(config.nodeName) || config.nodeName.length > 253)
     throw new ConfigError(`--node-name: ${JSON.stringify(config.nodeName)} is not a DNS-1123 subdomain`);
   for (const check of [nodeLabelsOf, nodeTaintsOf, nodeExternalIpsOf]) check(config);

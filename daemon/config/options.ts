@@ -58,8 +58,10 @@ type ValueOf<Row extends OptionRow> = Row extends { kind: 'port' | 'integer' | '
 export type Config = { readonly [Row in Rows as Row['name']]: ValueOf<Row> } & {
   /** No `--node-ip` was given: the node follows the host's address. */
   readonly nodeIpIsDetected: boolean;
-  /** No `--disable` was given: `disable` is the list that the node got when it joined, which may be out of date. */
-  readonly disableIsInherited?: boolean;
+  /** Where each option that this node was given comes from. */
+  readonly sources?: Readonly<Record<string, string>>;
+  /** On a server that has read the cluster's settings: whether any server has an Ingress port. */
+  readonly serversHaveIngressPort?: boolean;
 };
 
 export const kebab = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);

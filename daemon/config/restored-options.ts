@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { errorMessage } from '../lib/errors.ts';
+import { settingRows } from './cluster-settings.ts';
 import { type Config, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
 
@@ -16,57 +17,18 @@ export interface RestoredOptions {
 
 export const restoredOptionsName = 'restored-options.json';
 
-/** Options that describe the cluster rather than one machine. The address ranges and DNS settings are in `cluster.json`. */
-export const clusterOptionNames: readonly (keyof Config)[] = [
-  'disable',
-  'apiAddress',
-  'tlsSan',
-  'tlsMinVersion',
-  'certificateLifetime',
-  'loadBalancerPool',
+/**
+ * What a snapshot's label holds for the time before the restored store is read, and for releases that store no settings. The
+ * address ranges and DNS settings are in `cluster.json`.
+ */
+const clusterOptionNames: readonly (keyof Config)[] = [
+  ...settingRows
+    .filter(({ name, ofFirstServer }) => !ofFirstServer && name !== 'networkEncryption')
+    .map(({ name }) => name),
   'ingressHttpPort',
   'ingressHttpsPort',
   'ingressTrustedProxies',
   'ingressProxyProtocol',
-  'ingressNginxClass',
-  'ingressExclusiveHosts',
-  'encryptionProviderConfig',
-  'auditPolicyFile',
-  'auditLogMaxsize',
-  'auditLogMaxbackup',
-  'auditLogMaxage',
-  'anonymousAuth',
-  'tokenAuthFile',
-  'oidcIssuerUrl',
-  'oidcClientId',
-  'oidcCaFile',
-  'oidcUsernameClaim',
-  'oidcUsernamePrefix',
-  'oidcGroupsClaim',
-  'oidcGroupsPrefix',
-  'oidcRequiredClaim',
-  'oidcSigningAlgs',
-  'authenticationTokenWebhookConfigFile',
-  'authorizationMode',
-  'authorizationWebhookConfigFile',
-  'authenticationConfig',
-  'authorizationConfig',
-  'enableAdmissionPlugins',
-  'disableAdmissionPlugins',
-  'admissionControlConfigFile',
-  'maxRequestsInflight',
-  'maxMutatingRequestsInflight',
-  'historyRetention',
-  'requestTimeout',
-  'shutdownDelayDuration',
-  'nodeMonitorGracePeriod',
-  'nodeMonitorPeriod',
-  'nodeStartupGracePeriod',
-  'nodeEvictionRate',
-  'secondaryNodeEvictionRate',
-  'unhealthyZoneThreshold',
-  'largeClusterSizeThreshold',
-  'terminatedPodGcThreshold',
 ];
 
 export const optionRowOf = (name: string): OptionRow | undefined => optionRows.find((row) => row.name === name);
@@ -76,7 +38,7 @@ export function clusterOptionsOf(config: Config): WrittenOptions {
   const changed = clusterOptionNames.flatMap((name) => {
     const row = optionRowOf(name)!;
     const fallback = row.fallback === undefined ? undefined : parseOption(row, 'default', row.fallback);
-    if (isDeepStrictEqual(config[name], fallback)) return [];
+    if (isDeepStrictEqual(config[name], fallback) || (fallback === undefined && String(config[name]) === '')) return [];
     return [[name, row.kind === 'duration' ? `${config[name]}ms` : config[name]]];
   });
   return Object.fromEntries(changed);

@@ -128,6 +128,7 @@ export function checkAgentMembership(
       logger.info({ servers }, 'the API servers have changed');
     },
     onRemoved: () => endRemoved(dataDir),
+    onSettings: (values) => context.settings.follow(values),
     onRanges: (ranges) => learnDualStackAddress(dataDir, ranges, logger),
     logger,
   });

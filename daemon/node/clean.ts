@@ -3,6 +3,7 @@ import { realpath, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
+import { readRememberedSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
@@ -97,7 +98,8 @@ export async function removeDataPlane(config: Config, logger: Logger): Promise<v
   logger.info('removing rules and interfaces');
   await removeProxyRules(logger);
   await removeNetwork(logger);
-  await removeAnnouncedAddresses(config.loadBalancerPool, [config.nodeIp]);
+  const clusterPool = (readRememberedSettings(config.dataDir).values['loadBalancerPool'] ?? []) as string[];
+  for (const pool of [config.loadBalancerPool, clusterPool]) await removeAnnouncedAddresses(pool, [config.nodeIp]);
   await stopHaproxy(dataDir, runDir);
   await stopResponder(runDir);
 }

@@ -8,6 +8,8 @@ import type { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import type { Membership } from '../cluster/join/membership-file.ts';
 import type { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
+import type { NodeSettings } from '../cluster/settings/node-settings.ts';
+import type { ServerSettings } from '../cluster/settings/server-settings.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled, type Part } from '../config/parts.ts';
@@ -37,12 +39,16 @@ import { type OfflineMode, waitForServer } from './offline.ts';
 import * as routes from './routes.ts';
 import * as api from './server-api.ts';
 import * as control from './server-control.ts';
-import { startPlugins } from './server-plugins.ts';
+import { sharePlugins, startPlugins } from './server-plugins.ts';
 import * as store from './server-store.ts';
+import { applySettings, followSettings } from './settings.ts';
+import type { SharedPlugins } from './shared-plugins.ts';
 
 /** What every component of a node is given. */
 export interface NodeEnv {
+  /** The cluster's options in it change when the row `applied-settings` starts. */
   readonly config: Config;
+  readonly settings: NodeSettings;
   readonly membership: Membership | undefined;
   readonly startup: Startup;
   /** The URLs of the cluster's API servers; kept up to date in place. */
@@ -55,7 +61,10 @@ export interface NodeEnv {
     isOnlyServer?: () => Promise<boolean>;
     /** Set while the API server runs. */
     removal: NodeRemoval | undefined;
-    /** Set on a server with `--plugin-dir`. */
+    /** Set on a server that has had a quorum. */
+    serverSettings?: ServerSettings;
+    sharedPlugins?: SharedPlugins;
+    /** Set on a server. */
     plugins?: PluginHost;
     /** Set on a server. */
     leaderWatchdog?: LeaderWatchdog;
@@ -75,6 +84,8 @@ export interface NodeParts {
   snapshots: RunningSchedule;
   'early-control': control.EarlyControl;
   'membership-check': ReturnType<typeof startMembershipCheck>;
+  settings: ServerSettings | undefined;
+  'applied-settings': unknown;
   api: ApiServer;
   'certificate-changes': RotationSecretFollower;
   leader: leader.Leader;
@@ -130,7 +141,6 @@ const startsOffline = (config: Config): boolean => config.offlineStart;
 const usesEtcd = (config: Config): boolean => config.storeEndpoints.length > 0;
 const embedsStore = (config: Config): boolean => !usesEtcd(config);
 const disablesParts = (config: Config): boolean => (config.disable ?? []).length > 0;
-const hasPlugins = (config: Config): boolean => config.pluginDir !== '';
 const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
 
 /** Everything that starts and stops on a node, in the order of the start. */
@@ -145,11 +155,10 @@ export const nodeComponents = {
     health: (containerd) => containerd?.problem,
   }),
 
-  'disabled-parts': on('agent', { when: disablesParts, start: removeDisabledParts }),
+  'disabled-parts': on('agent', { start: removeDisabledParts }),
 
   // They load beside the store. The API waits for them, so that it admits no request without them.
   plugins: on('server', {
-    when: hasPlugins,
     mode: 'parallel',
     // Each plug-in restarts by itself, and none may take the API down.
     onUncaught: 'report',
@@ -189,14 +198,22 @@ export const nodeComponents = {
   'membership-check': on('server', { needs: ['certificates', 'store'], start: store.checkServerMembership }),
   quorum: on('server', { needs: ['store', 'membership-check', 'secrets-encryption'], start: store.joinQuorum }),
   online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
+  settings: on('server', { needs: ['store'], start: followSettings }),
+  'applied-settings': on('any', { needs: ['settings', 'certificates', 'secrets-encryption'], start: applySettings }),
+  'shared-plugins': on('server', {
+    needs: ['plugins', 'store'],
+    start: sharePlugins,
+    children: (shared) => shared.problems(),
+  }),
   api: on('server', {
-    needs: ['plugins', 'certificates', 'store', 'secrets-encryption'],
+    needs: ['applied-settings', 'plugins', 'certificates', 'store', 'secrets-encryption'],
     ignores: isApiError,
     start: api.startApi,
     children: (server) => server.components(),
   }),
+  // The next server may restart its API.
+  'settings-served': on('server', { needs: ['settings', 'api'], start: ({ settings }) => settings?.serving() }),
   'plugin-clients': on('server', {
-    when: hasPlugins,
     needs: ['plugins', 'api'],
     start: ({ plugins, api }) => plugins?.connect(api),
   }),
@@ -229,17 +246,18 @@ export const nodeComponents = {
     start: leader.startLeaderControllers,
   }),
   'plugin-controllers': on('leader', {
-    when: hasPlugins,
     needs: ['plugins', 'leader'],
     start: ({ plugins, leader }) => plugins?.lead(leader),
   }),
   'ingress-status': on('leader', {
-    when: routes.servesIngress,
+    part: 'ingress',
+    when: routes.serversHaveIngressPort,
     needs: ['leader'],
     start: leader.startLeaderIngressStatus,
   }),
   'gateway-status': on('leader', {
-    when: routes.servesGateway,
+    part: 'gateway',
+    when: routes.serversHaveIngressPort,
     needs: ['leader'],
     start: leader.startLeaderGatewayStatus,
   }),
@@ -250,9 +268,8 @@ export const nodeComponents = {
     start: leader.startLoadBalancer,
   }),
   'disabled-objects': on('leader', {
-    // A remembered list is no order to delete.
-    when: (config) => disablesParts(config) && !config.disableIsInherited,
-    needs: ['leader'],
+    when: disablesParts,
+    needs: ['settings', 'leader'],
     start: deleteObjectsOfDisabledParts,
   }),
   'dns-config': on('leader', { part: 'dns', needs: ['leader'], start: leader.startDnsConfigCheck }),
@@ -322,7 +339,7 @@ export const nodeComponents = {
     start: checkpoint.discardCheckpoint,
   }),
   access: on('agent', {
-    needs: ['certificates', 'api', 'agent-certificates', 'checkpoint'],
+    needs: ['applied-settings', 'certificates', 'api', 'agent-certificates', 'checkpoint'],
     start: (needs, context) =>
       access.recorded((isServer(context) ? access.localAccess : access.remoteAccess)(needs, context), needs.checkpoint),
   }),

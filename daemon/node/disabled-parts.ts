@@ -140,9 +140,11 @@ const inCluster: Partial<Record<Part, Removal>> = {
 };
 
 export async function deleteObjectsOfDisabledParts(
-  { leader }: NodeNeeds<'leader'>,
+  { leader, settings }: NodeNeeds<'leader' | 'settings'>,
   { config, logger }: NodeContext,
 ): Promise<void> {
   const client = leader.clientFor(administrator);
-  for (const part of partNames) if (isDisabled(config, part)) await inCluster[part]?.(client, logger);
+  const ordered = (await settings?.partsToDelete()) ?? [];
+  for (const part of partNames)
+    if (isDisabled(config, part) && ordered.includes(part)) await inCluster[part]?.(client, logger);
 }

@@ -7,8 +7,8 @@ import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 
 /** Before any pod starts, and before the cluster's setting is written: refuses an option that this node cannot honour. */
-export async function prepareNetworkEncryption(_: unknown, { config, logger }: NodeContext): Promise<void> {
-  const { networkEncryption, dataDir, podCidr, role } = config;
+export async function prepareNetworkEncryption(_: unknown, { settings, logger }: NodeContext): Promise<void> {
+  const { networkEncryption, dataDir, podCidr, role } = settings.own;
   if (networkEncryption !== undefined && !role.includes('server'))
     throw new Error('--network-encryption: give it to a server; agents follow the cluster');
   const netlink = loadNetlink();

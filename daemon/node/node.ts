@@ -5,9 +5,9 @@ import { requireSameStore } from '../cluster/external-etcd/store-choice.ts';
 import { joinedCluster } from '../cluster/join/join-client.ts';
 import { readMembership, withMembership } from '../cluster/join/membership-file.ts';
 import { refuseRemoved } from '../cluster/left-cluster.ts';
+import { NodeSettings } from '../cluster/settings/node-settings.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
-import { ineffectiveOptions } from '../config/ineffective-options.ts';
 import { isDisabled } from '../config/parts.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
@@ -23,6 +23,7 @@ import type { StartedNode } from './follow-address.ts';
 import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import { OfflineMode } from './offline.ts';
 import { adminKubeconfigPath } from './server-api.ts';
+import { OtherNetworkError } from './settings.ts';
 
 /** How long a stop waits for a start that is in flight; components with a table of their own give up sooner. */
 const abortTimeoutMs = 15_000;
@@ -67,12 +68,13 @@ export async function startNode(
   checkStoreOptions(configured, logger);
   // A join that is cut off can be repeated.
   const membership = await unlessAborted(joinedCluster(configured, logger.child({ component: 'join' })), stopping);
-  const config = withMembership(configured, membership);
+  const settings = new NodeSettings(withMembership(configured, membership), membership !== undefined, logger);
+  const { config } = settings;
   if (membership === undefined) await checkNewClusterRanges(config);
-  for (const warning of ineffectiveOptions(config)) logger.warn(warning);
   const isServer = config.role.includes('server');
-  const env: NodeEnv = {
+  const createEnv = (): NodeEnv => ({
     config,
+    settings,
     membership,
     startup,
     servers: isServer ? [httpsUrl(config.nodeIp, config.apiPort)] : [...(membership?.apiServers ?? [])],
@@ -84,9 +86,17 @@ export async function startNode(
       components: () => manager.status(),
       failedServerComponents: () => failedServerComponents(manager.status()),
     },
+  });
+  let manager: ComponentManager<NodeParts, NodeEnv>;
+  const start = (): Promise<void> => {
+    manager = new ComponentManager<NodeParts, NodeEnv>(nodeComponents, { env: createEnv(), logger, abortTimeoutMs });
+    return manager.start(stopping).catch((error: unknown) => {
+      if (!(error instanceof OtherNetworkError)) throw error;
+      Object.assign(config, settings.wanted);
+      return start();
+    });
   };
-  const manager = new ComponentManager<NodeParts, NodeEnv>(nodeComponents, { env, logger, abortTimeoutMs });
-  await manager.start(stopping);
+  await start();
   const seconds = Number(process.hrtime.bigint() - startedAt) / 1e9;
   const needsNetwork = config.role.includes('agent') && isDisabled(config, 'network');
   const [state, further] = needsNetwork

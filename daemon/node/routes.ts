@@ -1,7 +1,7 @@
 /** The wiring of HAProxy and of its two sources of routes, Ingresses and Gateways. Either can be absent. */
 import type { Config } from '../config/config.ts';
 import { kebab, optionRows } from '../config/options.ts';
-import { isDisabled } from '../config/parts.ts';
+import { hasIngressPort, isDisabled } from '../config/parts.ts';
 import { startGateway } from '../gateway/gateway.ts';
 import { Router } from '../haproxy/router.ts';
 import type { Listener } from '../haproxy/routing.ts';
@@ -13,11 +13,12 @@ import type { Clients } from './agent.ts';
 type Context = { readonly config: Config; readonly logger: Logger };
 type Needs = { readonly access: Clients; readonly haproxy: Router };
 
-const hasIngressPort = (config: Config): boolean => config.ingressHttpPort > 0 || config.ingressHttpsPort > 0;
-
 export const servesIngress = (config: Config): boolean => hasIngressPort(config) && !isDisabled(config, 'ingress');
 /** A node without Ingress ports leaves HTTP to another controller. */
 export const servesGateway = (config: Config): boolean => hasIngressPort(config) && !isDisabled(config, 'gateway');
+/** For the leader, whose own ports must not decide for the cluster. */
+export const serversHaveIngressPort = (config: Config): boolean =>
+  config.serversHaveIngressPort ?? hasIngressPort(config);
 export const runsHaproxy = (config: Config): boolean => servesIngress(config) || servesGateway(config);
 
 /** A port that is free now may be needed later, by Balsa itself or by an Ingress. */

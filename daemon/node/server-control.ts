@@ -54,7 +54,10 @@ export function startEarlyControl(
     rotation: needs.certificates.rotation,
     isRevoked: removedNodes.isRevoked,
     removal: () => node.removal,
-    components: node.components,
+    // A server that waits for a file of the settings says so before that row runs.
+    components: () => [...node.components(), ...(node.serverSettings?.problems() ?? [])],
+    settings: () => node.serverSettings,
+    sharedPlugins: () => node.sharedPlugins,
     plugins: () => node.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,
@@ -79,9 +82,10 @@ export function provideApi({ store, api }: NodeNeeds<'store' | 'api'>, { config,
 
 export function startJoin(
   needs: NodeNeeds<'certificates' | 'secrets-encryption' | 'store' | 'api' | 'certificate-changes'>,
-  { config, logger }: NodeContext,
+  { config, settings, logger }: NodeContext,
 ): Promise<Stoppable> {
   return startJoinServer({
+    storedSettings: () => settings.remembered.values,
     listen: { host: config.bindAddress, port: config.joinPort },
     config,
     pki: needs.certificates.pki,

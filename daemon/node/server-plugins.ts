@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { PluginHost } from '../plugins/plugin-host.ts';
-import type { NodeContext } from './components.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
+import { SharedPlugins } from './shared-plugins.ts';
 
 export async function startPlugins(
   _: unknown,
@@ -23,4 +24,15 @@ export async function startPlugins(
   await host.start();
   signal.removeEventListener('abort', stopEarly);
   return host;
+}
+
+export async function sharePlugins(
+  { plugins, store }: NodeNeeds<'plugins' | 'store'>,
+  { node, logger, signal, onStop }: NodeContext,
+): Promise<SharedPlugins> {
+  const shared = new SharedPlugins(plugins!, store.running, logger);
+  node.sharedPlugins = shared;
+  onStop(() => shared.stop());
+  await shared.start(signal);
+  return shared;
 }

@@ -12,8 +12,10 @@ import { Plugin, type PluginOptions } from './plugin.ts';
 import type { Manifest } from './protocol.ts';
 import { SavedVersions, type Version } from './saved-versions.ts';
 import { componentOf, type PluginStatus, problemRow } from './status.ts';
+import type { OwnFile } from './stored-plugin.ts';
 
 export interface PluginHostOptions {
+  /** Empty: this server runs only the plug-ins of others. */
   readonly directory: string;
   /** Where the last good versions are kept across restarts. Absent: nowhere. */
   readonly stateDirectory?: string;
@@ -41,6 +43,7 @@ export class PluginHost implements LoadedPlugins {
   readonly #listeners = new Set<() => void>();
   readonly #removed = new Set<Plugin>();
   readonly #stopping = new AbortController();
+  #hasStarted = false;
   #watched: WatchedDirectory | undefined;
   /** Their files were not found in the last scan. */
   #absent: readonly Plugin[] = [];
@@ -48,7 +51,7 @@ export class PluginHost implements LoadedPlugins {
 
   constructor(options: PluginHostOptions) {
     const { stateDirectory, checksOwners, loadTimeoutMs = 10_000, logger } = options;
-    this.directory = resolve(options.directory);
+    this.directory = options.directory && resolve(options.directory);
     this.#options = {
       directory: this.directory,
       checksOwners,
@@ -56,6 +59,7 @@ export class PluginHost implements LoadedPlugins {
       access: new ClusterAccess(options.administrator),
       saved: stateDirectory === undefined ? undefined : new SavedVersions(stateDirectory),
       requireUnique: (name, manifest) => this.#requireUnique(name, manifest),
+      hasStarted: () => this.#hasStarted,
       onChange: () => this.#changed(),
       logger,
     };
@@ -64,6 +68,7 @@ export class PluginHost implements LoadedPlugins {
   /** Resolves when each plug-in has loaded or failed to. */
   async start(): Promise<void> {
     const { saved, logger } = this.#options;
+    if (this.directory === '') return;
     for (const name of saved?.names() ?? []) this.#add(name, this.#readSaved(name));
     await this.#dropAbsent(this.plugins);
     if (this.#stopping.signal.aborted) return;
@@ -79,6 +84,20 @@ export class PluginHost implements LoadedPlugins {
     await this.#watched.scanned();
     // Also those of a directory that is missing.
     await Promise.all(this.plugins.map((plugin) => plugin.refresh()));
+    this.#hasStarted = true;
+  }
+
+  fileOf(name: string): OwnFile | undefined {
+    return this.#find(name)?.file;
+  }
+
+  /** Runs the cluster's version of a plug-in, or drops one that the cluster lacks. `reported`: this server's file as the cluster knows it. */
+  async follow(name: string, version: Version | undefined, reported: OwnFile | undefined): Promise<void> {
+    if (this.#stopping.signal.aborted) return;
+    if (version !== undefined && this.#find(name) === undefined) this.#add(name).forgetFile();
+    const plugin = this.#find(name);
+    if (version !== undefined) await plugin?.follow(version, reported);
+    else if (plugin?.isShared && plugin.file === undefined) await this.#drop([plugin]);
   }
 
   /** Gives the plug-ins the API, until the result is stopped. */
@@ -137,9 +156,14 @@ export class PluginHost implements LoadedPlugins {
     }
   }
 
-  #add(name: string, saved?: Version): void {
+  #find(name: string): Plugin | undefined {
+    return this.plugins.find((plugin) => plugin.name === name);
+  }
+
+  #add(name: string, saved?: Version): Plugin {
     const added = new Plugin(name, saved, this.#options);
     this.plugins = [...this.plugins, added].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return added;
   }
 
   #sync(files: readonly FoundFile[]): FileProblems {
@@ -155,7 +179,7 @@ export class PluginHost implements LoadedPlugins {
     }
     for (const name of found) if (!this.plugins.some((plugin) => plugin.name === name)) this.#add(name);
     const loads = this.plugins.filter(({ name }) => found.has(name)).map((plugin) => plugin.refresh());
-    const absent = this.plugins.filter(({ name }) => !found.has(name));
+    const absent = this.plugins.filter(({ name, isInDirectory }) => isInDirectory && !found.has(name));
     this.#absent = absent;
     this.#loads = Promise.all([this.#loads, ...loads]).then(() => undefined);
     // A renamed plug-in is loaded under its new name before the old one goes.
@@ -168,11 +192,24 @@ export class PluginHost implements LoadedPlugins {
 
   /** Removes those whose file is not in the directory. A directory that cannot be read, as one not yet mounted, removes none. */
   async #dropAbsent(candidates: readonly Plugin[]): Promise<void> {
-    const { saved, access, logger } = this.#options;
+    const { saved, logger } = this.#options;
     const present = await readdir(this.directory).catch(() => undefined);
     if (present === undefined || this.#stopping.signal.aborted) return;
     const gone = candidates.filter((plugin) => this.plugins.includes(plugin) && !present.includes(`${plugin.name}.ts`));
     if (gone.length === 0) return;
+    for (const plugin of gone) {
+      plugin.forgetFile();
+      try {
+        saved?.remove(plugin.name);
+      } catch (err) {
+        logger.warn({ plugin: plugin.name, err }, 'cannot remove the last good version of the plug-in');
+      }
+    }
+    await this.#drop(gone.filter(({ isShared }) => !isShared));
+  }
+
+  async #drop(gone: readonly Plugin[]): Promise<void> {
+    const { access, logger } = this.#options;
     this.plugins = this.plugins.filter((plugin) => !gone.includes(plugin));
     this.#changed();
     for (const plugin of gone) {
@@ -182,10 +219,9 @@ export class PluginHost implements LoadedPlugins {
     }
     for (const { name } of gone)
       try {
-        saved?.remove(name);
         if (access.term !== undefined) await revokePermissions(access.admin!, name);
       } catch (err) {
-        logger.warn({ plugin: name, err }, 'cannot remove the role or the last good version of the plug-in');
+        logger.warn({ plugin: name, err }, 'cannot remove the role of the plug-in');
       }
     // One of them may have had the same CRD.
     for (const plugin of this.plugins) plugin.retryLoad();

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { apiError, isApiError } from '../apimachinery/api-error.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import type {
@@ -22,6 +22,7 @@ import { PluginProcess } from './plugin-process.ts';
 import { defaultMemoryLimitMiB, type Manifest, stampOf } from './protocol.ts';
 import type { SavedVersions, Version } from './saved-versions.ts';
 import type { PluginStatus } from './status.ts';
+import type { OwnFile } from './stored-plugin.ts';
 
 export interface PluginOptions {
   readonly directory: string;
@@ -31,6 +32,8 @@ export interface PluginOptions {
   readonly saved: SavedVersions | undefined;
   /** Throws if another plug-in has the same CRD. */
   readonly requireUnique: (name: string, manifest: Manifest) => void;
+  /** Whether the files that were there at the start have been loaded. */
+  readonly hasStarted: () => boolean;
   readonly onChange: () => void;
   readonly logger: Logger;
 }
@@ -46,11 +49,16 @@ type Retried = 'load' | 'restart' | 'replace' | 'install';
 const faultOf = (error: unknown, location: string): Fault =>
   error instanceof PluginError ? error.fault : { message: errorMessage(error), location };
 
-/** One file of the plug-in directory: loads its versions, and keeps the last good one running. */
+/** One plug-in: loads the versions of its file, and keeps the last good one running, or the cluster's. */
 export class Plugin implements PluginHooks {
   readonly name: string;
   readonly identity: Identity;
   readonly path: string;
+  file: OwnFile | undefined;
+  /** False for one that only other servers have a file of. */
+  isInDirectory = true;
+  /** The cluster has it, so it outlives this server's file. */
+  isShared = false;
   readonly #options: PluginOptions;
   readonly #logger: Logger;
   /** Also those that are loading or finishing their calls. */
@@ -84,6 +92,7 @@ export class Plugin implements PluginHooks {
     this.#options = options;
     this.#logger = options.logger.child({ plugin: name });
     this.#version = saved;
+    this.file = saved && { version: saved, isEdited: false };
   }
 
   get manifest(): Manifest | undefined {
@@ -138,8 +147,44 @@ export class Plugin implements PluginHooks {
 
   /** Loads the file if it or one that it imports has changed. Never rejects. */
   refresh(): Promise<void> {
+    this.isInDirectory = true;
     this.#loading = this.#loading.then(async () => {
       if (this.#mustLoad || (await this.#hasChanged())) await this.#load();
+    });
+    return this.#loading;
+  }
+
+  forgetFile(): void {
+    this.isInDirectory = false;
+    this.file = undefined;
+    this.#loadFault = undefined;
+    this.#mustLoad = true;
+  }
+
+  /** Runs the cluster's version, unless the file has changed since it was `reported`. Never rejects. */
+  follow(shared: Version, reported: OwnFile | undefined): Promise<void> {
+    this.isShared = true;
+    const { digest } = shared.program;
+    this.#loading = this.#loading.then(async () => {
+      if (this.file !== reported || digest === this.#version?.program.digest) return;
+      // The packages beside this server's own file are the ones to import.
+      const version = reported?.version.program.digest === digest ? reported.version : shared;
+      let candidate: PluginProcess | undefined;
+      try {
+        candidate = this.#spawn(version.manifest.memoryLimitMiB, dirname(version.program.entry));
+        await candidate.run(version.program);
+        await this.#activate(candidate, version);
+        this.#logger.info({ digest }, "the cluster's version of the plug-in is loaded");
+      } catch (error) {
+        // Its failure policy holds: an earlier version could admit what the other servers refuse.
+        void candidate?.stop();
+        this.#process?.retire();
+        this.#process = undefined;
+        this.#version = version;
+        this.#record(faultOf(error, `${this.name}.ts`), "the cluster's version of the plug-in does not start here");
+        this.#retry('restart', () => this.#restart(1));
+        this.#options.onChange();
+      }
     });
     return this.#loading;
   }
@@ -201,9 +246,9 @@ export class Plugin implements PluginHooks {
     return false;
   }
 
-  #spawn(memoryLimitMiB: number): PluginProcess {
+  #spawn(memoryLimitMiB: number, directory = this.#options.directory): PluginProcess {
     if (this.#isStopped) throw new Error('it was stopped');
-    const { directory, checksOwners, loadTimeoutMs } = this.#options;
+    const { checksOwners, loadTimeoutMs } = this.#options;
     let isBeingReplaced = false;
     const started: PluginProcess = new PluginProcess({
       settings: { name: this.name, directory, identity: this.identity, checksOwners },
@@ -250,7 +295,8 @@ export class Plugin implements PluginHooks {
       candidate = this.#spawn(this.manifest?.memoryLimitMiB ?? defaultMemoryLimitMiB);
       this.#stamps = candidate.stamps;
       const program = await candidate.compile(this.path);
-      if (program.digest !== this.#version?.program.digest || this.#process === undefined) {
+      const isNew = program.digest !== this.file?.version.program.digest;
+      if (isNew || this.#process === undefined) {
         let manifest = await candidate.run(program);
         if (manifest.memoryLimitMiB !== candidate.memoryLimitMiB) {
           void candidate.stop();
@@ -259,7 +305,9 @@ export class Plugin implements PluginHooks {
         }
         await this.#prepareCluster(manifest);
         this.#options.requireUnique(this.name, manifest);
-        await this.#activate(candidate, { program, manifest });
+        const isEdited = isNew && (this.file !== undefined || this.#options.hasStarted());
+        const version = { program, manifest };
+        await this.#activate(candidate, version, { version, isEdited });
         this.#logger.info({ digest: program.digest, hooks: Object.keys(manifest.hooks) }, 'the plug-in is loaded');
       }
       this.#loadFault = undefined;
@@ -304,7 +352,7 @@ export class Plugin implements PluginHooks {
     let candidate: PluginProcess | undefined;
     try {
       this.#restarts += count;
-      candidate = this.#spawn(version.manifest.memoryLimitMiB);
+      candidate = this.#spawn(version.manifest.memoryLimitMiB, dirname(version.program.entry));
       const manifest = await candidate.run(version.program);
       if (isNeeded()) await this.#activate(candidate, { program: version.program, manifest });
     } catch (error) {
@@ -317,7 +365,7 @@ export class Plugin implements PluginHooks {
     }
   }
 
-  async #activate(started: PluginProcess, version: Version): Promise<void> {
+  async #activate(started: PluginProcess, version: Version, file = this.file): Promise<void> {
     if (this.#isStopped) return;
     if (!this.#processes.has(started)) throw new PluginError(await started.ended);
     this.#timers.restart.cancel();
@@ -328,6 +376,7 @@ export class Plugin implements PluginHooks {
     }
     this.#process?.retire();
     this.#process = started;
+    this.file = file;
     this.#version = version;
     this.#options.onChange();
     void this.install();
@@ -338,7 +387,7 @@ export class Plugin implements PluginHooks {
     const [version, current, { admin, term }] = [this.#version, this.#process, access];
     if (version === undefined || this.#isStopped) return;
     const { permissions, crd, hooks } = version.manifest;
-    const steps = [(async () => saved?.write(this.name, version))()];
+    const steps = [(async () => this.file && saved?.write(this.name, this.file.version))()];
     if (admin !== undefined) {
       const granted = grantPermissions(admin, this.name, permissions);
       // A hook's requests wait for the first rights only: a later attempt may take long, as without a quorum.

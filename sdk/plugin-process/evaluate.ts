@@ -1,4 +1,4 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -24,7 +24,8 @@ export async function evaluate(program: Program, { directory, checksOwners }: Pr
     if (specifier === 'balsa/sdk') return sdk;
     if (isBuiltin(specifier)) return import(specifier);
     if (isRelative(specifier)) throw new Error(`import ${specifier} with an import statement, not with import()`);
-    const url = import.meta.resolve(specifier, pathToFileURL(realpathSync(importer)));
+    // The file may be another server's.
+    const url = import.meta.resolve(specifier, pathToFileURL(existsSync(importer) ? realpathSync(importer) : importer));
     if (checksOwners) requireTrustedOwners(fileURLToPath(url));
     return import(url);
   };

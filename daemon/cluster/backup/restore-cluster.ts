@@ -13,6 +13,8 @@ import { type ClusterConfig, readMembership, writeMembership } from '../join/mem
 import { writeSecretFile } from '../pki/pki.ts';
 import { holderOf } from '../run-dir.ts';
 import { addToKeyFile, keyFileOf, readKeyFile } from '../secrets-encryption/key-file.ts';
+import { rememberedSettingsName } from '../settings/node-settings.ts';
+import { storedFilesDirectory } from '../settings/server-settings.ts';
 import { writeStateFile } from '../state-file.ts';
 import { formerServerRecords } from './former-servers.ts';
 import { type ClusterLabel, sharedKeys } from './label.ts';
@@ -83,6 +85,8 @@ function draftOptions(draft: string, label: ClusterLabel, config: Config): strin
   const hints: string[] = [];
   const usable = Object.entries(label.options ?? {}).filter(([name, value]) => {
     const [row, flag] = [optionRowOf(name), `--${kebab(name)}`];
+    // The store has the file's text.
+    if (String(value).endsWith(`/${storedFilesDirectory}/${kebab(name)}`)) return false;
     if (row === undefined) hints.push(`${flag} is not restored: this version has no such option`);
     else if (row.kind === 'path' && !existsSync(String(value)))
       hints.push(`${flag} is not restored, as ${value} is not here: copy that file, and start balsad with ${flag}`);
@@ -132,7 +136,12 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
   const hasNoStore = present !== undefined && !existsSync(join(dataDir, 'store'));
   if (hasNoStore && holderOf(config.runDir) !== undefined) throw new Error('balsad is running here: stop it first');
   // A snapshot by etcdctl has no settings: those of this server stay.
-  const names = [...clusterState, 'removed', ...(label === undefined ? [] : [restoredOptionsName])];
+  const names = [
+    ...clusterState,
+    'removed',
+    rememberedSettingsName,
+    ...(label === undefined ? [] : [restoredOptionsName]),
+  ];
   const settings = label?.settings ?? readMembership(dataDir)?.settings;
   const { result, keptIn } = await replaceState(dataDir, names, async (draft) => {
     const revision = await draftStore(draft, options);

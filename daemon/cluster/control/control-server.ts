@@ -29,6 +29,12 @@ import {
   type SecretsEncryptionServer,
   SecretsEncryptionService,
 } from '../../../proto/generated/balsa/control/v1/secrets.ts';
+import {
+  type ChangeSettingsRequest,
+  type RemovePluginRequest,
+  type SettingsServer,
+  SettingsService,
+} from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
@@ -47,6 +53,7 @@ import type { ServerRotation } from '../pki/rotation.ts';
 import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
+import type { ServerSettings } from '../settings/server-settings.ts';
 import { type CallAdapters, callAdapters, requireAdministrator } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
@@ -56,6 +63,7 @@ import { type NodeRemoval, removeNode } from './node-removal.ts';
 import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects } from './objects.ts';
 import { exec, portForward } from './pod-streams.ts';
 import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-caller.ts';
+import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
 
@@ -73,6 +81,9 @@ export interface ControlServerOptions {
   readonly removal: () => NodeRemoval | undefined;
   readonly components: () => readonly ComponentStatus[];
   readonly plugins?: () => Plugin[];
+  /** Undefined until the store has a quorum. */
+  readonly settings?: () => ServerSettings | undefined;
+  readonly sharedPlugins?: () => { remove(name: string): Promise<void> } | undefined;
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -248,6 +259,32 @@ function addAdministrationServices(server: Server, options: ControlServerOptions
   server.addService(SecretsEncryptionService, secretsEncryption);
 }
 
+function settingsHandlers(options: ControlServerOptions, { administrative }: CallAdapters): SettingsServer {
+  const started = <T>(part: T | undefined): T => {
+    refuseOnTestCluster(options.store, 'stored settings');
+    if (part === undefined)
+      throw apiError('ServiceUnavailable', 'this server is starting, or waits for a quorum: see balsactl status');
+    return part;
+  };
+  return {
+    list: administrative("see the cluster's settings", async () =>
+      listSettings(started(options.settings?.()), options.config),
+    ),
+    change: administrative(
+      "change the cluster's settings",
+      async ({ changes }: ChangeSettingsRequest, { identity }) => {
+        await changeSettings(started(options.settings?.()), changes, identity.name);
+        options.logger.info({ user: identity.name, options: changes.map(({ name }) => name) }, 'settings were changed');
+        return {};
+      },
+    ),
+    removePlugin: administrative('remove plug-ins', async ({ name }: RemovePluginRequest) => {
+      await started(options.sharedPlugins?.()).remove(name);
+      return {};
+    }),
+  };
+}
+
 /** Serves `balsa.control.v1` over mTLS. Every call acts as the certificate's subject, through the Kubernetes API. */
 export async function startControlServer(
   options: ControlServerOptions,
@@ -257,6 +294,7 @@ export async function startControlServer(
   const adapters = callAdapters(callers, tls, options.isRevoked, logger);
   const server = new Server();
   server.addService(ControlService, controlHandlers(options, adapters));
+  server.addService(SettingsService, settingsHandlers(options, adapters));
   addAdministrationServices(server, options, adapters);
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync(hostPort(listen.host, listen.port), serverCredentials(tls), (error, bound) =>

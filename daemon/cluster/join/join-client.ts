@@ -20,6 +20,7 @@ import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { addToKeyFile } from '../secrets-encryption/key-file.ts';
 import { parseKeySet } from '../secrets-encryption/key-set.ts';
+import { rememberJoinSettings } from '../settings/node-settings.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { caOf } from './ca-check.ts';
 import { withDualStackAddress } from './dual-stack.ts';
@@ -63,6 +64,7 @@ async function joinAsAgent(config: Config, call: Caller, token: string): Promise
   if (reply.settings === undefined) throw new Error('the server names no settings of the cluster');
   const apiServers = await reachableServers(reply.settings, [], reply.ca);
   await requireReachableServer(apiServers, parseJoinAddress(config.join).host, reply.ca);
+  rememberJoinSettings(config.dataDir, reply.settings.storedSettings);
   writeCertificates(pkiDir(config), made, reply);
   return {
     role: config.role,
@@ -103,6 +105,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
   if (reply.secretsKeys !== '') addToKeyFile(config.dataDir, parseKeySet(reply.secretsKeys, "the server's keys"));
   if (reply.removedAt !== '')
     writeRemovedNodes(removedNodesFile(config.dataDir), { [config.nodeName]: reply.removedAt });
+  rememberJoinSettings(config.dataDir, reply.settings.storedSettings);
   const joined: Membership = {
     role: config.role,
     nodeName: config.nodeName,

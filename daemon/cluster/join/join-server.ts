@@ -57,6 +57,8 @@ import type { TokenRole } from './token.ts';
 export interface JoinServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly config: Config;
+  /** The cluster's settings that every node keeps. */
+  readonly storedSettings?: () => object;
   readonly pki: Pki & { readonly renewals?: Renewals };
   readonly removedNodes: RemovedNodes;
   readonly rotation: Pick<RotationSecretFollower, 'step'>;
@@ -418,6 +420,7 @@ class Joins {
       apiServers: [...new Set([own, ...apiServersOf(slices.items)])],
       externalAddresses: externalAddressesOn(slices.items),
       apiAddress: config.apiAddress ?? '',
+      storedSettings: JSON.stringify(this.#options.storedSettings?.() ?? {}),
       disabledParts: [...(config.disable ?? [])],
     };
   }

@@ -25,6 +25,8 @@ export interface MembershipCheckOptions {
   readonly onRemoved: (why: string) => void;
   /** Told each time which addresses the server that answered gives to pods and Services. */
   readonly onRanges?: (ranges: { readonly podCidr: string; readonly serviceCidr: string }) => void;
+  /** Told each time the stored settings that every node keeps. */
+  readonly onSettings?: (values: Record<string, unknown>) => void;
   readonly everyMs?: number;
   readonly logger: Logger;
 }
@@ -54,6 +56,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     wasAnswered = true;
     if (stopped) return;
     if (settings !== undefined) options.onRanges?.(settings);
+    if (settings?.storedSettings) options.onSettings?.(JSON.parse(settings.storedSettings));
     if (settings !== undefined && options.onServers !== undefined) {
       const found = await reachableServers(settings, servers, options.ca());
       if (stopped) return;

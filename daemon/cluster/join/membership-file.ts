@@ -58,7 +58,6 @@ export function withMembership(config: Config, membership: Membership | undefine
     role,
     apiAddress: config.apiAddress ?? (apiAddress as string),
     disable: config.disable ?? disable,
-    disableIsInherited: config.disable === undefined,
   };
 }
 

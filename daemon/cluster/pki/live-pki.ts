@@ -104,7 +104,7 @@ export async function openPki(
   };
   const renewing = new Mutex();
   const renew = (now: Date): Promise<void> => renewing.run(() => renewOnce(now));
-  const checking = startPeriodicCheck(checkIntervalMs(config.certificateLifetime), logger, async () => {
+  const check = async (): Promise<boolean> => {
     try {
       await renew(new Date());
       return unsaved.size === 0;
@@ -112,7 +112,9 @@ export async function openPki(
       logger.error({ err: error }, 'certificates could not be renewed');
       return false;
     }
-  });
+  };
+  let lifetime = config.certificateLifetime;
+  let checking = startPeriodicCheck(checkIntervalMs(lifetime), logger, check);
   return {
     cas: livePairs(() => current.cas),
     leaves: livePairs(() => current.leaves),
@@ -127,7 +129,15 @@ export async function openPki(
     },
     change: (write) => renewing.run(() => write(directory).then(() => renewOnce(new Date()))),
     renewals: news.follow,
-    renew,
+    async renew(now) {
+      // The cluster's settings change while the server runs.
+      if (lifetime !== config.certificateLifetime) {
+        lifetime = config.certificateLifetime;
+        void checking.stop();
+        checking = startPeriodicCheck(checkIntervalMs(lifetime), logger, check);
+      }
+      await renew(now);
+    },
     async stop() {
       await checking.stop();
       await renewing.idle();

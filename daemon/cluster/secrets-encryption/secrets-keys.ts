@@ -15,7 +15,7 @@ export const keyNameOf = (stored: Buffer): string =>
  * `--encryption-provider-config` they only decrypt what they encrypted earlier, and that configuration decides the rest.
  */
 export class SecretsKeys implements Keyrings {
-  readonly hasProviderConfig: boolean;
+  hasProviderConfig: boolean;
   readonly #dataDir: string;
   #set: KeySet;
   #keyring: Keyring;
@@ -30,6 +30,12 @@ export class SecretsKeys implements Keyrings {
 
   get set(): KeySet {
     return this.#set;
+  }
+
+  /** Follows a change of the cluster's settings. */
+  configure({ encryptionProviderConfig }: Pick<Config, 'encryptionProviderConfig'>): void {
+    this.hasProviderConfig = encryptionProviderConfig !== '';
+    this.#keyring = this.#makeKeyring();
   }
 
   /** Uses further keys, once they are on disk. */

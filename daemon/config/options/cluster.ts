@@ -20,7 +20,7 @@ export const clusterOptions = {
       name: 'apiAddress',
       scope: 'cluster',
       kind: 'ip',
-      help: "virtual IP for a highly available API: a free address on the servers' network, held by the leader; joining servers inherit it",
+      help: "virtual IP for a highly available API: a free address on the servers' network, held by the leader",
     },
     {
       name: 'manifestsDir',

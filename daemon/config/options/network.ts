@@ -23,14 +23,14 @@ export const networkOptions = {
       scope: 'cluster',
       kind: 'boolean',
       fallback: false,
-      help: 'serve the Ingresses of the class nginx too; set it on every server',
+      help: 'serve the Ingresses of the class nginx too',
     },
     {
       name: 'ingressExclusiveHosts',
       scope: 'cluster',
       kind: 'boolean',
       fallback: false,
-      help: 'keep each Ingress host to the namespace that had it first; set it on every server',
+      help: 'keep each Ingress host to the namespace that had it first',
     },
   ],
   Networking: [
@@ -109,7 +109,7 @@ export const networkOptions = {
       scope: 'cluster',
       kind: 'list',
       fallback: [],
-      help: 'addresses for LoadBalancer Services, as CIDRs or first-last ranges; must be the same on every node',
+      help: 'addresses for LoadBalancer Services, as CIDRs or first-last ranges',
     },
     {
       name: 'cniBinDir',

@@ -44,7 +44,7 @@ export const nodeOptions = {
       scope: 'cluster',
       kind: 'list',
       choices: partNames,
-      help: `built-in parts to disable: ${partNames.join(', ')}; must be the same on every node (default: what the server had when this node joined)`,
+      help: `built-in parts to disable: ${partNames.join(', ')}`,
     },
     {
       name: 'nodeExternalIp',

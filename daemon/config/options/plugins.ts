@@ -7,7 +7,7 @@ export const pluginOptions = {
       scope: 'node',
       kind: 'path',
       fallback: '',
-      help: 'directory of TypeScript plug-ins that a server runs, and reloads when they change',
+      help: 'directory of TypeScript plug-ins on a server; all servers run them, and reload them when they change',
     },
   ],
 } as const satisfies OptionGroups;

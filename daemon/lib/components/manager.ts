@@ -136,7 +136,8 @@ export class ComponentManager<Parts, Env> {
     for (const row of this.#rows.filter((each) => this.#isEnabled(each))) {
       const canStart = row.needs.every((need) => isUp(need) || !this.#isEnabled(need));
       if (canStart && isIdle(row) && row.stops === 0) this.#startRow(row);
-      if (this.#values.has(row.name) || row.component.mode === 'background') continue;
+      // A row that is enabled after the table has started holds up no other.
+      if (this.#starting === undefined || this.#values.has(row.name) || row.component.mode === 'background') continue;
       if (row.component.mode !== 'parallel') return;
       allStarted = false;
     }
@@ -170,7 +171,7 @@ export class ComponentManager<Parts, Env> {
         },
         (err: unknown) => {
           if (instance.signal.aborted) logger.debug({ err }, 'the start of the component was given up');
-          else if (component.mode !== 'background' && !this.#values.has(name)) {
+          else if (component.mode !== 'background' && !this.#values.has(name) && this.#starting !== undefined) {
             this.#isActive = false;
             this.#starting?.reject(err);
           } else {

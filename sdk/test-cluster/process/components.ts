@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { RemovedNodes, removedNodesFile } from '../../../daemon/cluster/pki/removed-nodes.ts';
 import { ServerRotation } from '../../../daemon/cluster/pki/rotation.ts';
+import { NodeSettings } from '../../../daemon/cluster/settings/node-settings.ts';
 import type { Config } from '../../../daemon/config/config.ts';
 import { type ComponentTable, componentsOf } from '../../../daemon/lib/components/component.ts';
 import { ComponentManager } from '../../../daemon/lib/components/manager.ts';
@@ -28,6 +29,9 @@ const leftOut = [
   'snapshot-schedule',
   'membership-check',
   'quorum',
+  'settings',
+  'applied-settings',
+  'shared-plugins',
   'server-list',
   'certificate-changes',
   'cluster-defaults',
@@ -103,6 +107,7 @@ export function createCluster(
   };
   const env: NodeEnv = {
     config,
+    settings: new NodeSettings(config, false, logger),
     membership: undefined,
     startup: {},
     servers: [],

@@ -1,0 +1,118 @@
+import { resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
+import { findOption } from '../../daemon/config/cluster-settings.ts';
+import { kebab } from '../../daemon/config/options.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ListSettingsResponse, SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
+import { call, withServer } from '../client/call.ts';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { withSettings } from '../client/settings-client.ts';
+import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
+import { formatColumns } from '../output/columns.ts';
+import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
+
+const pollMs = 1000;
+const applyTimeoutMs = 90_000;
+
+const listOptions = (program: Command): Promise<ListSettingsResponse> =>
+  withSettings(program, (client) => call<ListSettingsResponse>((done) => client.list({}, done)));
+
+async function list(program: Command, flags: OutputFlags): Promise<void> {
+  const reply = await listOptions(program);
+  const table = (wanted: string): string =>
+    formatColumns(
+      ['option', 'source', 'value'],
+      reply.options
+        .filter(({ scope }) => scope === wanted)
+        .map(({ name, value, source }) => [name, source, value || '-']),
+    );
+  process.stdout.write(
+    flags.output === 'json' ? toJson(reply) : `Cluster:\n${table('cluster')}\nNode ${reply.server}:\n${table('node')}`,
+  );
+}
+
+async function get(program: Command, name: string, flags: OutputFlags): Promise<void> {
+  const option = (await listOptions(program)).options.find((each) => each.name === kebab(name));
+  if (option === undefined) throw new Error(`unknown option ${JSON.stringify(name)}: balsactl config lists them`);
+  process.stdout.write(flags.output === 'json' ? toJson(option) : (option.text ?? `${option.value}\n`));
+}
+
+/** Reads `name=value ...`, or one `name value`. */
+function readAssignments(words: readonly string[]): SettingChange[] {
+  const pairs = words.length === 2 && !words[0]!.includes('=') ? [words.join('=')] : words;
+  return pairs.map((pair) => {
+    const [, name, value] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
+    if (name === undefined || value === undefined) throw new Error(`${JSON.stringify(pair)} is not option=value`);
+    const isStoredFile = findOption(name)?.file === 'stored' && value !== '';
+    return isStoredFile ? { name, value: resolve(value), text: readTextFile(value) } : { name, value };
+  });
+}
+
+/** Resolves to warnings once every server that answers runs with the stored settings. */
+async function waitUntilApplied(program: Command): Promise<string[]> {
+  for (const end = performance.now() + applyTimeoutMs; ; ) {
+    await delay(pollMs);
+    const reply = await withServer(program, (client) =>
+      call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)),
+    );
+    const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
+    const open = ofEveryServer(reply, answers, ({ components }) => components).filter(
+      ({ name, state }) => /^(settings|applied-settings|api$|join$)/.test(name) && state !== 'running',
+    );
+    const lines = open.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
+    const hasFailed = open.some(({ name, state }) => state === 'failed' || name === 'settings/not-applied');
+    if (hasFailed || performance.now() > end)
+      throw new Error(
+        [
+          'the change is stored, but not every server runs with it: see balsactl status, or change it back',
+          ...lines,
+        ].join('\n'),
+      );
+    if (open.some(({ state }) => state !== 'unhealthy')) continue;
+    const unaware = reply.members.filter(
+      ({ id }) => !answers.get(id)?.components.some(({ name }) => name === 'settings'),
+    );
+    return [...lines, ...unaware.map(({ name }) => `${name} does not answer or is not upgraded, and follows later`)];
+  }
+}
+
+async function change(program: Command, changes: SettingChange[], flags: OutputFlags): Promise<void> {
+  await withSettings(program, (client) => call((done) => client.change({ changes }, done)));
+  const warnings = await waitUntilApplied(program);
+  for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
+  const changed = changes.map(({ name }) => name);
+  tell(flags, `${changed.join(', ')}: changed for the cluster`, { changed, warnings });
+}
+
+/** `balsactl config [list] | get | set | unset`. */
+export function addConfig(program: Command): void {
+  const group = program.command('config').description("show and change the cluster's settings");
+  group
+    .command('list', { isDefault: true })
+    .description("show the cluster's options and those of the server asked, each with its source")
+    .addOption(jsonOption())
+    .action((flags: OutputFlags) => list(program, flags));
+  group
+    .command('get <option>')
+    .description("print an option's value, or the text of its stored file")
+    .addOption(jsonOption())
+    .action((name: string, flags: OutputFlags) => get(program, name, flags));
+  group
+    .command('set <option=value...>')
+    .description('change options of the cluster; the servers apply them one at a time')
+    .addOption(jsonOption())
+    .action((words: string[], flags: OutputFlags) => change(program, readAssignments(words), flags));
+  group
+    .command('unset <option...>')
+    .description('return options of the cluster to their defaults')
+    .addOption(jsonOption())
+    .action((names: string[], flags: OutputFlags) =>
+      change(
+        program,
+        names.map((name) => ({ name })),
+        flags,
+      ),
+    );
+}

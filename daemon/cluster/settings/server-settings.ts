@@ -1,0 +1,260 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { settingRows } from '../../config/cluster-settings.ts';
+import { type Config, kebab } from '../../config/options.ts';
+import { ConfigError } from '../../config/parse.ts';
+import { hasIngressPort } from '../../config/parts.ts';
+import type { ComponentStatus } from '../../lib/components/component.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { StoreError } from '../../store/store.ts';
+import type { ClusterStore } from '../cluster-store.ts';
+import { writeSecretFile } from '../pki/pki.ts';
+import type { Startup } from '../startup.ts';
+import { type NodeSettings, networkAdvice } from './node-settings.ts';
+import { RestartLock } from './restart-lock.ts';
+import {
+  differenceIn,
+  fileDigests,
+  isMissingFile,
+  type OwnValues,
+  type Resolved,
+  readOwnValue,
+  resolveSettings,
+  sharedValues,
+} from './server-values.ts';
+import {
+  flagsOf,
+  type ServerReport,
+  type Setting,
+  type SettingsRecord,
+  settle,
+  withReport,
+} from './settings-record.ts';
+import { replaceKey, StoreFollower } from './store-follower.ts';
+
+const prefix = '/balsa/settings/';
+const key = Buffer.from(`${prefix}cluster`);
+const startRetryMs = 500;
+/** Below the data directory: the copies of the stored files. */
+export const storedFilesDirectory = 'settings-files';
+
+export interface ServerSettingsOptions {
+  readonly node: NodeSettings;
+  readonly running: Pick<ClusterStore, 'store' | 'clusterId' | 'memberId'>;
+  /** Throws if a server could not start with these. */
+  readonly check: (settings: Resolved) => void;
+  readonly logger: Logger;
+}
+
+/** This server's own options are at fault, so its start fails. */
+class OwnOptionsError extends ConfigError {}
+
+/** Reports a server's flags to the store, and has the server follow the cluster's settings. */
+export class ServerSettings {
+  readonly #options: ServerSettingsOptions;
+  readonly #follower: StoreFollower;
+  readonly #lock: RestartLock;
+  #values: OwnValues;
+  /** The last settings that passed the check. */
+  #resolved: Resolved | undefined;
+  #problems = new Map<string, string>();
+  #isServing = false;
+  #hasNewFile = false;
+
+  /** Throws ConfigError for a file that cannot be read. */
+  constructor(options: ServerSettingsOptions) {
+    const {
+      node,
+      running: { store },
+      logger,
+    } = options;
+    this.#options = options;
+    this.#values = Object.fromEntries(settingRows.map((row) => [row.name, readOwnValue(node, row)]));
+    this.#lock = new RestartLock(store);
+    this.#follower = new StoreFollower({ store, prefix, sync: () => this.#sync(), logger });
+  }
+
+  /** Resolves when the settings are known and usable. A server that lacks a file waits for it, and stays in the quorum meanwhile. */
+  async start({ signal, onWaiting }: Startup): Promise<void> {
+    for (; ; await delay(startRetryMs, undefined, { signal })) {
+      await this.#follower.sync();
+      if (this.#resolved !== undefined) return;
+      if (this.#follower.error instanceof OwnOptionsError) throw this.#follower.error;
+      onWaiting?.(`waiting for the cluster's settings: ${errorMessage(this.#follower.error)}`);
+    }
+  }
+
+  stop(): void {
+    this.#follower.stop();
+  }
+
+  /** Tells that the API server has started. */
+  serving(): void {
+    this.#isServing = true;
+    if (this.#lock.isHeld) this.#follower.request();
+  }
+
+  /** Rows for `balsactl status`. The store reports its own faults. */
+  problems(): ComponentStatus[] {
+    const { error } = this.#follower;
+    const all = new Map(this.#problems);
+    if (error !== undefined && !(error instanceof StoreError)) all.set('not-applied', errorMessage(error));
+    return [...all].map(([name, message]) => ({
+      name: `settings/${name}`,
+      state: name === 'restart' ? 'waiting' : 'unhealthy',
+      restarts: 0,
+      message,
+    }));
+  }
+
+  async read(): Promise<{ record: SettingsRecord | undefined; modRevision: number }> {
+    const [stored] = (await this.#options.running.store.range({ key })).kvs;
+    const record: SettingsRecord | undefined = stored && JSON.parse(stored.value.toString());
+    if (record !== undefined && record.format !== 1)
+      throw new Error(`the cluster's settings are of format ${record.format}: upgrade this server`);
+    return { record, modRevision: stored?.modRevision ?? 0 };
+  }
+
+  /** Stores all of `changes` or none; undefined is the default. Throws ConfigError if this server could not start with the result. */
+  async change(changes: ReadonlyMap<string, Setting | undefined>): Promise<void> {
+    for (;;) {
+      const { record, modRevision } = await this.read();
+      if (record === undefined) throw new ConfigError('no settings are stored yet: see balsactl status');
+      for (const [name, setting] of changes) settle(record, name, setting);
+      this.#resolve(record, this.#values, ConfigError);
+      if (await this.#write(record, modRevision)) return this.#follower.sync();
+    }
+  }
+
+  /** The parts that somebody has disabled for the whole cluster, as the store says now. */
+  async partsToDelete(): Promise<readonly string[]> {
+    const setting = (await this.read()).record?.settings['disable'];
+    return setting === undefined || setting.origin === 'inherited' ? [] : (setting.value as string[]);
+  }
+
+  #write(record: SettingsRecord, modRevision: number): Promise<boolean> {
+    return replaceKey(this.#options.running.store, key, modRevision, Buffer.from(JSON.stringify(record)));
+  }
+
+  #resolve(record: SettingsRecord, values: OwnValues, Failure: typeof ConfigError): Resolved {
+    try {
+      const resolved = resolveSettings(this.#options.node, record, values);
+      if (!isDeepStrictEqual(resolved, this.#resolved)) this.#options.check(resolved);
+      return resolved;
+    } catch (error) {
+      throw new Failure(errorMessage(error));
+    }
+  }
+
+  #report(): ServerReport {
+    const { node, running } = this.#options;
+    return {
+      name: node.own.nodeName,
+      clusterId: String(running.clusterId),
+      memberId: String(running.memberId),
+      values: this.#values,
+      lastFlags: node.remembered.flags,
+      hasIngressPort: hasIngressPort(node.own),
+      files: fileDigests(node.wanted),
+      fits: (row, setting) =>
+        !isMissingFile(row, setting) && !(row.name === 'apiAddress' && setting.value === node.own.nodeIp),
+    };
+  }
+
+  async #sync(): Promise<boolean> {
+    const { node, running, logger } = this.#options;
+    if (this.#isServing) await this.#lock.release();
+    const problems = this.#reloadFiles();
+    const { record: stored, modRevision } = await this.read();
+    const members = (await running.store.members()).map(({ name }) => name);
+    const record = withReport(stored, this.#report(), members);
+    const isEdit = !isDeepStrictEqual(record.settings, stored?.settings);
+    if (isEdit) this.#resolve(record, this.#values, OwnOptionsError);
+    let isStored = true;
+    try {
+      if (!isDeepStrictEqual(record, stored) && !(await this.#write(record, modRevision))) return await this.#sync();
+    } catch (error) {
+      // A server must start on a full store: only its API can make room.
+      if (!(error instanceof StoreError && error.code === 'no_space')) throw error;
+      isStored = false;
+    }
+    if (isStored) node.remember(sharedValues(record, node.own), flagsOf(this.#values));
+    this.#want(record);
+
+    for (const row of settingRows) {
+      const difference = differenceIn(node, row, record, this.#values[row.name]!);
+      if (difference !== undefined) problems.set(kebab(row.name), difference);
+    }
+    if (node.changesNetwork && node.restart !== undefined) problems.set('network', networkAdvice);
+    for (const [name, problem] of problems) if (this.#problems.get(name) !== problem) logger.warn(problem);
+    const holder = await this.#restartInTurn();
+    if (holder !== undefined) problems.set('restart', `the new settings apply here once ${holder} serves with them`);
+    this.#problems = problems;
+    const watchesFiles =
+      settingRows.some(({ name, reloads }) => reloads && node.own[name]) ||
+      Object.keys(fileDigests(node.wanted)).length > 0;
+    return !isStored || watchesFiles || problems.size > 0 || record.unsettled.length > 0 || this.#lock.isHeld;
+  }
+
+  /** Reads this server's files again that need no restart. One that is invalid changes nothing, and is returned as a problem. */
+  #reloadFiles(): Map<string, string> {
+    const { node, check } = this.#options;
+    const problems = new Map<string, string>();
+    const resolved = this.#resolved;
+    if (resolved === undefined) return problems;
+    for (const row of settingRows.filter(({ reloads }) => reloads))
+      try {
+        const own = readOwnValue(node, row);
+        if (own.text === undefined || own.text === this.#values[row.name]!.text) continue;
+        check({
+          config: { ...resolved.config, [row.name]: own.value },
+          texts: { ...resolved.texts, [row.name]: own.text },
+        });
+        this.#values = { ...this.#values, [row.name]: own };
+      } catch (error) {
+        problems.set(kebab(row.name), `the changed file is not used: ${errorMessage(error)}`);
+      }
+    return problems;
+  }
+
+  #want(record: SettingsRecord): void {
+    const { node } = this.#options;
+    let resolved: Resolved;
+    try {
+      resolved = this.#resolve(record, this.#values, ConfigError);
+    } catch (error) {
+      if (this.#resolved === undefined)
+        this.#resolve(withReport(undefined, this.#report(), []), this.#values, OwnOptionsError);
+      throw error;
+    }
+    const copies: Record<string, string> = {};
+    for (const { name, reloads } of settingRows) {
+      const text = resolved.texts[name];
+      if (text === undefined) continue;
+      const copy = join(node.own.dataDir, storedFilesDirectory, kebab(name));
+      copies[name] = copy;
+      if (existsSync(copy) && readFileSync(copy, 'utf8') === text) continue;
+      writeSecretFile(copy, text);
+      if (!reloads && node.restart !== undefined) this.#hasNewFile = true;
+    }
+    node.wanted = { ...resolved.config, ...copies } as Config;
+    this.#resolved = resolved;
+  }
+
+  /** Returns the server that this one waits for. */
+  async #restartInTurn(): Promise<string | undefined> {
+    const { node } = this.#options;
+    const isDue = node.restart !== undefined && (this.#hasNewFile || node.changes().length > 0);
+    if (!isDue && !this.#lock.isHeld) return undefined;
+    const holder = await this.#lock.hold(node.own.nodeName);
+    if (!isDue) return undefined;
+    if (holder !== undefined && this.#isServing) return holder;
+    this.#hasNewFile = false;
+    this.#isServing = false;
+    node.restart?.();
+    return undefined;
+  }
+}

@@ -1,0 +1,108 @@
+import { createHash } from 'node:crypto';
+import { nthAddress } from '../lib/ip.ts';
+import { type Config, kebab, type OptionRow, optionRows, type PortRange } from './options.ts';
+import { parseOption } from './parse.ts';
+
+/** What sets some of the cluster's options apart. */
+interface Traits {
+  /** Agents use it, or a server does before its store has a quorum, so every node keeps a copy. */
+  readonly onEveryNode?: true;
+  /** A node that has joined ignores its own flag. */
+  readonly ofFirstServer?: true;
+  /** A list whose order means nothing. */
+  readonly unordered?: true;
+  /** A server's own list is added to the cluster's. */
+  readonly addsUp?: true;
+  /** Why `balsactl config` does not change it. */
+  readonly flagOnly?: string;
+  /**
+   * `stored`: the file's text is the setting. Other files hold credentials or name further files, so each server needs its own.
+   * A server can do without an `optional` one, which only lets users in.
+   */
+  readonly file?: 'stored' | 'optional';
+  /** The API server reads the file again while it runs. */
+  readonly reloads?: true;
+}
+
+const inUse = { onEveryNode: true, ofFirstServer: true, flagOnly: 'nodes and running pods depend on it' } as const;
+
+const traits: Partial<Record<keyof Config, Traits>> = {
+  disable: { onEveryNode: true, unordered: true },
+  apiAddress: { onEveryNode: true },
+  tlsSan: { onEveryNode: true, unordered: true, addsUp: true },
+  tlsMinVersion: { onEveryNode: true },
+  certificateLifetime: { onEveryNode: true },
+  loadBalancerPool: { onEveryNode: true },
+  nodePortRange: { onEveryNode: true, ofFirstServer: true },
+  podCidr: inUse,
+  serviceCidr: inUse,
+  nodeCidrMaskSize: inUse,
+  clusterDomain: inUse,
+  clusterDns: inUse,
+  enableAdmissionPlugins: { unordered: true },
+  disableAdmissionPlugins: { unordered: true },
+  admissionControlConfigFile: { file: 'stored' },
+  auditPolicyFile: { file: 'stored' },
+  authenticationConfig: { file: 'stored', reloads: true },
+  oidcCaFile: { file: 'stored' },
+  tokenAuthFile: { file: 'optional' },
+  authenticationTokenWebhookConfigFile: { file: 'optional' },
+  encryptionProviderConfig: { flagOnly: 'stored objects could become unreadable' },
+};
+
+export type SettingRow = OptionRow & Traits & { readonly name: keyof Config };
+
+export const rowsWithTraits: readonly SettingRow[] = optionRows.map((row) => ({ ...row, ...traits[row.name] }));
+
+/** The cluster's options, except the address ranges, which have a record of their own. */
+export const settingRows = rowsWithTraits.filter(({ scope, kind }) => scope === 'cluster' && kind !== 'cidrs');
+
+export interface SettingValue {
+  /** As in `Config`. */
+  readonly value: unknown;
+  /** Of a file whose text is stored. */
+  readonly text?: string;
+}
+
+export const flagOf = ({ name }: OptionRow): string => `--${kebab(name)}`;
+
+/** Finds an option by its flag or its key. */
+export const findOption = (name: string): SettingRow | undefined =>
+  rowsWithTraits.find((row) => kebab(row.name) === kebab(name.replace(/^--/, '')));
+
+export function defaultOf(row: SettingRow, { serviceCidr }: Pick<Config, 'serviceCidr'>): unknown {
+  if (row.name === 'clusterDns') return nthAddress(serviceCidr.split(',')[0]!, 10);
+  if (row.fallback === undefined) return row.kind === 'list' ? [] : undefined;
+  return parseOption(row, 'default', row.fallback);
+}
+
+/** An AdmissionConfiguration that names further files is of no use without them. */
+export function fileValue(row: SettingRow, path: string, text: string): SettingValue {
+  const namesFiles = row.name === 'admissionControlConfigFile' && /^[^#\n]*\bpath["']?\s*:/m.test(text);
+  return row.file === 'stored' && !namesFiles ? { value: path, text } : { value: path };
+}
+
+const durationUnits = Object.entries({ h: 3_600_000, m: 60_000, s: 1000 });
+
+/** Returns a value as a flag takes it. */
+export function formatValue({ kind }: OptionRow, value: unknown): string {
+  if (value === undefined) return '';
+  if (kind === 'port-range') return `${(value as PortRange).from}-${(value as PortRange).to}`;
+  if (kind === 'map')
+    return Object.entries(value as object)
+      .map((pair) => pair.join('='))
+      .join();
+  if (kind !== 'duration') return String(value);
+  if (value === 0) return '0s';
+  const [unit, ms] = durationUnits.find(([, each]) => Number(value) % each === 0) ?? ['ms', 1];
+  return `${Number(value) / ms}${unit}`;
+}
+
+export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
+
+/** Equal for values that mean the same, and fit for messages. Servers may keep a file at different paths. */
+export function fingerprint(row: SettingRow, { value, text }: SettingValue): string {
+  if (text !== undefined) return `a file with the digest ${digestOf(text)}`;
+  if (row.kind === 'path' && value) return 'a file';
+  return formatValue(row, row.unordered ? [...new Set(value as string[])].sort() : value) || "''";
+}

@@ -1,0 +1,36 @@
+import { parseAdmissionConfig } from '../api/admission/admission-config.ts';
+import { parseAuditPolicy } from '../api/audit/policy.ts';
+import { parseAuthenticationConfig } from '../api/authentication/authentication-config.ts';
+import { staticTokens } from '../api/authentication/static-tokens.ts';
+import { parseAuthorizationConfig } from '../api/authorization/authorization-config.ts';
+import { parseEncryptionConfiguration } from '../api/encryption/configuration.ts';
+import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
+import { readTextFile } from '../apimachinery/text-file.ts';
+import type { Resolved } from '../cluster/settings/server-values.ts';
+import { type Config, ConfigError, validateConfig } from '../config/config.ts';
+import { accessOf } from './api-access.ts';
+
+/** Throws what a server's start would throw with these settings, so that they are not stored. */
+export function checkSettings({ config, texts }: Resolved): void {
+  const parsed = <T>(name: keyof Config, parse: (text: string, file: string) => T): T | undefined => {
+    const file = String(config[name]);
+    return file === '' ? undefined : parse(texts[name] ?? readTextFile(file), file);
+  };
+  validateConfig(config);
+  accessOf({ ...config, oidcCaFile: '' });
+  parseMaxStoredBytes(config.maxStoredBytes);
+  const serviceAccountIssuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
+  parsed('authenticationConfig', (text, file) =>
+    parseAuthenticationConfig(text, file, { serviceAccountIssuer, anonymousAuth: config.anonymousAuth }),
+  );
+  parsed('tokenAuthFile', staticTokens);
+  parsed('authorizationConfig', parseAuthorizationConfig);
+  parsed('encryptionProviderConfig', parseEncryptionConfiguration);
+  // The API server logs the warnings.
+  parsed('auditPolicyFile', (text, file) => parseAuditPolicy(text, file, () => {}));
+  const admission = parsed('admissionControlConfigFile', parseAdmissionConfig);
+  if (config.enableAdmissionPlugins.includes('EventRateLimit') && admission?.EventRateLimit === undefined)
+    throw new ConfigError(
+      '--enable-admission-plugins: EventRateLimit needs its limits in --admission-control-config-file',
+    );
+}

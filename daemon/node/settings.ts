@@ -1,0 +1,51 @@
+// The wiring of the cluster's settings.
+import { ServerSettings } from '../cluster/settings/server-settings.ts';
+import { ineffectiveOptions } from '../config/ineffective-options.ts';
+import { kebab } from '../config/options.ts';
+import { checkSettings } from './check-settings.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { removeDisabledParts } from './disabled-parts.ts';
+
+const inCertificates = ['tlsSan', 'apiAddress', 'clusterDomain', 'certificateLifetime'];
+
+/** containerd has started for another pod network than the cluster's, so the node's start begins again. */
+export class OtherNetworkError extends Error {}
+
+export async function followSettings(
+  { store: { running } }: NodeNeeds<'store'>,
+  { settings, node, startup, signal, logger, onStop }: NodeContext,
+): Promise<ServerSettings> {
+  const isFirstStart = node.serverSettings === undefined;
+  const server = new ServerSettings({ node: settings, running, check: checkSettings, logger });
+  node.serverSettings = server;
+  onStop(() => server.stop());
+  await server.start({ ...startup, signal: AbortSignal.any([signal, startup.signal ?? signal]) });
+  if (isFirstStart && settings.changesNetwork) throw new OtherNetworkError();
+  return server;
+}
+
+/** All that uses the settings needs this row, so they change while it is stopped. The store keeps running. */
+export async function applySettings(
+  needs: NodeNeeds<'certificates' | 'secrets-encryption'>,
+  context: NodeContext,
+): Promise<void> {
+  const { settings, config, logger, restart, onStop } = context;
+  const changes = settings.changes();
+  settings.apply();
+  for (const warning of ineffectiveOptions(config)) logger.warn(warning);
+  settings.restart = () => {
+    logger.info(
+      { options: settings.changes().map(kebab) },
+      "the cluster's settings have changed: restarting the components; pods keep running",
+    );
+    restart();
+  };
+  onStop(() => {
+    settings.restart = undefined;
+  });
+  if (config.role.includes('server')) {
+    needs['secrets-encryption'].configure(config);
+    if (changes.some((name) => inCertificates.includes(name))) await needs.certificates.pki.renew(new Date());
+  }
+  if (config.role.includes('agent') && changes.includes('disable')) await removeDisabledParts(needs, context);
+}
