@@ -81,13 +81,11 @@ For each option, the first of these that sets it wins. Lists from different sour
 1. The flag.
 2. The environment variable.
 3. The configuration file. A key without a value sets nothing.
-4. The cluster's options that a [restore](../guide/backup.md) left in \`restored-options.json\` in the data directory.
+4. The options that a [restore](../guide/backup.md) left in \`restored-options.json\` in the data directory.
 5. The default.
 
-A node that has joined a cluster keeps the \`--role\` that it joined with. It takes \`--pod-cidr\`, \`--node-cidr-mask-size\`, \`--service-cidr\`,
-\`--node-port-range\`, \`--cluster-domain\` and \`--cluster-dns\` from the cluster and ignores its own values, except for added IPv6 ranges
-([dual-stack](../guide/networking.md)). It also inherits \`--api-address\` and \`--disable\`, and \`--network-encryption\` applies to the whole
-cluster. Other options are not shared: give every server the same API server, authentication and controller options.
+A node that has joined a cluster keeps the \`--role\` that it joined with. Options of the scope \`cluster\` are stored once for all nodes:
+[cluster settings](../guide/settings.md) says when a server's own value changes them.
 
 ## Commands
 

@@ -62,6 +62,8 @@ export type Config = { readonly [Row in Rows as Row['name']]: ValueOf<Row> } & {
   readonly sources?: Readonly<Record<string, string>>;
   /** On a server that has read the cluster's settings: whether any server has an Ingress port. */
   readonly serversHaveIngressPort?: boolean;
+  /** Likewise: whether any server has `--cloud-provider external`. */
+  readonly serversAreInCloud?: boolean;
 };
 
 export const kebab = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);

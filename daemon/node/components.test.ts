@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import t from 'tap';
 import { apiComponents } from '../api/server/components.ts';
-import { withMembership } from '../cluster/join/membership-file.ts';
 import { configFromArguments } from '../config/config.ts';
 import { kubeletComponents } from '../kubelet/components/table.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
@@ -76,15 +75,4 @@ t.test('where components run', async (t) => {
     'kubelet',
   ]);
   t.same(running(false, '--container-runtime-endpoint', 'unix:///run/cri.sock'), ['store', 'api', 'kubelet']);
-});
-
-t.test('a server deletes the objects of disabled parts only on its own --disable', async (t) => {
-  const deletes = (...flags: string[]) => {
-    const own = configFromArguments(['--data-dir', t.testdirName, '--node-ip', '192.0.2.1', ...flags]);
-    const config = withMembership(own, { role: ['server'], settings: {}, disable: ['dns'] });
-    const manager = new ComponentManager(nodeComponents, { env: { config, node: { isLeader: true } }, logger });
-    return manager.status().some((row) => row.name === 'disabled-objects');
-  };
-  t.ok(deletes('--disable', 'dns'));
-  t.notOk(deletes(), 'not on the list that it joined with');
 });

@@ -321,7 +321,7 @@ export const nodeComponents = {
     start: control.startJoin,
   }),
   manifests: on('server', {
-    needs: ['certificates', 'api'],
+    needs: ['certificates', 'store', 'api'],
     start: control.startManifests,
     children: (manifests) => manifests.failures(),
   }),

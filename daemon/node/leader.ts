@@ -202,7 +202,7 @@ export function startNodeLoadBalancer(
     client,
     informers,
     customGroups,
-    isInCloud: config.cloudProvider === 'external',
+    isInCloud: config.serversAreInCloud ?? config.cloudProvider === 'external',
     lacksProxy: isDisabled(config, 'proxy'),
     logger,
   });

@@ -7,6 +7,7 @@ import { openControlEarly } from '../cluster/control/early-control.ts';
 import { createRestCallers, type RestEndpoint } from '../cluster/control/rest-caller.ts';
 import { startJoinServer } from '../cluster/join/join-server.ts';
 import { ManifestDirectory } from '../cluster/manifests/manifest-directory.ts';
+import { claimManifest } from '../cluster/manifests/manifest-versions.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import type { Config } from '../config/config.ts';
 import type { Stoppable } from '../lib/components/component.ts';
@@ -101,13 +102,14 @@ export function startJoin(
 
 /** It goes through the API's port, where discovery knows every version of every kind. */
 export function startManifests(
-  { certificates: { pki } }: NodeNeeds<'certificates' | 'api'>,
+  { certificates: { pki }, store }: NodeNeeds<'certificates' | 'store' | 'api'>,
   { config, logger, onStop }: NodeContext,
 ): ManifestDirectory {
   const callers = createRestCallers(ownApi(config, pki));
   onStop(() => callers.close());
   return new ManifestDirectory({
     directory: config.manifestsDir || join(config.dataDir, 'manifests'),
+    claim: (manifest, isRewritten) => claimManifest(store.running.store, config.nodeName, manifest, isRewritten),
     create: !config.manifestsDir,
     api: callers.as({ ...administrator, name: 'system:balsa-manifests' }),
     logger,

@@ -27,5 +27,5 @@ export function withOwnFile(
   const others = Object.entries(stored?.files ?? {}).filter(([id]) => id !== server && servers.includes(id));
   if (file === undefined) return others.length === 0 ? undefined : { ...stored!, files: Object.fromEntries(others) };
   const version = stored === undefined || file.isEdited || servers.length <= 1 ? file.version : stored.version;
-  return { format: 1, version, files: Object.fromEntries([...others, [server, digest]]) };
+  return { format: 1, version, files: Object.fromEntries([...others, [server, file.version.program.digest]]) };
 }

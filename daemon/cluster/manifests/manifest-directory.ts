@@ -10,6 +10,8 @@ export interface ManifestDirectoryOptions {
   readonly directory: string;
   readonly create: boolean;
   readonly api: JsonReader;
+  /** Throws if another server's version of the object is to stay. */
+  readonly claim?: (manifest: Manifest, isRewritten: boolean) => Promise<void>;
   readonly logger: Logger;
 }
 
@@ -36,6 +38,8 @@ export class ManifestDirectory {
   readonly #options: ManifestDirectoryOptions;
   readonly #directory: WatchedDirectory;
   #files = new Map<string, ReadFile>();
+  /** The stamps of the files that were there at the start. */
+  #firstStamps: ReadonlySet<string> | undefined;
 
   constructor(options: ManifestDirectoryOptions) {
     const { directory, create, logger } = options;
@@ -77,6 +81,7 @@ export class ManifestDirectory {
       }
     }
     this.#files = files;
+    this.#firstStamps ??= new Set(found.map(({ stamp }) => stamp));
 
     const owners = new Map<string, { file: string; manifest: ReadFile['manifests'][number] }>();
     for (const [file, { manifests }] of files)
@@ -95,6 +100,7 @@ export class ManifestDirectory {
       if (body === undefined) continue;
       signal.throwIfAborted();
       try {
+        await this.#options.claim?.(manifest, !this.#firstStamps.has(files.get(file)!.stamp));
         await this.#apply({ ...manifest, body }, resources, signal);
         delete manifest.body;
         this.#options.logger.info({ file, kind, name }, 'applied a manifest');

@@ -90,8 +90,10 @@ export class NodeSettings {
       row.unordered
         ? fingerprint(row, { value: next[row.name] }) !== fingerprint(row, { value: this.config[row.name] })
         : !isDeepStrictEqual(next[row.name], this.config[row.name]);
-    const ports = next.serversHaveIngressPort === this.config.serversHaveIngressPort ? [] : ['ingressHttpPort'];
-    return [...settingRows.filter(differs).map(({ name }) => name), ...ports];
+    const derived = (['serversHaveIngressPort', 'serversAreInCloud'] as const).filter(
+      (name) => next[name] !== this.config[name],
+    );
+    return [...settingRows.filter(differs).map(({ name }) => name), ...derived];
   }
 
   apply(): void {

@@ -158,6 +158,7 @@ export class ServerSettings {
       values: this.#values,
       lastFlags: node.remembered.flags,
       hasIngressPort: hasIngressPort(node.own),
+      isInCloud: node.own.cloudProvider === 'external',
       files: fileDigests(node.wanted),
       fits: (row, setting) =>
         !isMissingFile(row, setting) && !(row.name === 'apiAddress' && setting.value === node.own.nodeIp),
@@ -193,10 +194,12 @@ export class ServerSettings {
     const holder = await this.#restartInTurn();
     if (holder !== undefined) problems.set('restart', `the new settings apply here once ${holder} serves with them`);
     this.#problems = problems;
+    // The removal of a server changes no key here.
+    const awaitsUpgrade = record.unsettled.length > 0 && members.length > Object.keys(record.servers).length;
     const watchesFiles =
       settingRows.some(({ name, reloads }) => reloads && node.own[name]) ||
       Object.keys(fileDigests(node.wanted)).length > 0;
-    return !isStored || watchesFiles || problems.size > 0 || record.unsettled.length > 0 || this.#lock.isHeld;
+    return !isStored || watchesFiles || problems.size > 0 || awaitsUpgrade || this.#lock.isHeld;
   }
 
   /** Reads this server's files again that need no restart. One that is invalid changes nothing, and is returned as a problem. */

@@ -57,11 +57,14 @@ const missingFile = (row: SettingRow, path: unknown): string =>
 /** Throws ConfigError if a file is missing that the server must not run without. */
 export function resolveSettings(node: NodeSettings, record: SettingsRecord, values: OwnValues): Resolved {
   const serversHaveIngressPort = Object.values(record.servers).some((server) => server.hasIngressPort);
-  const config: Record<string, unknown> = { ...node.own, serversHaveIngressPort };
+  const serversAreInCloud = Object.values(record.servers).some((server) => server.isInCloud);
+  const config: Record<string, unknown> = { ...node.own, serversHaveIngressPort, serversAreInCloud };
   const texts: Record<string, string> = {};
   for (const row of settingRows) {
     const used = valueInUse(node, row, record, values[row.name]!);
-    const isMissing = isMissingFile(row, used);
+    // A running server has read its file, which an editor may move away for a moment.
+    const isRead = node.restart !== undefined && node.config[row.name] === used.value;
+    const isMissing = !isRead && isMissingFile(row, used);
     if (isMissing && row.file !== 'optional') throw new ConfigError(missingFile(row, used.value));
     config[row.name] = isMissing ? '' : used.value;
     if (used.text !== undefined) texts[row.name] = used.text;

@@ -18,7 +18,9 @@ export interface ServerRecord {
   readonly flags: Fingerprints;
   /** What it runs with, of the unsettled options. */
   readonly unsettled: Fingerprints;
+  /** Of its node's options, these two matter to the leader. */
   readonly hasIngressPort: boolean;
+  readonly isInCloud: boolean;
   /** Short digests of its files that are not stored. */
   readonly files: Fingerprints;
 }

@@ -4,7 +4,7 @@ import { isRunning } from '../../../daemon/lib/processes.ts';
 import { PluginDirectory, validator } from '../../../daemon/plugins/testing/plugin-directory.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
-/** --plugin-dir on two servers. */
+/** Plug-ins and settings on two servers. */
 requireRoot();
 t.setTimeout(600_000);
 
@@ -39,7 +39,7 @@ const markedBy = (directory: PluginDirectory) =>
 await t.test('every server admits, and the leader reconciles', async (t) => {
   await first.start();
   const token = await first.createToken('server');
-  await second.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`]);
+  await second.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`, '--disable=ingress']);
   for (const node of [first, second]) t.match(await create(node, 'bad'), /plug-in "guard" denied the request: no/);
   const input = '{"apiVersion": "example.com/v1", "kind": "Mark", "metadata": {"name": "m"}, "spec": {}}';
   await eventually('the CRD', () => second.kubectl(['create', '-f', '-'], { input }));
@@ -47,11 +47,30 @@ await t.test('every server admits, and the leader reconciles', async (t) => {
   t.equal(await exitCodeWith(/( running .*\n.*){4}/, 'plugin', 'list'), 0);
 });
 
-await t.test('servers that differ are reported', async (t) => {
+await t.test('a server whose flag differs is reported, and balsactl config changes both', async (t) => {
+  t.equal(await exitCodeWith(/settings\/disable +unhealthy .*--disable is ingress here/, 'status'), 1);
+  const classes = () => first.kubectl(['get', 'ingressclasses', '-o=name']);
+  await eventually('the IngressClass', async () => /balsa/.test(await classes()));
+  t.match(await first.balsactl('config', 'set', 'disable=ingress', 'enable-admission-plugins=AlwaysPullImages'), {
+    code: 0,
+  });
+  const run = ['run', 'p', '--image=a:1', '--dry-run=server', '-o=jsonpath={..imagePullPolicy}'];
+  for (const node of [first, second])
+    await eventually('the admission plug-in', async () => (await node.kubectl(run)) === 'Always');
+  await eventually('no IngressClass', async () => (await classes()) === '');
+  t.match((await second.balsactl('config')).stdout, /\ndisable +balsactl config set, by \S+ +ingress\n/);
+});
+
+await t.test('an edited plug-in reaches the other server, whose file is reported', async (t) => {
+  const refusedWith = async (reason: RegExp) => {
+    for (const node of [first, second])
+      await eventually('the reload', async () => reason.test(await create(node, 'bad')));
+  };
   two.write('guard.ts', guard.replace("'no'", "'never'"));
-  await eventually('the reload', async () => /never/.test(await create(second, 'bad')));
-  const differ = /Plug-ins differ between the servers:\n {2}guard: .* runs \w{12}, .* runs \w{12}\n/;
-  for (const command of [['plugin', 'list'], ['status']]) t.equal(await exitCodeWith(differ, ...command), 1);
+  await refusedWith(/request: never/);
+  t.equal(await exitCodeWith(/guard.ts is version \w{12} here, but the cluster's version/, 'status'), 1);
+  two.write('guard.ts', guard);
+  await refusedWith(/request: no/);
 });
 
 await t.test('a killed balsad leaves no plug-in behind, and starts with the last good version', async (t) => {
@@ -80,4 +99,13 @@ await t.test('the controller moves with the lead', async (t) => {
     await eventually('the transfer', async () => (await first.balsactl('leader', 'transfer', node.name)).code === 0);
     t.ok(await markedBy(directory));
   }
+});
+
+await t.test('a server without --plugin-dir runs the plug-ins until their last file is deleted', async (t) => {
+  await second.stop();
+  await second.start(90_000, ['--plugin-dir=']);
+  t.match(await create(second, 'bad'), /denied the request: no/);
+  t.match((await second.balsactl('plugin', 'remove', 'guard')).stderr, `--plugin-dir on ${first.name} instead`);
+  one.remove('guard.ts');
+  await eventually('the removal', async () => (await create(second, 'bad')) === '');
 });

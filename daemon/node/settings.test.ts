@@ -1,0 +1,221 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { changeSettings, listSettings } from '../cluster/control/settings.ts';
+import { NodeSettings } from '../cluster/settings/node-settings.ts';
+import { ServerSettings } from '../cluster/settings/server-settings.ts';
+import { configFromArguments } from '../config/config.ts';
+import { createLogger } from '../lib/logger.ts';
+import { until } from '../lib/testing/eventually.ts';
+import { MemoryStore } from '../store/memory-store.ts';
+import { StoreError } from '../store/store.ts';
+import { checkSettings } from './check-settings.ts';
+
+const logger = createLogger('test', 'silent');
+const policy = (level: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`;
+
+/** `earlier`: servers of a release that stores no settings. */
+function createCluster(t, ...earlier: string[]) {
+  const root = t.testdir();
+  const state = { members: new Set(earlier), clusterId: 1n, comesBack: true, waitsFor: '' };
+  const store = Object.assign(new MemoryStore(), { members: async () => [...state.members].map((name) => ({ name })) });
+  const servers = new Map();
+  const nodeWith = (name: string, ...flags: string[]) =>
+    new NodeSettings(
+      configFromArguments([`--data-dir=${root}/${name}`, `--node-name=${name}`, '--node-ip=192.0.2.1', ...flags]),
+      false,
+      logger,
+    );
+  async function start(name: string, ...flags: string[]) {
+    servers.get(name)?.stop();
+    state.members.add(name);
+    const node = nodeWith(name, ...flags);
+    const running = { store, clusterId: state.clusterId, memberId: 1n };
+    const server = new ServerSettings({ node, running, check: checkSettings, logger });
+    servers.set(name, server);
+    t.teardown(() => server.stop());
+    await server.start({ onWaiting: (status) => Object.assign(state, { waitsFor: status }) });
+    node.restart = () => {
+      node.apply();
+      if (state.comesBack) server.serving();
+    };
+    node.restart();
+    return {
+      node,
+      server,
+      config: node.config,
+      problems: () =>
+        server
+          .problems()
+          .map(({ message }) => message)
+          .join('\n'),
+      set: (name: string, value?: string, text?: string) => changeSettings(server, [{ name, value, text }], 'admin'),
+    };
+  }
+  const file = (name: string, text: string) => {
+    writeFileSync(join(root, name), text);
+    return join(root, name);
+  };
+  return { start, nodeWith, file, state, store, root };
+}
+
+t.test('a single server follows its flags as they are added, edited and removed', async (t) => {
+  const { start } = createCluster(t);
+  for (const parts of [[], ['dns'], ['ingress'], []]) {
+    const a = await start('a', ...parts.map((part) => `--disable=${part}`));
+    t.same([a.config.disable, await a.server.partsToDelete(), a.problems()], [parts, parts, '']);
+  }
+});
+
+t.test('a server that joins takes the settings, and one that differs changes nothing', async (t) => {
+  const { start } = createCluster(t);
+  await start('a', '--anonymous-auth=false', '--tls-san=a.example');
+  for (const when of ['at its join', 'after a restart']) {
+    const b = await start(
+      'b',
+      '--disable=ingress',
+      '--tls-san=b.example',
+      '--ingress-http-port=0',
+      '--ingress-https-port=0',
+    );
+    t.match(b.config, { anonymousAuth: false, tlsSan: ['a.example', 'b.example'], serversHaveIngressPort: true }, when);
+    t.same([b.config.disable, await b.server.partsToDelete()], [[], []]);
+    t.match(b.problems(), /^--disable is ingress here.*config set disable=ingress$/);
+  }
+});
+
+t.test('a rolling change holds from the first server, and a removal from the last', async (t) => {
+  const { start } = createCluster(t);
+  await start('a', '--request-timeout=5s');
+  const b = await start('b', '--request-timeout=5s');
+  await start('a', '--request-timeout=7s');
+  await until(() => b.config.requestTimeout === 7000);
+  t.equal((await start('b', '--request-timeout=5s')).config.requestTimeout, 7000, 'a reboot takes nothing back');
+  t.equal((await start('b', '--request-timeout=7s')).problems(), '');
+  t.equal((await start('a')).config.requestTimeout, 7000);
+  t.equal((await start('b')).config.requestTimeout, 60_000);
+});
+
+t.test('the flags of an old disk image are no edit', async (t) => {
+  const { start, file, root } = createCluster(t);
+  await start('a', '--disable=dns');
+  await start('b');
+  const image = readFileSync(join(root, 'a/settings.json'), 'utf8');
+  await start('a');
+  file('a/settings.json', image);
+  t.same((await start('a', '--disable=dns')).config.disable, []);
+});
+
+t.test('upgraded servers that differ keep their values and delete nothing', async (t) => {
+  const { start } = createCluster(t, 'a', 'b');
+  const a = await start('a', '--disable=ingress', '--anonymous-auth=false');
+  t.equal(a.problems(), '');
+  const b = await start('b', '--anonymous-auth=false');
+  t.same([a.config.disable, b.config.disable, await a.server.partsToDelete()], [['ingress'], [], []]);
+  t.match(b.problems(), /^--disable is '' here and ingress on a/);
+  t.equal((await start('c')).config.anonymousAuth, false, 'what they agree on is stored');
+  await b.set('disable', 'ingress');
+  await until(() => b.config.disable.length === 1 && a.problems() + b.problems() === '');
+});
+
+t.test('a restored server keeps the settings, and its flags win', async (t) => {
+  const { start, state, file } = createCluster(t);
+  const [audit, tokens] = [file('audit', policy('None')), file('tokens', 'secret,robot,1\n')];
+  await start(
+    'a',
+    '--disable=dns',
+    '--request-timeout=5s',
+    `--audit-policy-file=${audit}`,
+    `--token-auth-file=${tokens}`,
+  );
+  for (const path of [audit, tokens]) rmSync(path);
+  state.clusterId = 2n;
+  for (const when of ['at first', 'after a restart']) {
+    const { config, problems } = await start('a', '--request-timeout=9s');
+    t.same([config.disable, config.requestTimeout, config.tokenAuthFile, problems()], [['dns'], 9000, '', ''], when);
+    t.equal(readFileSync(config.auditPolicyFile, 'utf8'), policy('None'));
+  }
+});
+
+t.test('files with credentials stay out of the store', async (t) => {
+  const { start, file, state } = createCluster(t);
+  const rbac =
+    'apiVersion: apiserver.config.k8s.io/v1\nkind: AuthorizationConfiguration\nauthorizers: [{type: Node, name: node}, {type: RBAC, name: rbac}]';
+  const [tokens, authorizers] = [file('tokens', 'hunter2,robot,1\n'), file('authorizers', rbac)];
+  const a = await start('a', `--token-auth-file=${tokens}`, `--authorization-config=${authorizers}`);
+  t.notMatch(JSON.stringify(await a.server.read()), /hunter2/);
+  await a.set('disable');
+  const c = await start('c', `--token-auth-file=${file('other', 'other,robot,1\n')}`);
+  t.match(c.problems(), /other differs from the file on a/);
+  for (const path of [tokens, authorizers]) rmSync(path);
+  const starting = start('b');
+  await until(() => /--authorization-config: .* copy that file here/.test(state.waitsFor));
+  file('authorizers', rbac);
+  t.match((await starting).problems(), /--token-auth-file: .* copy that file here/);
+  t.equal(a.config.tokenAuthFile, tokens, 'a running server keeps the tokens that it has read');
+});
+
+t.test('balsactl config', async (t) => {
+  const { start } = createCluster(t);
+  const a = await start('a', '--disable=dns', '--max-pods=7', '--join=192.0.2.2', '--role=server', '--token=hunter2');
+  for (const [name, value, refusal, text] of [
+    ['colour', 'red', /unknown option/],
+    ['max-pods', '5', /a node's option/],
+    ['pod-cidr', '10.1.0.0/16', /only by balsad's option/],
+    ['disable', 'all', /not one of/],
+    ['authorization-mode', 'Webhook', /needs --authorization-webhook-config-file/],
+    ['max-stored-bytes', 'lots', /not a size/],
+    ['token-auth-file', '/no/such/file', /to every server first/],
+    ['audit-policy-file', '/audit.yaml', /audit.yaml:3/, policy('Loud')],
+  ])
+    await t.rejects(a.set(name, value, text), refusal);
+  await a.set('historyRetention', '90m');
+  const { options } = await listSettings(a.server, a.config);
+  t.match(Object.fromEntries(options.map(({ name, value, source }) => [name, `${value}: ${source}`])), {
+    disable: 'dns: option of a',
+    'history-retention': '90m: balsactl config set, by admin',
+    'max-pods': '7: --max-pods',
+    token: '<hidden>',
+  });
+  await a.set('disable');
+  t.same((await start('a', '--disable=dns')).config.disable, [], 'an unchanged flag does not undo it');
+  t.equal((await start('a', '--history-retention=1s')).config.historyRetention, 1000, 'a new flag does');
+  await t.rejects(start('a', '--authorization-mode=Webhook'), /Webhook needs/);
+  t.same((await start('b')).config.authorizationMode, ['Node', 'RBAC'], 'a flag that fails the start is not stored');
+});
+
+t.test('a value with which the API does not come back reaches one server only', async (t) => {
+  const { start, state } = createCluster(t);
+  const both = [await start('a'), await start('b')];
+  state.comesBack = false;
+  await both[0].set('request-timeout', '1ms');
+  await until(() => both.some(({ problems }) => /apply here once/.test(problems())));
+  t.same(both.map(({ config }) => config.requestTimeout).sort(), [1, 60_000]);
+  state.comesBack = true;
+  await both[0].set('request-timeout', '2s');
+  await until(() => both.every(({ config }) => config.requestTimeout === 2000));
+});
+
+t.test('a server starts on a full store', async (t) => {
+  const { start, store } = createCluster(t);
+  store.txn = () => Promise.reject(new StoreError('no_space', 'database space exceeded'));
+  t.equal((await start('a', '--anonymous-auth=false')).config.anonymousAuth, false);
+});
+
+t.test('a remembered list of parts is no order to delete', async (t) => {
+  const { start, file, root } = createCluster(t);
+  file('restored-options.json', '{"format": 1, "options": {"disable": ["dns"]}}');
+  const a = await start('a', `--data-dir=${root}`);
+  t.same([a.config.disable, await a.server.partsToDelete()], [['dns'], []]);
+  t.same(await (await start('a', `--data-dir=${root}`, '--disable=dns')).server.partsToDelete(), ['dns']);
+});
+
+t.test('an agent follows the cluster, and changes its pod network at its next start', async (t) => {
+  const { nodeWith } = createCluster(t);
+  const agent = nodeWith('n', '--role=agent');
+  agent.restart = () => agent.apply();
+  agent.follow({ disable: ['dns', 'network'] });
+  t.same(agent.config.disable, ['dns']);
+  t.same(nodeWith('n', '--role=agent').config.disable, ['dns', 'network']);
+  t.same(nodeWith('n', '--role=agent', '--disable=ingress').config.disable, ['ingress']);
+});
