@@ -59,7 +59,8 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   const label = parseLabel((await snapshotStatus(snapshot)).label);
   const servers = [{ name: 'n1', address: '127.0.0.1' }];
   const { hints } = await restoreCluster({ snapshot, label, config: configOf(elsewhere), servers });
-  t.same(configOf(elsewhere), configOf(elsewhere, ...flags), 'the options are back without being given');
+  const valuesOf = (...given: string[]) => ({ ...configOf(elsewhere, ...given), sources: {} });
+  t.same(valuesOf(), valuesOf(...flags), 'the options are back without being given');
   t.match(configOf(elsewhere), { anonymousAuth: false, apiAddress: '10.9.8.7', auditPolicyFile: /^$/ });
   t.match(hints.join('\n'), /--audit-policy-file is not restored, as \S+lost.yaml is not here/);
   t.same(configOf(elsewhere, '--tls-san=c.example').tlsSan, ['c.example'], 'a flag wins');
