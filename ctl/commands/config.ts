@@ -14,6 +14,8 @@ import { formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
 const pollMs = 1000;
+/** A server may miss a poll while it restarts its API server. */
+const silenceTimeoutMs = 15_000;
 const applyTimeoutMs = 90_000;
 
 const listOptions = (program: Command): Promise<ListSettingsResponse> =>
@@ -52,7 +54,7 @@ function readAssignments(words: readonly string[]): SettingChange[] {
 
 /** Resolves to warnings once every server that answers runs with the stored settings. */
 async function waitUntilApplied(program: Command): Promise<string[]> {
-  for (const end = performance.now() + applyTimeoutMs; ; ) {
+  for (const since = performance.now(); ; ) {
     await delay(pollMs);
     const reply = await withServer(program, (client) =>
       call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)),
@@ -63,7 +65,7 @@ async function waitUntilApplied(program: Command): Promise<string[]> {
     );
     const lines = open.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
     const hasFailed = open.some(({ name, state }) => state === 'failed' || name === 'settings/not-applied');
-    if (hasFailed || performance.now() > end)
+    if (hasFailed || performance.now() - since > applyTimeoutMs)
       throw new Error(
         [
           'the change is stored, but not every server runs with it: see balsactl status, or change it back',
@@ -71,6 +73,7 @@ async function waitUntilApplied(program: Command): Promise<string[]> {
         ].join('\n'),
       );
     if (open.some(({ state }) => state !== 'unhealthy')) continue;
+    if (answers.size < reply.members.length && performance.now() - since < silenceTimeoutMs) continue;
     const unaware = reply.members.filter(
       ({ id }) => !answers.get(id)?.components.some(({ name }) => name === 'settings'),
     );

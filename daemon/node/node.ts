@@ -88,15 +88,19 @@ export async function startNode(
     },
   });
   let manager: ComponentManager<NodeParts, NodeEnv>;
-  const start = (): Promise<void> => {
-    manager = new ComponentManager<NodeParts, NodeEnv>(nodeComponents, { env: createEnv(), logger, abortTimeoutMs });
-    return manager.start(stopping).catch((error: unknown) => {
+  const start = async (): Promise<NodeEnv> => {
+    const env = createEnv();
+    manager = new ComponentManager<NodeParts, NodeEnv>(nodeComponents, { env, logger, abortTimeoutMs });
+    try {
+      await manager.start(stopping);
+      return env;
+    } catch (error) {
       if (!(error instanceof OtherNetworkError)) throw error;
       Object.assign(config, settings.wanted);
       return start();
-    });
+    }
   };
-  await start();
+  const env = await start();
   const seconds = Number(process.hrtime.bigint() - startedAt) / 1e9;
   const needsNetwork = config.role.includes('agent') && isDisabled(config, 'network');
   const [state, further] = needsNetwork

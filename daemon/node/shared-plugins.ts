@@ -89,7 +89,8 @@ export class SharedPlugins {
         const problem = await this.#syncOne(name, stored.get(name), servers);
         if (problem !== undefined) problems.set(name, problem);
       } catch (error) {
-        if (error instanceof StoreError && !['no_space', 'request_too_large'].includes(error.code)) throw error;
+        if (error instanceof StoreError && !['no_space', 'corrupt', 'request_too_large'].includes(error.code))
+          throw error;
         isFull ||= error instanceof StoreError && error.code === 'no_space';
         problems.set(name, `the plug-in is not shared with the other servers: ${errorMessage(error)}`);
       }

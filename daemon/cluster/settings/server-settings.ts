@@ -179,7 +179,7 @@ export class ServerSettings {
       if (!isDeepStrictEqual(record, stored) && !(await this.#write(record, modRevision))) return await this.#sync();
     } catch (error) {
       // A server must start on a full store: only its API can make room.
-      if (!(error instanceof StoreError && error.code === 'no_space')) throw error;
+      if (!(error instanceof StoreError && ['no_space', 'corrupt'].includes(error.code))) throw error;
       isStored = false;
     }
     if (isStored) node.remember(sharedValues(record, node.own), flagsOf(this.#values));

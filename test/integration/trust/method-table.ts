@@ -89,6 +89,10 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'SecretsEncryption/Rotate', admits: administrator },
   { method: 'SecretsEncryption/ExchangeKeys', admits: administrator },
 
+  { method: 'Settings/List', admits: administrator },
+  { method: 'Settings/Change', admits: administrator },
+  { method: 'Settings/RemovePlugin', admits: administrator, request: { name: 'absent' } },
+
   { method: 'Authorities/TakeStep', admits: administrator },
   // Stays last: it ends all of the credentials.
   { method: 'Authorities/Rotate', admits: administrator },
