@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { formatDuration } from '../apimachinery/duration.ts';
 import { nthAddress } from '../lib/ip.ts';
 import { type Config, kebab, type OptionRow, optionRows, type PortRange } from './options.ts';
 import { parseOption } from './parse.ts';
@@ -82,8 +83,6 @@ export function fileValue(row: SettingRow, path: string, text: string): SettingV
   return row.file === 'stored' && !namesFiles ? { value: path, text } : { value: path };
 }
 
-const durationUnits = Object.entries({ h: 3_600_000, m: 60_000, s: 1000 });
-
 /** Returns a value as a flag takes it. */
 export function formatValue({ kind }: OptionRow, value: unknown): string {
   if (value === undefined) return '';
@@ -92,10 +91,7 @@ export function formatValue({ kind }: OptionRow, value: unknown): string {
     return Object.entries(value as object)
       .map((pair) => pair.join('='))
       .join();
-  if (kind !== 'duration') return String(value);
-  if (value === 0) return '0s';
-  const [unit, ms] = durationUnits.find(([, each]) => Number(value) % each === 0) ?? ['ms', 1];
-  return `${Number(value) / ms}${unit}`;
+  return kind === 'duration' ? formatDuration(Number(value)) : String(value);
 }
 
 export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);

@@ -173,7 +173,7 @@ t.test('balsactl config', async (t) => {
   const { options } = await listSettings(a.server, a.config);
   t.match(Object.fromEntries(options.map(({ name, value, source }) => [name, `${value}: ${source}`])), {
     disable: 'dns: option of a',
-    'history-retention': '90m: balsactl config set, by admin',
+    'history-retention': '1h30m0s: balsactl config set, by admin',
     'max-pods': '7: --max-pods',
     token: '<hidden>',
   });
