@@ -19,7 +19,8 @@ export function checkSettings({ config, texts }: Resolved): void {
   validateConfig(config);
   accessOf({ ...config, oidcCaFile: '' });
   parseMaxStoredBytes(config.maxStoredBytes);
-  const serviceAccountIssuer = `https://kubernetes.default.svc.${config.clusterDomain}`;
+  const serviceAccountIssuer =
+    config.serviceAccountIssuer[0] ?? `https://kubernetes.default.svc.${config.clusterDomain}`;
   parsed('authenticationConfig', (text, file) =>
     parseAuthenticationConfig(text, file, { serviceAccountIssuer, anonymousAuth: config.anonymousAuth }),
   );
