@@ -5,34 +5,31 @@
 #   vagrant ssh node-1 -c "sudo balsactl status"
 #
 # All share 192.168.56.10 for the API: a copy of /var/lib/balsa/admin.kubeconfig works here while any two of them live.
-# The first creates the cluster; each other one asks it for a token, with a key that is good for nothing else, and joins.
+# The first creates the cluster; the others wait for it, and join with the secret that all of them are given.
 
 require "fileutils"
+require "securerandom"
 
 NODES = (1..Integer(ENV.fetch("BALSA_NODES", "3"))).map { |i| ["node-#{i}", "192.168.56.#{10 + i}"] }.freeze
 FIRST = NODES.first.last
 API = "192.168.56.10".freeze
-KEY = File.join(__dir__, ".vagrant", "balsa-join-key")
+SECRET = File.expand_path("balsa-server-token", ENV.fetch("VAGRANT_DOTFILE_PATH", File.join(__dir__, ".vagrant")))
 
 package = Dir[File.join(__dir__, "dist", "balsa_*.deb")].max_by { |path| File.mtime(path) }
 if package.nil? && (ARGV.include?("up") || ARGV.include?("provision"))
   abort "There is no package yet: npm run package -- --with-node"
 end
-unless File.exist?(KEY)
-  FileUtils.mkdir_p(File.dirname(KEY))
-  system("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "balsa-join", "-f", KEY) || abort("ssh-keygen failed")
+unless File.exist?(SECRET)
+  FileUtils.mkdir_p(File.dirname(SECRET))
+  File.write(SECRET, SecureRandom.hex(32), perm: 0o600)
 end
 
-ALLOW_JOINS = <<~SHELL.freeze
-  key=$(cat /tmp/join-key.pub)
-  command='restrict,command="sudo balsactl token create --role server --ttl 15m"'
-  grep -qF "$key" ~vagrant/.ssh/authorized_keys || echo "$command $key" >> ~vagrant/.ssh/authorized_keys
-SHELL
-
-JOIN = <<~SHELL.freeze
-  chmod 600 /tmp/join-key
-  token=$(ssh -n -i /tmp/join-key -o StrictHostKeyChecking=accept-new -o IdentitiesOnly=yes vagrant@#{FIRST})
-  sh /tmp/provision.sh /tmp/balsa.deb "$1" #{FIRST} "$token"
+PROVISION = <<~SHELL.freeze
+  set -e
+  export BALSA_API_ADDRESS=#{API} BALSA_SERVER_TOKEN_FILE=/etc/balsa/server-token
+  install -D -m 600 /tmp/server-token "$BALSA_SERVER_TOKEN_FILE"
+  rm /tmp/server-token
+  sh /tmp/provision.sh /tmp/balsa.deb "$1" #{FIRST}
 SHELL
 
 Vagrant.configure("2") do |config|
@@ -50,14 +47,8 @@ Vagrant.configure("2") do |config|
 
       node.vm.provision "file", source: package, destination: "/tmp/balsa.deb"
       node.vm.provision "file", source: File.join(__dir__, "deploy", "provision.sh"), destination: "/tmp/provision.sh"
-      if address == FIRST
-        node.vm.provision "shell", inline: "BALSA_API_ADDRESS=#{API} sh /tmp/provision.sh /tmp/balsa.deb #{address}"
-        node.vm.provision "file", source: "#{KEY}.pub", destination: "/tmp/join-key.pub"
-        node.vm.provision "shell", inline: ALLOW_JOINS
-      else
-        node.vm.provision "file", source: KEY, destination: "/tmp/join-key"
-        node.vm.provision "shell", inline: JOIN, args: [address]
-      end
+      node.vm.provision "file", source: SECRET, destination: "/tmp/server-token"
+      node.vm.provision "shell", inline: PROVISION, args: [address]
     end
   end
 end

@@ -4,6 +4,7 @@
 #   provision.sh <package> <own address>                              the first one: creates the cluster
 #   provision.sh <package> <own address> <first server> <token>       the others: join it
 #
+# With BALSA_SERVER_TOKEN_FILE in the environment of all, they need no <token> and may run in any order.
 # BALSA_API_ADDRESS in the environment of the first: a free address that all servers share for the API.
 # Safe to repeat. Ends when the node is Ready.
 set -eu
@@ -21,9 +22,10 @@ fi
 # Balsa runs a containerd and an HAProxy of its own.
 systemctl disable --now containerd haproxy >/dev/null 2>&1 || true
 
-if [ -e /var/lib/balsa/store ] || [ -z "$first" ]; then
-    balsactl install --node-ip "$address" ${BALSA_API_ADDRESS:+--api-address "$BALSA_API_ADDRESS"}
+set -- --node-ip "$address" ${BALSA_SERVER_TOKEN_FILE:+--server-token-file "$BALSA_SERVER_TOKEN_FILE"}
+if [ -e /var/lib/balsa/store ] || [ -z "$first" ] || [ "$first" = "$address" ]; then
+    balsactl install "$@" ${BALSA_API_ADDRESS:+--api-address "$BALSA_API_ADDRESS"}
 else
-    balsactl install --node-ip "$address" --join "$first" --token "$token" --role server,agent
+    balsactl install "$@" --join "$first" ${token:+--token "$token"} --role server,agent
 fi
 balsactl status || true

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { readMembership, withMembership } from '../../daemon/cluster/join/membership-file.ts';
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
+import { ineffectiveOptions } from '../../daemon/config/ineffective-options.ts';
 import { environmentName } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { environmentWarnings } from '../../daemon/config/sources.ts';
@@ -107,7 +108,8 @@ export function addInstall(program: Command): void {
       const proxy = flags.root === '/' ? inheritedProxy(readOptions(options), process.env) : {};
       const variables = { ...proxy, ...variablesOf(flags) };
       // Wrong options are told now, not in the journal. Those kept below another root may name files that only exist there.
-      loadConfig(flags, flags.root === '/' ? readOptions(options) : {});
+      const config = loadConfig(flags, flags.root === '/' ? readOptions(options) : {});
+      for (const warning of ineffectiveOptions(config)) if (warning.startsWith('--token ')) warnOnStderr(warning);
       for (const warning of environmentWarnings({ ...readOptions(options), ...variables }, options))
         warnOnStderr(warning);
       placeProgram(flags.root);

@@ -6,6 +6,8 @@ const warnings = (...args: string[]) => ineffectiveOptions(configFromArguments([
 
 t.test('an option that lacks the one it depends on is reported', async (t) => {
   t.strictSame(warnings(), []);
+  t.match(warnings('--token', 'x'), [/^--token has no effect without --join: .* use --token-file$/]);
+  t.strictSame(warnings('--token', 'x', '--join', 'server'), []);
   const dependent = ['--external-cni-bin-dir', '/b', '--audit-log-maxage', '3', '--oidc-signing-algs', 'ES256'];
   t.strictSame(warnings(...dependent), [
     '--external-cni-bin-dir has no effect without --disable network',

@@ -17,6 +17,16 @@ const dependencies: readonly Dependency[] = [
     needs: "Balsa's pod network on this node",
     isMet: (config) => config.role.includes('agent') && !isDisabled(config, 'network'),
   },
+  {
+    options: /^token$/,
+    needs: '--join: to let nodes join with a secret of your own, use --token-file',
+    isMet: (config) => config.join !== '',
+  },
+  {
+    options: /^serverTokenFile$/,
+    needs: '--role server: keep that secret off agents',
+    isMet: (config) => config.role.includes('server'),
+  },
   { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
   {

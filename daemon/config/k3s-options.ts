@@ -6,6 +6,8 @@ const unwrapped = "give the option itself, under upstream's name, if balsad --he
 /** By the name of k3s's flag, which is also its key in config.yaml. */
 export const k3sOptions: ReadonlyMap<string, string> = new Map([
   ['server', 'run the command that balsactl token create prints'],
+  ['agent-token', 'use --token-file for agents, and --server-token-file for servers'],
+  ['agent-token-file', 'use --token-file for agents, and --server-token-file for servers'],
   ['disable-agent', 'use --role server'],
   ['cluster-init', 'leave it out: any cluster can get more servers'],
   ['cluster-cidr', 'use --pod-cidr'],

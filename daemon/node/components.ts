@@ -319,6 +319,7 @@ export const nodeComponents = {
   join: on('server', {
     needs: ['certificates', 'secrets-encryption', 'store', 'api', 'certificate-changes'],
     start: control.startJoin,
+    health: (join) => join.problem,
   }),
   manifests: on('server', {
     needs: ['certificates', 'store', 'api'],

@@ -67,7 +67,10 @@ export async function startNode(
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);
   // A join that is cut off can be repeated.
-  const membership = await unlessAborted(joinedCluster(configured, logger.child({ component: 'join' })), stopping);
+  const membership = await unlessAborted(
+    joinedCluster(configured, logger.child({ component: 'join' }), startup),
+    stopping,
+  );
   const settings = new NodeSettings(withMembership(configured, membership), membership !== undefined, logger);
   const { config } = settings;
   if (membership === undefined) await checkNewClusterRanges(config);

@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import { startSnapshotSchedule } from '../cluster/backup/snapshot-schedule.ts';
-import { requireEmbedded } from '../cluster/cluster-store.ts';
+import { isExternal, requireEmbedded } from '../cluster/cluster-store.ts';
 import type { ControlServerOptions } from '../cluster/control/control-server.ts';
 import { openControlEarly } from '../cluster/control/early-control.ts';
 import { createRestCallers, type RestEndpoint } from '../cluster/control/rest-caller.ts';
+import { storeJoinSecrets } from '../cluster/join/join-secrets.ts';
 import { startJoinServer } from '../cluster/join/join-server.ts';
 import { ManifestDirectory } from '../cluster/manifests/manifest-directory.ts';
 import { claimManifest } from '../cluster/manifests/manifest-versions.ts';
@@ -81,11 +82,16 @@ export function provideApi({ store, api }: NodeNeeds<'store' | 'api'>, { config,
   });
 }
 
-export function startJoin(
+export async function startJoin(
   needs: NodeNeeds<'certificates' | 'secrets-encryption' | 'store' | 'api' | 'certificate-changes'>,
   { config, settings, logger }: NodeContext,
-): Promise<Stoppable> {
-  return startJoinServer({
+): Promise<Stoppable & { readonly problem: string | undefined }> {
+  const client = needs.api.clientFor(administrator);
+  const { hasProviderConfig, set } = needs['secrets-encryption'];
+  const isReadableInEtcd = isExternal(needs.store.running) && !hasProviderConfig && set.active === '';
+  // Before the port opens: a waiting node takes a refusal as final.
+  const problem = await storeJoinSecrets({ files: config, client, isReadableInEtcd, logger });
+  const server = await startJoinServer({
     storedSettings: () => settings.remembered.values,
     listen: { host: config.bindAddress, port: config.joinPort },
     config,
@@ -94,10 +100,11 @@ export function startJoin(
     natAddressOf: (node) => needs.api.natAddressOf(node),
     rotation: needs['certificate-changes'],
     secretsKeys: needs['secrets-encryption'],
-    client: needs.api.clientFor(administrator),
+    client,
     store: needs.store.running,
     logger,
   });
+  return { ...server, problem };
 }
 
 /** It goes through the API's port, where discovery knows every version of every kind. */

@@ -53,6 +53,7 @@ await t.test('vagrant up ends in a Ready cluster', async (t) => {
   const nodes = await cluster.kubectl('get nodes --no-headers');
   for (const name of names) t.match(nodes, new RegExp(`^${name} +Ready `, 'm'));
   t.match(await cluster.vagrant('ssh', 'node-1', '-c', 'sudo balsactl status'), /^node-1 +Ready /m);
+  t.match(await cluster.first.sh('balsactl token list'), /server +<never> +from --server-token-file/);
 });
 
 if (!values.shell && t.passing()) await lifeOfNode(cluster, archive, directory);

@@ -38,6 +38,36 @@ function summary(secret: Secret): TokenSummary {
   };
 }
 
+export const tokenKey = (id: string): { namespace: string; name: string } => ({
+  namespace: 'kube-system',
+  name: `${namePrefix}${id}`,
+});
+
+export function tokenSecret(
+  role: TokenRole,
+  { id, secret }: { id: string; secret: string },
+  more: Record<string, string>,
+): Secret {
+  const fields = {
+    'token-id': id,
+    'token-secret': secret,
+    'usage-bootstrap-authentication': 'true',
+    'auth-extra-groups': groupOf(role),
+    ...more,
+  };
+  const data = Object.entries(fields).map(([name, value]) => [name, Buffer.from(value).toString('base64')]);
+  return { apiVersion: 'v1', kind: 'Secret', metadata: tokenKey(id), type: secretType, data: Object.fromEntries(data) };
+}
+
+/** Of the role's tokens that come from a token file. */
+export async function proofKeys(client: ApiClient, role: TokenRole): Promise<string[]> {
+  const { items } = await client.list(secrets, { namespace: 'kube-system', fieldSelector: `type=${secretType}` });
+  return items
+    .filter((secret) => summary(secret).role === role)
+    .map((secret) => field(secret, 'proof-key'))
+    .filter((key) => key !== '');
+}
+
 /** Makes a token, as the caller: who may not create Secrets in kube-system gets the API's refusal. */
 export async function createToken(
   caller: RestCaller,
@@ -50,20 +80,16 @@ export async function createToken(
     throw apiError('BadRequest', 'the time a token lasts must lie between one second and ten years');
   const id = randomPart(6);
   const secret = randomPart(16);
-  const body = JSON.stringify({
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: { name: `${namePrefix}${id}`, namespace: 'kube-system' },
-    type: secretType,
-    stringData: {
-      'token-id': id,
-      'token-secret': secret,
-      expiration: new Date(Date.now() + options.ttlSeconds * 1000).toISOString().replace(/\.\d+Z$/, 'Z'),
-      'usage-bootstrap-authentication': 'true',
-      'auth-extra-groups': groupOf(role),
-      ...(options.description === '' ? {} : { description: options.description }),
-    },
-  });
+  const body = JSON.stringify(
+    tokenSecret(
+      role,
+      { id, secret },
+      {
+        expiration: new Date(Date.now() + options.ttlSeconds * 1000).toISOString().replace(/\.\d+Z$/, 'Z'),
+        ...(options.description === '' ? {} : { description: options.description }),
+      },
+    ),
+  );
   await caller.json({ method: 'POST', path: collection, body });
   return { id, secret };
 }
@@ -98,7 +124,7 @@ export async function admittedRole(client: ApiClient, token: string): Promise<To
   if (id === undefined || given === undefined) return undefined;
   let secret: Secret;
   try {
-    secret = await client.get(secrets, { namespace: 'kube-system', name: `${namePrefix}${id}` });
+    secret = await client.get(secrets, tokenKey(id));
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
     throw error;

@@ -1,5 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
+import { status } from '@grpc/grpc-js';
+import { JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
 
 const timeoutMs = 10_000;
@@ -13,7 +15,9 @@ export async function caOf(address: { host: string; port: number }, hash: string
   const chain = await new Promise<X509Certificate[]>((resolve, reject) => {
     const socket = connect({ ...address, rejectUnauthorized: false, timeout: timeoutMs });
     socket.once('timeout', () => socket.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)));
-    socket.once('error', (error) => reject(new Error(`${shown} cannot be reached: ${error.message}`)));
+    socket.once('error', (error) =>
+      reject(new JoinError({ code: status.UNAVAILABLE, details: `${shown} cannot be reached: ${error.message}` })),
+    );
     socket.once('secureConnect', () => {
       const certificates: X509Certificate[] = [];
       let peer: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);

@@ -35,7 +35,7 @@ export class JoinError extends Error {
   /** The server was not reached, or cannot answer now. */
   readonly isUnavailable: boolean;
 
-  constructor({ code, details }: ServiceError) {
+  constructor({ code, details }: Pick<ServiceError, 'code' | 'details'>) {
     super(withClockHint(details));
     this.isUnavailable = code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED;
     this.isRefusal = code === status.UNAUTHENTICATED;

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Metadata } from '@grpc/grpc-js';
 import type {
@@ -10,6 +11,7 @@ import type {
 import type { Config } from '../../config/config.ts';
 import { optionRows } from '../../config/options.ts';
 import { parseOption } from '../../config/parse.ts';
+import { backoffMs } from '../../lib/backoff.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -21,13 +23,16 @@ import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { addToKeyFile } from '../secrets-encryption/key-file.ts';
 import { parseKeySet } from '../secrets-encryption/key-set.ts';
 import { rememberJoinSettings } from '../settings/node-settings.ts';
+import type { Startup } from '../startup.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { caOf } from './ca-check.ts';
 import { withDualStackAddress } from './dual-stack.ts';
-import { type Caller, callJoinServer, parseJoinAddress } from './join-call.ts';
+import { type Caller, callJoinServer, JoinError, parseJoinAddress } from './join-call.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
 import { reachableServers, requireReachableServer } from './reachable-servers.ts';
-import { parseToken } from './token.ts';
+import { tokenForSecret } from './secret-proof.ts';
+import { type JoinToken, parseToken } from './token.ts';
+import { credentialFromFiles, isJoinSecret, type JoinSecret } from './token-file.ts';
 
 /** What a server says is read by the same rules as what a user writes. */
 function readSettings(settings: ClusterSettings): ClusterConfig {
@@ -129,8 +134,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
   };
 }
 
-async function enrol(config: Config, logger: Logger): Promise<Membership> {
-  const token = parseToken(config.token);
+async function enrol(config: Config, token: JoinToken, logger: Logger): Promise<Membership> {
   const address = parseJoinAddress(config.join);
   const ca = await caOf(address, token.caHash);
   logger.info({ server: config.join, role: config.role }, 'joining');
@@ -138,6 +142,32 @@ async function enrol(config: Config, logger: Logger): Promise<Membership> {
     const secret = `${token.id}.${token.secret}`;
     return config.role.includes('server') ? joinAsServer(config, call, secret) : joinAsAgent(config, call, secret);
   });
+}
+
+/** Machines that are set up together start in any order, so this waits for the server without a limit. */
+async function enrolWhenAvailable(
+  config: Config,
+  credential: JoinSecret | JoinToken,
+  logger: Logger,
+  { signal, onWaiting }: Startup,
+): Promise<Membership> {
+  const address = parseJoinAddress(config.join);
+  const role = config.role.includes('server') ? 'server' : 'agent';
+  if (role === 'server' && address.host === config.nodeIp && address.port === config.joinPort)
+    throw new Error("that is this node's own address: start the first server without --join");
+  for (let failures = 0; ; failures++) {
+    try {
+      const token = isJoinSecret(credential) ? await tokenForSecret(address, role, credential, signal) : credential;
+      return await enrol(config, token, logger);
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!(error instanceof JoinError && error.isUnavailable)) throw error;
+      const status = `waiting for the join port of ${config.join}: ${error.message}`;
+      logger.warn(status);
+      onWaiting?.(status);
+    }
+    await delay(backoffMs(failures, { initialMs: 250, maxMs: 5000 }), undefined, { signal });
+  }
 }
 
 /** The membership with the node's address of today. */
@@ -158,7 +188,11 @@ export const ownClusterError = ({ dataDir }: Config): Error =>
  * The cluster this node belongs to by having joined it: from its data directory, or, at the first start, by joining now as
  * the configuration says. Undefined when it has a cluster of its own. Throws an Error that says what to do.
  */
-export async function joinedCluster(config: Config, logger: Logger): Promise<Membership | undefined> {
+export async function joinedCluster(
+  config: Config,
+  logger: Logger,
+  startup: Startup = {},
+): Promise<Membership | undefined> {
   const known = readMembership(config.dataDir);
   if (known !== undefined) {
     if (known.nodeName !== config.nodeName)
@@ -171,21 +205,30 @@ export async function joinedCluster(config: Config, logger: Logger): Promise<Mem
     if (!isDeepStrictEqual(current, known)) writeMembership(config.dataDir, current);
     return current;
   }
+  const hasCluster =
+    existsSync(join(config.dataDir, 'store')) || (hasMarker(config.dataDir) && hasServed(config.dataDir));
+  // Also on the first server, so that a weak secret is refused before there is a cluster.
+  const fromFile = hasCluster ? undefined : credentialFromFiles(config);
   if (config.join === '') {
     if (config.role.includes('server')) return undefined;
     throw new Error('an agent needs a cluster: balsad join <server> --token <token>');
   }
-  if (existsSync(join(config.dataDir, 'store')) || (hasMarker(config.dataDir) && hasServed(config.dataDir))) {
+  if (hasCluster) {
     // The first server of a cluster, which is told another server's new address.
     if (config.token === '' && config.role.includes('server')) return undefined;
     throw ownClusterError(config);
   }
-  if (config.token === '')
-    throw new Error('--join needs a --token: make one with `balsactl token create` on a server of the cluster');
+  if (config.token === '' && fromFile === undefined)
+    throw new Error(
+      '--join needs a --token: make one with `balsactl token create` on a server of the cluster, or use --token-file',
+    );
   let membership: Membership;
   try {
-    membership = await enrol(config, logger);
+    membership = await (config.token === '' && fromFile !== undefined
+      ? enrolWhenAvailable(config, fromFile, logger, startup)
+      : enrol(config, parseToken(config.token), logger));
   } catch (error) {
+    startup.signal?.throwIfAborted();
     throw new Error(`cannot join ${config.join}: ${errorMessage(error)}`);
   }
   // Last: with this file the node counts as joined.

@@ -13,6 +13,8 @@ import {
   type JoinServerRequest,
   type JoinServerResponse,
   JoinService,
+  type ProveSecretRequest,
+  type ProveSecretResponse,
   type RenewAgentRequest,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
@@ -50,9 +52,11 @@ import type { RotationSecretFollower } from '../pki/rotation-secret.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { isProof, nodeOf, signCertificates, textOf } from './agent-certificates.ts';
 import { apiServersOf } from './api-servers.ts';
-import { admittedRole } from './bootstrap-tokens.ts';
+import { admittedRole, proofKeys } from './bootstrap-tokens.ts';
 import { canonicalAddress, type NatAddressOf, NodeAddresses } from './node-addresses.ts';
-import type { TokenRole } from './token.ts';
+import { channelBindingOfCall, isNodeProof, serverProof } from './secret-proof.ts';
+import { caHash, type TokenRole } from './token.ts';
+import { tokenFileFlags } from './token-file.ts';
 
 export interface JoinServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -108,6 +112,22 @@ class Joins {
   constructor(options: JoinServerOptions) {
     this.#options = options;
     this.#addresses = new NodeAddresses(options.client, options.natAddressOf);
+  }
+
+  async proof(call: ServerUnaryCall<ProveSecretRequest, ProveSecretResponse>): Promise<ProveSecretResponse> {
+    const { client, pki, logger } = this.#options;
+    const binding = channelBindingOfCall(call);
+    const role = call.request.role === 'server' ? 'server' : 'agent';
+    const key = (await proofKeys(client, role)).find((each) => isNodeProof(each, binding, call.request.proof));
+    if (key === undefined) {
+      logger.warn({ source: call.getPeer(), role }, 'refused a join with an unknown secret');
+      throw new Refusal(
+        status.UNAUTHENTICATED,
+        `the secret is not this cluster's for ${role}s, or was revoked: copy the servers' ${tokenFileFlags[role]}, or restart one of them with a new secret in that file`,
+      );
+    }
+    const hash = caHash(new X509Certificate(pki.cas.ca.cert));
+    return { caHash: hash, proof: serverProof(key, binding, hash) };
   }
 
   async agent(request: JoinAgentRequest, source: string | undefined): Promise<JoinAgentResponse> {
@@ -326,7 +346,7 @@ class Joins {
     } catch (error) {
       if (error instanceof StoreError && error.code === 'unhealthy_cluster')
         throw new Refusal(
-          status.FAILED_PRECONDITION,
+          status.UNAVAILABLE,
           'a server is down: start it, or take it out with `balsactl member remove`, before another joins',
         );
       if (!(error instanceof GrpcError)) throw error;
@@ -455,11 +475,15 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
           if (error instanceof Refusal) return callback({ code: error.code, details: error.message });
           logger.error({ err: error }, 'a join failed');
           const details = errorMessage(error);
-          callback({ code: isApiError(error) ? status.UNAVAILABLE : status.INTERNAL, details });
+          callback({
+            code: isApiError(error) || error instanceof StoreError ? status.UNAVAILABLE : status.INTERNAL,
+            details,
+          });
         },
       );
     };
   const handlers: JoinHandlers = {
+    proveSecret: (call, callback) => unary(() => joins.proof(call))(call, callback),
     joinAgent: unary((request: JoinAgentRequest, source) => joins.agent(request, source)),
     joinServer: unary((request: JoinServerRequest) => joins.server(request)),
     renewAgent: unary((request: RenewAgentRequest, source) => joins.renewal(request, source)),

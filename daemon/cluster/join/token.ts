@@ -19,6 +19,10 @@ export function randomPart(length: number): string {
   return Array.from({ length }, () => alphabet[randomInt(alphabet.length)]).join('');
 }
 
+/** One character of a bootstrap token for each byte. */
+export const tokenPart = (bytes: Uint8Array): string =>
+  Array.from(bytes, (byte) => alphabet[byte % alphabet.length]).join('');
+
 /** The hash that `kubeadm` calls a CA certificate hash, without its `sha256:`. */
 export function caHash(certificate: X509Certificate): string {
   return createHash('sha256')
@@ -31,11 +35,11 @@ export function formatToken({ id, secret, caHash: hash }: JoinToken): string {
 }
 
 /** Throws an Error that says what a token looks like; the message never holds the token. */
-export function parseToken(text: string): JoinToken {
+export function parseToken(text: string, flag = '--token'): JoinToken {
   const [, id, secret, hash] = /^([a-z0-9]{6})\.([a-z0-9]{16})@sha256:([0-9a-f]{64})$/.exec(text.trim()) ?? [];
   if (id === undefined || secret === undefined || hash === undefined)
     throw new Error(
-      '--token: not of the form <id>.<secret>@sha256:<hash>: copy what `balsactl token create` printed, whole',
+      `${flag}: not of the form <id>.<secret>@sha256:<hash>: copy what \`balsactl token create\` printed, whole. A secret of your own goes into a token file`,
     );
   return { id, secret, caHash: hash };
 }

@@ -17,6 +17,20 @@ export const clusterOptions = {
       help: 'join token from `balsactl token create`; used only at the first start',
     },
     {
+      name: 'tokenFile',
+      scope: 'node',
+      kind: 'path',
+      fallback: '',
+      help: 'file with the secret that admits agents, the same on the first server and on joining agents; or with a join token',
+    },
+    {
+      name: 'serverTokenFile',
+      scope: 'node',
+      kind: 'path',
+      fallback: '',
+      help: 'file with the secret that admits servers, the same on the first server and on joining servers',
+    },
+    {
       name: 'apiAddress',
       scope: 'cluster',
       kind: 'ip',

@@ -18,6 +18,8 @@ export interface GrpcSessionOptions {
   readonly url: string;
   /** A Unix socket to connect to in place of the URL's host. */
   readonly socketPath?: string;
+  /** An open connection to use instead of making any. */
+  readonly socket?: Socket;
   /** Read for each new connection. */
   readonly tls?: (() => { readonly cert: string; readonly key: string; readonly ca: string } | undefined) | undefined;
   /** Sent along with every call. */
@@ -193,6 +195,7 @@ export class GrpcSession {
   }
 
   #connect(): Socket {
+    if (this.#options.socket !== undefined) return this.#options.socket;
     const { tls, url, socketPath } = this.#options;
     if (socketPath !== undefined) return netConnect(socketPath);
     const address = { ...this.#address, noDelay: true, keepAlive: true };

@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -47,14 +47,20 @@ spec:
       containers: [{ name: main, image: 'balsa.local/demo:v1' }]
 `;
 
-await t.test('two more servers join', async (t) => {
-  await first.start();
-  await first.kubectl(['create', 'configmap', 'early', '--from-literal=written=before']);
-  const made = await first.balsactl('token', 'create', '--role', 'server');
-  t.equal(made.code, 0, made.stderr);
-  const token = made.stdout.trim();
+const secrets = t.testdir({ agent: randomBytes(32).toString('hex'), server: randomBytes(32).toString('hex') });
+const tokenFile = `--token-file=${join(secrets, 'agent')}`;
+const serverTokenFile = `--server-token-file=${join(secrets, 'server')}`;
+
+await t.test('three servers that start together form a cluster', async (t) => {
+  const joining = [`--join=${first.namespace.address}`, serverTokenFile, '--role=server,agent'];
+  await Promise.all([
+    second.start(90_000, joining),
+    third.start(90_000, joining),
+    first
+      .start(90_000, [tokenFile, serverTokenFile])
+      .then(() => first.kubectl(['create', 'configmap', 'early', '--from-literal=written=before'])),
+  ]);
   for (const node of [second, third]) {
-    await node.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`, '--role=server,agent']);
     for (const file of ['ca.key', 'etcd/ca.key', 'sa.key'])
       t.equal(statSync(join(node.dataDir, 'pki', file)).mode & 0o777, 0o600, file);
   }
@@ -79,8 +85,7 @@ await t.test('every server answers, and what one writes the others read', async 
 });
 
 await t.test('an agent joins at any of them', async (t) => {
-  const made = await third.balsactl('token', 'create');
-  await agent.start(90_000, [`--join=${second.namespace.address}`, `--token=${made.stdout.trim()}`]);
+  await agent.start(90_000, [`--join=${second.namespace.address}`, tokenFile]);
   t.match(await first.kubectl(['get', 'nodes']), new RegExp(`^${agent.name} +Ready `, 'm'));
 });
 

@@ -32,6 +32,8 @@ const signed = ({ pair }: Credential, text = ''): object =>
   pair === undefined ? {} : { certificate: pair.cert, signature: proveHolder(text, pair.key) };
 
 export const methodRows: readonly MethodRow[] = [
+  // Only a proof for the caller's own TLS session: see daemon/cluster/join/join-secrets.test.ts.
+  { method: 'Join/ProveSecret', admits: [], request: ({ token = '' }: Credential) => ({ proof: Buffer.from(token) }) },
   { method: 'Join/JoinAgent', admits: ['agent token', 'server token'], request: joining() },
   { method: 'Join/JoinServer', admits: ['server token'], request: joining({ usesExternalEtcd: true }) },
   { method: 'Join/RenewAgent', admits: ['agent'], request: signed },

@@ -1,0 +1,89 @@
+// Both sides of Join/ProveSecret. docs/internals/cluster.md has the protocol.
+
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { Http2Stream } from 'node:http2';
+import type { TLSSocket } from 'node:tls';
+import { type ServerUnaryCall, status } from '@grpc/grpc-js';
+import {
+  JoinService,
+  type ProveSecretRequest,
+  type ProveSecretResponse,
+} from '../../../proto/generated/balsa/join/v1/join.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import { httpsUrl } from '../../lib/host-port.ts';
+import { dialTls } from '../../transport/dial.ts';
+import { GrpcSession } from '../../transport/grpc/client.ts';
+import { GrpcError } from '../../transport/grpc/status.ts';
+import { type JoinAddress, JoinError } from './join-call.ts';
+import type { JoinToken, TokenRole } from './token.ts';
+import { type JoinSecret, tokenFileFlags } from './token-file.ts';
+
+const timeoutMs = 10_000;
+
+/** The channel binding of RFC 9266: the same at both ends of one TLS 1.3 session, and in no other. */
+const channelBinding = (socket: TLSSocket): Buffer =>
+  socket.exportKeyingMaterial(32, 'EXPORTER-Channel-Binding', Buffer.alloc(0));
+
+/** grpc-js has no public way from a call to its socket. */
+export function channelBindingOfCall(call: ServerUnaryCall<ProveSecretRequest, ProveSecretResponse>): Buffer {
+  const { session } = (call as unknown as { call: { stream: Http2Stream } }).call.stream;
+  if (session === undefined) throw new Error('the connection is closed');
+  return channelBinding(session.socket as TLSSocket);
+}
+
+const mac = (key: string, binding: Buffer, statement: string): Buffer =>
+  createHmac('sha256', key).update(binding).update(statement).digest();
+
+const isSame = (a: Buffer, b: Buffer): boolean => a.length === b.length && timingSafeEqual(a, b);
+
+const nodeProof = (key: string, binding: Buffer): Buffer => mac(key, binding, 'node');
+
+export const isNodeProof = (key: string, binding: Buffer, proof: Buffer): boolean =>
+  isSame(nodeProof(key, binding), proof);
+
+export const serverProof = (key: string, binding: Buffer, caHash: string): Buffer =>
+  mac(key, binding, `server ${caHash}`);
+
+async function exchangeProofs(
+  address: JoinAddress,
+  role: TokenRole,
+  key: string,
+  signal: AbortSignal | undefined,
+): Promise<ProveSecretResponse & { binding: Buffer }> {
+  // The proof verifies the server, as its CA is not known yet.
+  const socket = await dialTls(
+    { ...address, rejectUnauthorized: false, minVersion: 'TLSv1.3', ALPNProtocols: ['h2'] },
+    timeoutMs,
+    signal,
+  );
+  const url = httpsUrl(address.host, address.port);
+  const session = new GrpcSession({ url, socket, isThirdParty: true, maxResponseBytes: 1024 });
+  try {
+    const { path, requestSerialize, responseDeserialize } = JoinService.proveSecret;
+    const binding = channelBinding(socket);
+    const request = requestSerialize({ role, proof: nodeProof(key, binding) });
+    return { ...responseDeserialize(await session.call(path, request, timeoutMs, signal)), binding };
+  } finally {
+    session.close();
+    socket.destroy();
+  }
+}
+
+/** Returns the token that the secret stands for, once the server has proved that it knows the secret. */
+export async function tokenForSecret(
+  address: JoinAddress,
+  role: TokenRole,
+  { id, secret, proofKey }: JoinSecret,
+  signal?: AbortSignal,
+): Promise<JoinToken> {
+  const flag = tokenFileFlags[role];
+  const { caHash, proof, binding } = await exchangeProofs(address, role, proofKey, signal).catch((error: unknown) => {
+    const code: number = error instanceof GrpcError ? error.status : status.UNAVAILABLE;
+    if (code === status.UNIMPLEMENTED)
+      throw new Error(`that server is too old for ${flag}: upgrade it, or join with --token`);
+    throw new JoinError({ code, details: errorMessage(error) });
+  });
+  if (!isSame(serverProof(proofKey, binding, caHash), proof))
+    throw new Error(`the server did not prove that it knows the secret of ${flag}, which was not sent: check --join`);
+  return { id, secret, caHash };
+}
