@@ -28,7 +28,7 @@ function printComponents(components: readonly OfServer<Component>[]): string {
   if (components.length === 0) return '';
   const running = components.filter(({ state }) => state === 'running').length;
   const rows = components
-    .filter(({ state, restarts }) => state !== 'running' || restarts > 0)
+    .filter(({ state, restarts, name }) => state !== 'running' || restarts > 0 || name.startsWith('helm/'))
     .map(({ server, name, state, restarts, message }) => [server, name, state, String(restarts), message]);
   const table = rows.length === 0 ? '' : formatColumns(['server', 'component', 'state', 'restarts', 'message'], rows);
   return `\nComponents: ${running} of ${components.length} running\n${table}`;

@@ -9,6 +9,7 @@ export const partNames = [
   'load-balancer',
   'local-path',
   'metrics',
+  'helm',
 ] as const;
 
 export type Part = (typeof partNames)[number];

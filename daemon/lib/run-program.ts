@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:chil
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningTimeout } from './running-timeout.ts';
+import { tether } from './supervisor/spawn-child.ts';
 
 /** As long as upstream's kubelet waits for a volume or for the container runtime. */
 const defaultTimeoutMs = 120_000;
@@ -21,6 +22,10 @@ export interface ProgramOptions {
   /** The whole environment; by default that of this process. */
   readonly env?: NodeJS.ProcessEnv;
   readonly cwd?: string;
+  readonly uid?: number;
+  readonly gid?: number;
+  /** The program ends with this process, even after a SIGKILL. It gets no `input`. */
+  readonly isTethered?: boolean;
   /** Of stdout and stderr together, 16 MiB by default. */
   readonly maxOutputBytes?: number;
 }
@@ -85,13 +90,12 @@ const dying = new Map<string, Promise<void>>();
 const runKey = (command: readonly string[], { input = '' }: ProgramOptions): string => [...command, input].join('\0');
 
 /** Kills the process group of a child that still runs. Does not wait: a process that is stuck in the kernel outlasts SIGKILL. */
-function abandon(child: ChildProcessWithoutNullStreams, options: ProgramOptions): void {
+function abandon(child: ChildProcessWithoutNullStreams, command: string): void {
   for (const pipe of child.stdio) pipe?.destroy();
   child.unref();
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {
     process.kill(-child.pid, 'SIGKILL');
-    const command = runKey(child.spawnargs, options);
     dying.set(
       command,
       new Promise((resolve) => child.once('exit', resolve)).then(() => void dying.delete(command)),
@@ -111,8 +115,10 @@ async function refuseWhileStuck(command: readonly string[], options: ProgramOpti
 
 async function start(program: string, args: readonly string[], options: ProgramOptions) {
   try {
+    const { env, cwd, uid, gid, isTethered } = options;
+    const [file, words] = isTethered ? ['/bin/sh', ['-c', tether, 'sh', program, ...args]] : [program, args];
     // Its own process group, so that helpers such as mount.nfs are killed with it.
-    const child = spawn(program, args, { env: options.env, cwd: options.cwd, detached: true });
+    const child = spawn(file, words, { env, cwd, uid, gid, detached: true });
     await once(child, 'spawn');
     return child;
   } catch (error) {
@@ -134,7 +140,7 @@ export async function runProgram(
   if (dying.size > 0) await refuseWhileStuck([program, ...args], options);
   const child = await start(program, args, options);
   const chunks = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
-  const cleanUps = [() => abandon(child, options)];
+  const cleanUps = [() => abandon(child, runKey([program, ...args], options))];
   const failure = await new Promise<Failure | undefined>((resolve, reject) => {
     signal?.throwIfAborted();
     const abort = (): void => reject(signal?.reason);
@@ -155,7 +161,8 @@ export async function runProgram(
       cleanUps.push(runningTimeout(Math.min(drainTimeoutMs, timeoutMs), finish));
     });
     // EPIPE: a program need not read its input, and its exit status tells whether it failed.
-    child.stdin.on('error', () => {}).end(options.input);
+    child.stdin.on('error', () => {});
+    if (!options.isTethered) child.stdin.end(options.input);
   }).finally(() => {
     for (const cleanUp of cleanUps) cleanUp();
   });
@@ -168,7 +175,7 @@ export async function runProgram(
 export function runProgramSync(
   program: string,
   args: readonly string[],
-  options: Omit<ProgramOptions, 'signal'> = {},
+  options: Omit<ProgramOptions, 'signal' | 'isTethered'> = {},
 ): ProgramOutput {
   const { timeoutMs: timeout = defaultTimeoutMs, maxOutputBytes: maxBuffer = defaultMaxOutputBytes, ...rest } = options;
   const result = spawnSync(program, args, { ...rest, timeout, maxBuffer, killSignal: 'SIGKILL', encoding: 'utf8' });

@@ -135,6 +135,6 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
     });
   await removeState(dataDir, volumes.kept);
   await removeState(runDir, volumes.kept, (name) =>
-    /^(balsad|checkpoint|containerd|dns|haproxy|ingress|network)\b/.test(name),
+    /^(balsad|checkpoint|containerd|dns|haproxy|helm-runs|ingress|network)\b/.test(name),
   );
 }

@@ -284,6 +284,12 @@ export const nodeComponents = {
     needs: ['api', 'leader', 'informers'],
     start: leader.startNodeLoadBalancer,
   }),
+  helm: on('leader', {
+    part: 'helm',
+    needs: ['certificates', 'leader'],
+    start: leader.startHelmController,
+    children: (controller) => controller.statuses(),
+  }),
   // The last of the leader's components, so that it stops first.
   'leader-requests': on('leader', {
     onUncaught: 'report',

@@ -22,6 +22,7 @@ import { dnsServiceName, isOwnDnsService } from '../dns/dns-service.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { gatewayResource } from '../gateway/gateway-objects.ts';
 import { withdrawFromGateways } from '../gateway/gateway-status.ts';
+import { withdrawFromHelmCharts } from '../helm/chart-claim.ts';
 import { hostRecord } from '../ingress/host-owners.ts';
 import { withdrawFromIngresses } from '../ingress/ingress-status.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -136,6 +137,7 @@ const inCluster: Partial<Record<Part, Removal>> = {
   ),
   'load-balancer': withdrawNodeAddresses,
   'local-path': own(storageclasses, { name: 'local-path' }, ({ provisioner }) => provisioner === localPathProvisioner),
+  helm: withdrawFromHelmCharts,
   metrics: own(apiservices, { name: 'v1beta1.metrics.k8s.io' }, ({ spec }) => spec?.service === undefined),
 };
 

@@ -15,16 +15,19 @@ import { discoveryOf } from '../controllers/served-resources.ts';
 import { startCustomConfigCheck } from '../dns/custom-config.ts';
 import { publishMetricsTargets } from '../dns/metrics-targets.ts';
 import { startGatewayStatus } from '../gateway/gateway-status.ts';
+import { HelmController } from '../helm/helm-controller.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
 import { backgroundWork } from '../lib/background-work.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { ComponentStatus, Stoppable } from '../lib/components/component.ts';
+import { httpsUrl } from '../lib/host-port.ts';
 import { startLoadBalancerController } from '../loadbalancer/load-balancer-controller.ts';
 import { startNodeBalancerController } from '../loadbalancer/node-balancer-controller.ts';
 import { startScheduler } from '../scheduler/scheduler.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator, serviceAccount, systemUser } from './identities.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
+import { ownApi } from './server-control.ts';
 
 /** How long the requests of a leader that stops may go on. */
 const drainTimeoutMs = 1000;
@@ -218,4 +221,19 @@ export function startDnsMetricsTargets(
   { logger }: NodeContext,
 ): Stoppable {
   return publishMetricsTargets(leader.clientFor(administrator), informers, logger);
+}
+
+export function startHelmController(
+  { certificates: { pki }, leader }: NodeNeeds<'certificates' | 'leader'>,
+  { config, logger }: NodeContext,
+): HelmController {
+  const { host, port } = ownApi(config, pki);
+  return new HelmController({
+    client: leader.clientFor({ ...administrator, name: 'system:balsa-helm' }),
+    program: 'helm',
+    directory: join(config.runDir, 'helm-runs'),
+    api: () => ({ server: httpsUrl(host, port), ca: pki.cas.ca.cert }),
+    clock: systemClock,
+    logger,
+  });
 }

@@ -21,7 +21,7 @@ import { clientTlsOf } from './server-api.ts';
 
 export type EarlyControl = ReturnType<typeof openControlEarly>;
 
-const ownApi = (config: Config, pki: LivePki): RestEndpoint => ({
+export const ownApi = (config: Config, pki: LivePki): RestEndpoint => ({
   host: isWildcard(config.bindAddress) ? '127.0.0.1' : config.bindAddress,
   // A test cluster learns it when the API server listens.
   get port() {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { sourceCopyrights } from '../lib/debian.ts';
 import { suite } from './contents.ts';
 import type { DebianFiles, DebianPackage } from './debian-files.ts';
+import { helmPackage } from './helm.ts';
 import { projectRoot } from './run.ts';
 
 /** The source packages that are compiled into a package, such as Go modules. */
@@ -45,6 +46,8 @@ export async function addLicences(debian: DebianFiles, stage: string): Promise<v
     'Balsa: see the file balsa.',
     '',
     'From npm, bundled into app/: see npm/<package>@<version>.',
+    '',
+    `From conda-forge, ${helmPackage}: see helm/.`,
     '',
     `From Debian ${suite}: see debian/<package>. common-licenses/ has the texts that those files refer to.`,
     'Debian publishes the source of each under the name and version below (apt-get source <source>=<version>).',

@@ -20,6 +20,7 @@ import { buildAddons, buildDnsResponder } from './addons.ts';
 import { addApplication } from './application.ts';
 import { type Architecture, architectureNamed, architectures, packages, suite } from './contents.ts';
 import { DebianFiles } from './debian-files.ts';
+import { addHelm } from './helm.ts';
 import { addLicences } from './licences.ts';
 import { addPrograms } from './programs.ts';
 import { projectRoot, run } from './run.ts';
@@ -75,6 +76,7 @@ async function buildArchive(architecture: Architecture, out: string): Promise<st
     const responder = await buildDnsResponder(architecture, scratch, join(stage, 'app/native'));
     say('collecting programs, libraries and licences');
     await addPrograms(debian, architecture, { addons, executables: [responder] }, stage);
+    addHelm(architecture.node, stage);
     await addImages(debian, architecture, join(stage, 'app/images'));
     await addLicences(debian, stage);
     writeFileSync(join(stage, 'RELEASE'), `version=${version}\narchitecture=${architecture.name}\n`);

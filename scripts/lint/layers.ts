@@ -29,6 +29,7 @@ const daemonLayers: Layers = {
   dns: belowComponents,
   ingress: [...belowComponents, 'haproxy'],
   gateway: [...belowComponents, 'haproxy'],
+  helm: belowComponents,
   haproxy: belowComponents,
   loadbalancer: belowComponents,
   cluster: [...belowComponents, 'store'],

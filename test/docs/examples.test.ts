@@ -9,8 +9,10 @@ import { parseEncryptionConfiguration } from '../../daemon/api/encryption/config
 import { TestingHttp } from '../../daemon/api/testing/http.ts';
 import { startTestingServer } from '../../daemon/api/testing/server.ts';
 import { readDocuments } from '../../daemon/apimachinery/yaml-reader.ts';
+import { createCrds } from '../../daemon/helm/crds.ts';
 import { parseProviderConfig } from '../../daemon/kubelet/images/credential-provider-config.ts';
 import { until } from '../../daemon/lib/testing/eventually.ts';
+import { administrator } from '../../daemon/node/identities.ts';
 import { gatewayCrds } from '../integration/ingress/gateway-crds.ts';
 import { pages, projectFiles, root, type Snippet } from './pages.ts';
 
@@ -44,6 +46,7 @@ t.teardown(async () => {
 
 await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
 
+await createCrds(server.api.clientFor(administrator));
 for (const crd of gatewayCrds) await http.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', crd);
 await until(async () =>
   JSON.stringify((await http.get('/apis/gateway.networking.k8s.io/v1')).body).includes('"GRPCRoute"'),

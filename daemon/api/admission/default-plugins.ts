@@ -13,6 +13,7 @@ import { defaultTolerationSeconds } from './default-tolerations.ts';
 import { denyServiceExternalIps } from './deny-service-external-ips.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
+import { helmChartAccess } from './helm-chart-access.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
@@ -83,6 +84,7 @@ export function defaultPlugins({
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),
     deviceAdminAccess(registry),
+    helmChartAccess(registry, authorizer),
     ...dynamic,
     // The last: it charges for what every other step has let through.
     resourceQuota(registry, selfWrite),

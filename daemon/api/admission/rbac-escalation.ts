@@ -16,7 +16,7 @@ const everything: readonly PolicyRule[] = [
 ];
 
 /** The garbage collector changes owners and finalizers of roles and bindings whose permissions it does not have. */
-const isOnlyCollected = (object: KubernetesObject, old: KubernetesObject): boolean =>
+export const isOnlyCollected = (object: KubernetesObject, old: KubernetesObject): boolean =>
   equalJson(object, old, new Set(['metadata'])) &&
   equalJson(object.metadata, old.metadata, new Set(['ownerReferences', 'finalizers', 'managedFields']));
 

@@ -37,7 +37,9 @@ t.test('a bad file or object harms only itself, and is tried again', async (t) =
   const directory = t.testdir({
     'a.yaml': `${object('ConfigMap', 'refused')}---\n${object('ConfigMap', 'a')}`,
     'broken.yaml': `${object('ConfigMap', 'half')}---\nkind: [`,
-    'chart.yaml': 'apiVersion: helm.cattle.io/v1\nkind: HelmChart\nmetadata: {name: grafana}',
+    'chart.yaml': ['HelmChart', 'HelmChartConfig']
+      .map((kind) => `apiVersion: helm.cattle.io/v1\nkind: ${kind}\nmetadata: {name: grafana}`)
+      .join('\n---\n'),
     'differs.yaml': object('ConfigMap', 'a', 'data: {b: c}'),
     'nameless.yaml': 'apiVersion: v1\nkind: ConfigMap',
     'same.yaml': object('ConfigMap', 'a'),
@@ -56,7 +58,8 @@ t.test('a bad file or object harms only itself, and is tried again', async (t) =
   t.match(failures(), {
     'a.yaml': 'ConfigMap/refused: the webhook is down',
     'broken.yaml': /^broken.yaml:5: /,
-    'chart.yaml': /HelmChart\/grafana: Balsa has no Helm controller/,
+    'chart.yaml':
+      /HelmChartConfig\/grafana: the Helm controller has not created its CRDs.*grafana: not applied until its HelmChartConfig is/,
     'differs.yaml': /a.yaml defines it differently/,
     'nameless.yaml': /needs metadata.name/,
   });

@@ -18,17 +18,30 @@ export interface ManifestDirectoryOptions {
 const fieldManager = 'balsa-manifests';
 const retry = { initialMs: 250, maxMs: 30_000 };
 const failuresShown = 3;
-/** What other objects need goes first, whatever its file. */
-const firstKinds = ['Namespace', 'CustomResourceDefinition'];
+/** What other objects need goes first, whatever its file. A HelmChart goes last, to be installed with its HelmChartConfig. */
+const kindRanks = new Map([
+  ['Namespace', -1],
+  ['CustomResourceDefinition', -1],
+  ['HelmChart', 1],
+]);
 
 const helmAdvice =
-  'Balsa has no Helm controller: install the chart with `helm install`, or put the output of `helm template` here';
+  'the Helm controller has not created its CRDs; if this lasts, check that --disable does not name helm';
 
 interface ReadFile {
   readonly stamp: string;
   /** A body is kept only until it has been applied. */
   readonly manifests: (Manifest & { body?: string })[];
 }
+
+const isUnappliedConfigOf = (
+  chart: Manifest,
+  { kind, namespace, name, body }: ReadFile['manifests'][number],
+): boolean =>
+  kind === 'HelmChartConfig' &&
+  body !== undefined &&
+  name === chart.name &&
+  (namespace || 'default') === (chart.namespace || 'default');
 
 /**
  * Applies the manifests of a server's directory at the start and when they change, with server-side apply. It never deletes, and
@@ -92,7 +105,7 @@ export class ManifestDirectory {
         else if (owner.manifest.hash !== manifest.hash)
           fail(file, `${manifest.kind}/${manifest.name}: not applied, because ${owner.file} defines it differently`);
       }
-    const rank = ({ kind }: Manifest): number => (firstKinds.includes(kind) ? 0 : 1);
+    const rank = ({ kind }: Manifest): number => kindRanks.get(kind) ?? 0;
     const due = [...owners.values()].sort((a, b) => rank(a.manifest) - rank(b.manifest));
     const resources = new Map<string, Promise<ServedResource>>();
     for (const { file, manifest } of due) {
@@ -100,6 +113,8 @@ export class ManifestDirectory {
       if (body === undefined) continue;
       signal.throwIfAborted();
       try {
+        if (kind === 'HelmChart' && due.some((other) => isUnappliedConfigOf(manifest, other.manifest)))
+          throw new Error('not applied until its HelmChartConfig is');
         await this.#options.claim?.(manifest, !this.#firstStamps.has(files.get(file)!.stamp));
         await this.#apply({ ...manifest, body }, resources, signal);
         delete manifest.body;
@@ -124,7 +139,7 @@ export class ManifestDirectory {
     const type = `${apiVersion} ${kind}`;
     if (!resources.has(type)) resources.set(type, lookupKind(api, apiVersion, kind));
     const resource = await resources.get(type)!.catch((error: unknown) => {
-      throw apiVersion.startsWith('helm.cattle.io/') && isApiError(error, 'BadRequest') ? new Error(helmAdvice) : error;
+      throw apiVersion === 'helm.cattle.io/v1' && isApiError(error, 'BadRequest') ? new Error(helmAdvice) : error;
     });
     await api.json({
       method: 'PATCH',

@@ -22,7 +22,7 @@ export function spawnChild({ program, args, cwd = '/', variables }: Command, std
 }
 
 /** The subshell waits for the end of standard input, and then kills the process group. */
-const tether = `exec 4<&0
+export const tether = `exec 4<&0
 { read -r line <&4; kill -KILL 0; } >/dev/null 2>&1 3>&- &
 exec "$@" </dev/null 4<&-`;
 

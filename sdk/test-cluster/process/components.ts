@@ -37,6 +37,7 @@ const leftOut = [
   'cluster-defaults',
   'server-labels',
   'join',
+  'helm',
 ] as const satisfies (keyof typeof nodeComponents)[];
 
 /** balsad's own table, with a store and certificates in memory, and simulated nodes. */

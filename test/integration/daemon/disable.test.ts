@@ -1,5 +1,5 @@
 // Every built-in part gives way: to a CNI network that a DaemonSet installs, to the real kube-proxy, and to Traefik.
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { partNames } from '../../../daemon/config/parts.ts';
@@ -8,11 +8,13 @@ import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { startKubeProxy } from '../../bench/common/kubernetes-node.ts';
 import { startServer } from '../../bench/common/processes.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { demoChart, helmDirectory } from '../helm/charts.ts';
 
 requireRoot();
 t.setTimeout(600_000);
 
 const traefik = join(condaEnvironment(['traefik']), 'bin/traefik');
+process.env['PATH'] = `${helmDirectory}:${process.env['PATH']}`;
 const node = createTestNode(t);
 const { namespace } = node;
 const [confDir, binDir] = [join(node.directory, 'net.d'), join(node.directory, 'cni-bin')];
@@ -40,6 +42,20 @@ spec: {podSelector: {}}`);
   await eventually('the APIServices', () => node.kubectl(['get', 'apiservice', 'v1.apps']));
   t.notMatch(await node.kubectl(['get', 'apiservices']), /metrics\.k8s\.io/);
   t.equal(await metrics(), 0);
+});
+
+await t.test('a HelmChart in the manifests directory is installed, or fails in the status', async (t) => {
+  const manifest = (kind, name, spec) =>
+    `---\n{apiVersion: helm.cattle.io/v1, kind: ${kind}, metadata: {name: ${name}}, spec: {${spec}}}\n`;
+  writeFileSync(
+    join(node.dataDir, 'manifests/charts.yaml'),
+    manifest('HelmChart', 'demo', `chartContent: ${demoChart().toString('base64')}`) +
+      manifest('HelmChartConfig', 'demo', 'values: {from: config}') +
+      manifest('HelmChart', 'broken', 'chart: demo'),
+  );
+  await eventuallyMatches(t, () => node.kubectl(['get', 'helmcharts']), /demo +False +Deployed/);
+  t.match(await node.kubectl(['get', 'configmap', 'demo', '-oyaml']), '"from":"config"');
+  t.match(await node.balsactl('status'), { code: 1, stdout: /helm\/default\/broken +unhealthy.*set spec.repo/ });
   await node.stop();
 });
 
@@ -51,6 +67,8 @@ await t.test('--disable takes away their objects, rules and processes', async (t
   t.notMatch(await namespace.exec(['ip', 'address']), /10\.96\.0\.10/);
   t.notMatch(await namespace.exec(['ss', '-lntu']), /:(53|80|10256) /);
   t.equal(await metrics(), 1);
+  await node.kubectl(['delete', 'helmcharts', '--all']);
+  t.match(await node.kubectl(['get', 'configmaps']), /demo/, 'a Helm release stays');
   t.ok(['ptp', 'host-local', 'loopback'].every((name) => existsSync(join(binDir, name))));
   t.same(readdirSync(confDir), []);
   await eventuallyMatches(t, () => node.kubectl(['get', 'nodes']), /NotReady/);

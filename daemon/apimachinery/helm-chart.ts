@@ -1,0 +1,70 @@
+// k3s's HelmChart and HelmChartConfig. daemon/helm/crds.ts describes their fields.
+import type { KubernetesObject, Resource } from './resource.ts';
+import type { Condition, ObjectMeta } from './types/meta-v1.ts';
+
+export const helmGroup = 'helm.cattle.io';
+/** Names the controller that has claimed a HelmChart; every other one leaves it alone. Balsa's CRDs have it too. */
+export const managedByAnnotation = 'helmcharts.cattle.io/managed-by';
+export const helmControllerName = 'balsa';
+
+export const isManagedByBalsa = (object: KubernetesObject | undefined): boolean =>
+  object?.metadata?.annotations?.[managedByAnnotation] === helmControllerName;
+
+interface Reference {
+  readonly name?: string;
+}
+
+export interface HelmChartConfigSpec {
+  readonly valuesContent?: string;
+  readonly values?: unknown;
+  readonly valuesSecrets?: readonly (Reference & { readonly keys?: string[]; readonly ignoreUpdates?: boolean })[];
+  readonly failurePolicy?: 'abort' | 'reinstall' | 'retry';
+  readonly serverSide?: 'true' | 'false' | 'auto';
+  readonly forceConflicts?: boolean;
+}
+
+export interface HelmChartSpec extends HelmChartConfigSpec {
+  readonly chart?: string;
+  readonly version?: string;
+  readonly repo?: string;
+  readonly chartContent?: string;
+  readonly repoCA?: string;
+  readonly repoCAConfigMap?: Reference;
+  readonly authSecret?: Reference;
+  readonly authPassCredentials?: boolean;
+  readonly dockerRegistrySecret?: Reference;
+  readonly insecureSkipTLSVerify?: boolean;
+  readonly plainHTTP?: boolean;
+  readonly targetNamespace?: string;
+  readonly createNamespace?: boolean;
+  readonly set?: Readonly<Record<string, string | number>>;
+  readonly takeOwnership?: boolean;
+  readonly driver?: 'secret' | 'configmap';
+  readonly timeout?: string;
+  readonly backOffLimit?: number;
+  readonly helmVersion?: string;
+  readonly bootstrap?: boolean;
+  readonly jobImage?: string;
+  readonly podSecurityContext?: object;
+  readonly securityContext?: object;
+}
+
+export interface HelmChart extends KubernetesObject {
+  metadata: ObjectMeta & { name: string; namespace: string };
+  spec?: HelmChartSpec;
+  status?: { conditions?: (Omit<Condition, 'lastTransitionTime'> & { lastTransitionTime?: string })[] };
+}
+
+export interface HelmChartConfig extends KubernetesObject {
+  spec?: HelmChartConfigSpec;
+}
+
+const common = { group: helmGroup, version: 'v1', namespaced: true, verbs: [], subresources: [], definition: '' };
+export const helmcharts: Resource<HelmChart> = { ...common, resource: 'helmcharts', kind: 'HelmChart' };
+export const helmchartconfigs: Resource<HelmChartConfig> = {
+  ...common,
+  resource: 'helmchartconfigs',
+  kind: 'HelmChartConfig',
+};
+
+export const crdNameOf = ({ resource, group }: Resource): string => `${resource}.${group}`;

@@ -1,0 +1,44 @@
+import { withCondition } from '../apimachinery/conditions.ts';
+import { type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/helm-chart.ts';
+import { equalJson } from '../apimachinery/json-value.ts';
+import type { ApiClient } from '../client/api-client.ts';
+
+export type ChartState = 'Installing' | 'Deployed' | 'InstallFailed' | 'UninstallFailed';
+
+const podFields = ['jobImage', 'podSecurityContext', 'securityContext'] as const;
+
+function ignoredFields(spec: HelmChartSpec): string[] {
+  const usesRepository = /^https?:/.test(spec.repo ?? '') && !spec.chart?.includes('://');
+  return [
+    ...podFields.map((field) => spec[field] && `${field}: helm runs on a server, not in a pod`),
+    spec.failurePolicy === 'reinstall' &&
+      'failurePolicy: a failed release is retried in place; to reinstall it, delete the HelmChart and create it again',
+    spec.authSecret && !usesRepository && 'authSecret: it is for spec.repo; an OCI registry takes dockerRegistrySecret',
+    spec.valuesSecrets?.some(({ keys }) => !keys?.length) && 'valuesSecrets: a Secret without keys is not read',
+  ].filter((text): text is string => Boolean(text));
+}
+
+/** Writes the conditions, unless they are as wanted. `spec` includes the HelmChartConfig's overrides. */
+export async function writeStatus(
+  client: ApiClient,
+  chart: HelmChart,
+  spec: HelmChartSpec,
+  reason: ChartState,
+  message: string,
+): Promise<HelmChart['status']> {
+  const { uid, generation: observedGeneration } = chart.metadata;
+  const ignored = ignoredFields(spec).join('. ');
+  const wanted = [
+    { type: 'Ready', status: reason === 'Deployed' ? 'True' : 'False', reason, message },
+    { type: 'Failed', status: reason.endsWith('Failed') ? 'True' : 'False', reason, message },
+    ...(ignored ? [{ type: 'FieldsIgnored', status: 'True', reason: 'NotApplicable', message: ignored }] : []),
+  ];
+  const old = chart.status?.conditions ?? [];
+  const conditions = wanted.map((condition) => ({
+    ...withCondition(old, condition).find(({ type }) => type === condition.type),
+    observedGeneration,
+  }));
+  if (equalJson(conditions, old)) return chart.status;
+  const patch = { metadata: { uid }, status: { conditions } };
+  return (await client.patch(helmcharts, chart.metadata, patch, { type: 'merge', subresource: 'status' })).status;
+}

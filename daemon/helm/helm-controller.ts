@@ -1,0 +1,146 @@
+import { rm } from 'node:fs/promises';
+import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
+import { findCondition, isConditionTrue } from '../apimachinery/conditions.ts';
+import { crdNameOf, type HelmChart, helmchartconfigs, helmcharts } from '../apimachinery/helm-chart.ts';
+import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
+import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
+import { customresourcedefinitions } from '../apimachinery/types/resources.ts';
+import type { Informer, SharedInformers } from '../client/informer.ts';
+import { createSharedInformers } from '../client/shared-informers.ts';
+import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
+import type { ComponentStatus } from '../lib/components/component.ts';
+import { errorMessage } from '../lib/errors.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
+import { dropClaim, hasFinalizer, whyLeftAlone } from './chart-claim.ts';
+import { type Attempts, ChartSync, type SyncContext } from './chart-sync.ts';
+import { createCrds, readCrd } from './crds.ts';
+
+const workers = 4;
+const retry = { baseDelayMs: 2000, maxDelayMs: 120_000 };
+const secretsPollIntervalMs = 10_000;
+/** The queue's other keys are `namespace/name`. */
+const crdsKey = 'crds';
+
+const keyOf = ({ metadata }: KubernetesObject): string => `${metadata?.namespace}/${metadata?.name}`;
+
+/** Keeps a Helm release for each HelmChart. Runs on the leader. */
+export class HelmController {
+  readonly #context: SyncContext;
+  readonly #stopping = new AbortController();
+  readonly #informers: SharedInformers;
+  readonly #queue: WorkQueue;
+  readonly #chartCrd: Informer<CustomResourceDefinition>;
+  readonly #watched = new Map<Resource, Informer<KubernetesObject>>();
+  readonly #attempts = new Map<string, Attempts>();
+  /** The last error of each key, which may have kept the condition from being written. */
+  readonly #errors = new Map<string, string>();
+
+  constructor(options: Omit<SyncContext, 'signal'>) {
+    const { client, clock, logger, directory } = options;
+    this.#context = { ...options, signal: this.#stopping.signal };
+    this.#informers = createSharedInformers(client, logger);
+    this.#queue = createWorkQueue('helm', { logger, clock, ...retry });
+    this.#chartCrd = this.#followCrd(helmcharts);
+    this.#followCrd(helmchartconfigs);
+    this.#queue.add(crdsKey);
+    inBackground(logger, this.#informers.start());
+    // A killed balsad leaves its runs' files behind.
+    const cleaned = rm(directory, { recursive: true, force: true });
+    inBackground(
+      logger,
+      cleaned.then(() => this.#queue.run((key) => this.#handle(key), workers)),
+    );
+  }
+
+  /** Rows for `balsactl status`: what fails, and the charts that are left alone. */
+  statuses(): ComponentStatus[] {
+    const rows = new Map<string, Pick<ComponentStatus, 'state' | 'message'>>();
+    for (const chart of (this.#watched.get(helmcharts)?.lister.list() ?? []) as HelmChart[]) {
+      const message = this.#whyLeftAlone(chart);
+      const failed = findCondition(chart.status?.conditions, 'Failed');
+      if (message !== undefined) rows.set(keyOf(chart), { state: 'running', message });
+      else if (failed?.status === 'True') rows.set(keyOf(chart), { state: 'unhealthy', message: failed.message });
+    }
+    for (const [key, message] of this.#errors) rows.set(key, { state: 'unhealthy', message });
+    return [...rows].map(([name, row]) => ({ name, restarts: 0, ...row }));
+  }
+
+  /** Kills the helms that run. The next leader repeats their work. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.all([this.#queue.shutDown(), this.#informers.stop()]);
+  }
+
+  #whyLeftAlone(chart: KubernetesObject): string | undefined {
+    return whyLeftAlone(chart as HelmChart, this.#chartCrd.lister.list()[0]);
+  }
+
+  #followCrd(resource: Resource): Informer<CustomResourceDefinition> {
+    const informer = this.#informers.informer(customresourcedefinitions, {
+      fieldSelector: `metadata.name=${crdNameOf(resource)}`,
+    });
+    const onChange = (crd: CustomResourceDefinition): void => {
+      if (isConditionTrue(crd.status?.conditions, 'Established')) this.#watch(resource);
+    };
+    informer.addHandler({ onAdd: onChange, onUpdate: onChange, onDelete: () => this.#queue.add(crdsKey) });
+    return informer;
+  }
+
+  #watch(resource: Resource): void {
+    if (this.#watched.has(resource) || this.#stopping.signal.aborted) return;
+    const informer = this.#informers.informer(resource);
+    this.#watched.set(resource, informer);
+    const enqueue = (object: KubernetesObject): void => {
+      this.#queue.forget(keyOf(object));
+      this.#queue.add(keyOf(object));
+    };
+    // The controller's own writes change none of this, and so do not cut a back-off short.
+    const inputsOf = (object: KubernetesObject): string => {
+      const { uid, generation, deletionTimestamp } = object.metadata ?? {};
+      return [uid, generation, deletionTimestamp, this.#whyLeftAlone(object)].join();
+    };
+    informer.addHandler({
+      onAdd: enqueue,
+      onDelete: enqueue,
+      onUpdate(object, old) {
+        const lostFinalizer = hasFinalizer(old as HelmChart) && !hasFinalizer(object as HelmChart);
+        if (lostFinalizer || inputsOf(object) !== inputsOf(old)) enqueue(object);
+      },
+    });
+    inBackground(this.#context.logger, this.#informers.start());
+  }
+
+  async #handle(key: string): Promise<void> {
+    try {
+      await (key === crdsKey ? createCrds(this.#context.client) : this.#reconcile(key));
+      this.#errors.delete(key);
+    } catch (error) {
+      if (this.#stopping.signal.aborted) return;
+      if (!isApiError(error, 'Conflict')) this.#errors.set(key, errorMessage(error));
+      throw error;
+    }
+  }
+
+  async #reconcile(key: string): Promise<void> {
+    const { client, signal } = this.#context;
+    const [namespace = '', name = ''] = key.split('/');
+    const chart = await unlessNotFound(client.get(helmcharts, { namespace, name }));
+    if (chart === undefined) return void this.#attempts.delete(key);
+    // Read after the chart: if the CRD's deletion has deleted the chart, this read shows it.
+    const crd = await readCrd(client, helmcharts);
+    if (whyLeftAlone(chart, crd) !== undefined) return dropClaim(client, chart);
+    const attempts = this.#attempts.get(key) ?? { inputs: '', failures: 0 };
+    this.#attempts.set(key, attempts);
+    const sync = new ChartSync(this.#context, chart);
+    const isDeleted = Boolean(chart.metadata.deletionTimestamp);
+    try {
+      await (isDeleted ? sync.finalize(crd) : sync.install(crd, attempts));
+    } catch (error) {
+      if (!signal.aborted && !isApiError(error, 'Conflict'))
+        await sync.report(isDeleted ? 'UninstallFailed' : 'InstallFailed', errorMessage(error));
+      throw error;
+    }
+    if (sync.spec.valuesSecrets?.some(({ ignoreUpdates }) => !ignoreUpdates))
+      this.#queue.addAfter(key, secretsPollIntervalMs);
+  }
+}

@@ -1,0 +1,108 @@
+import { chown, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isInstalled, programDirectories } from '../lib/program-path.ts';
+import { ProgramError, runProgram } from '../lib/run-program.ts';
+import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
+import { proxyVariables } from '../transport/http/proxy-environment.ts';
+
+/** Contents by their path in helm's directory. */
+export type HelmFiles = Readonly<Record<string, string | Buffer>>;
+
+export interface HelmHost {
+  /** A name on the PATH, or an absolute path. */
+  readonly program: string;
+  /** Holds a directory for each run. */
+  readonly directory: string;
+  /** This server's API. */
+  readonly api: () => { readonly server: string; readonly ca: string };
+  readonly signal: AbortSignal;
+}
+
+export interface Helm {
+  run(args: readonly string[], timeoutMs: number): Promise<void>;
+  /** The path of the one file in `chart/`. */
+  archive(): Promise<string>;
+}
+
+/** helm ran, and failed. */
+export class HelmError extends Error {}
+
+/** Not `nobody`, whose other processes could read helm's token. Debian and systemd give this id to no user. */
+const unassignedId = 65_529;
+/** helm starts in its directory, but may not pass through those above it. */
+const home = '/proc/self/cwd';
+/** A template can allocate without end, and helm would inherit balsad's protection from the OOM killer. */
+const withLimits = `ulimit -c 0; ulimit -d ${2 * 2 ** 20}; echo 1000 >/proc/self/oom_score_adj; exec "$@"`;
+const maxMessageLength = 1500;
+
+function environment(host: HelmHost, driver: string): NodeJS.ProcessEnv {
+  const proxy = proxyVariables(process.env);
+  return {
+    ...proxy,
+    NO_PROXY: `${new URL(host.api().server).host},${proxy['NO_PROXY'] ?? ''}`,
+    PATH: programDirectories().join(':'),
+    SSL_CERT_FILE: process.env['SSL_CERT_FILE'],
+    SSL_CERT_DIR: process.env['SSL_CERT_DIR'],
+    HOME: home,
+    TMPDIR: home,
+    KUBECONFIG: `${home}/kubeconfig`,
+    HELM_DRIVER: driver,
+    HELM_REGISTRY_CONFIG: `${home}/registry.json`,
+    HELM_REPOSITORY_CONFIG: `${home}/repositories.yaml`,
+  };
+}
+
+/** Leaves out the command line, which has the values of `spec.set`. */
+function describeFailure(
+  command: string | undefined,
+  { code, exitCode, reason, stdout, stderr }: ProgramError,
+): string {
+  if (code === 'ETIMEDOUT') return `${reason}; spec.timeout sets the limit`;
+  if (exitCode === 126 || exitCode === 127) return `${stderr.trim()}; install helm where every user can run it`;
+  // Only its standard output says why a repository is out of reach.
+  const output = command === 'repo' ? `${stdout.split('\n').slice(1).join(' ')} ${stderr}` : stderr;
+  const error = output.slice(Math.max(0, output.search(/^Error: /m)));
+  const line = error
+    .replace(/^Error: /, '')
+    .slice(0, maxMessageLength)
+    .replace(/\s+/g, ' ')
+    .trim();
+  return line.replace(/(:\/\/)[^/@ ]*@/g, '$1') || reason;
+}
+
+/** Lets `use` run helm without privileges, in a directory that has `files` and is removed afterwards. */
+export async function withHelm(
+  host: HelmHost,
+  driver: string,
+  files: HelmFiles,
+  use: (helm: Helm) => Promise<void>,
+): Promise<void> {
+  if (!isInstalled(host.program))
+    throw new Error(
+      "helm is not installed on the leading server: put it into /usr/local/bin on every server, or use Balsa's archive",
+    );
+  const user = process.getuid?.() === 0 ? unprivilegedUser('balsa-helm', undefined, unassignedId) : undefined;
+  await mkdir(host.directory, { recursive: true, mode: 0o700 });
+  const cwd = await mkdtemp(join(host.directory, 'run-'));
+  try {
+    await mkdir(join(cwd, 'chart'));
+    for (const [name, content] of Object.entries(files)) await writeFile(join(cwd, name), content, { mode: 0o600 });
+    if (user)
+      for (const name of [...Object.keys(files), 'chart', '.']) await chown(join(cwd, name), user.uid, user.gid);
+    const options = { cwd, ...user, env: environment(host, driver), signal: host.signal, isTethered: true };
+    await use({
+      archive: async () => `${home}/chart/${(await readdir(join(cwd, 'chart')))[0]}`,
+      async run(args, timeoutMs) {
+        try {
+          await runProgram('/bin/sh', ['-c', withLimits, 'sh', host.program, ...args], { ...options, timeoutMs });
+        } catch (error) {
+          throw error instanceof ProgramError
+            ? new HelmError(`helm ${args[0]}: ${describeFailure(args[0], error)}`)
+            : error;
+        }
+      },
+    });
+  } finally {
+    await rm(cwd, { recursive: true, force: true, maxRetries: 3 });
+  }
+}

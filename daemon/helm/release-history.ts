@@ -1,0 +1,106 @@
+// Helm's own records of a release: a Secret or ConfigMap for each revision.
+import { promisify } from 'node:util';
+import { gunzip, gzip } from 'node:zlib';
+import type { Resource } from '../apimachinery/resource.ts';
+import type { ConfigMap, Secret } from '../apimachinery/types/core-v1.ts';
+import { configmaps, secrets } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from '../client/api-client.ts';
+
+export interface Release {
+  readonly name: string;
+  readonly namespace: string;
+  readonly driver: string;
+}
+
+export interface Revision {
+  readonly objectName: string;
+  readonly resourceVersion: string | undefined;
+  readonly number: number;
+  readonly status: string;
+  readonly changedAt: number;
+  /** The namespace of the HelmChart that the release belongs to. */
+  readonly owner: string | undefined;
+  /** Of the chart's source and values. */
+  readonly hash: string | undefined;
+  /** False for a user's own `helm upgrade`, which inherits the labels. */
+  readonly isOurs: boolean;
+  readonly wasInterrupted: boolean;
+}
+
+const prefix = 'helm.balsa.io';
+const maxRecordBytes = 64 << 20;
+
+const storageOf = ({ driver }: Release): Resource<Secret | ConfigMap> =>
+  driver === 'configmap' ? configmaps : secrets;
+
+export const labelsArgument = (owner: string, hash: string, revision: number): string =>
+  `--labels=${prefix}/owner=${owner},${prefix}/hash=${hash},${prefix}/revision=${revision}`;
+
+/** Newest first. */
+export async function readHistory(client: ApiClient, release: Release): Promise<Revision[]> {
+  const labelSelector = `owner=helm,name=${release.name}`;
+  const { items } = await client.list(storageOf(release), {
+    namespace: release.namespace,
+    labelSelector,
+    metadataOnly: true,
+  });
+  return items
+    .map(({ metadata: { name = '', resourceVersion, creationTimestamp, labels = {} } }) => ({
+      objectName: name,
+      resourceVersion,
+      number: Number(labels['version']),
+      status: labels['status'] ?? 'unknown',
+      changedAt: Number(labels['modifiedAt']) * 1000 || Date.parse(creationTimestamp ?? ''),
+      owner: labels[`${prefix}/owner`],
+      hash: labels[`${prefix}/hash`],
+      isOurs: labels[`${prefix}/revision`] === labels['version'],
+      wasInterrupted: labels[`${prefix}/interrupted`] === labels['version'],
+    }))
+    .sort((a, b) => b.number - a.number);
+}
+
+export const ownerOf = (history: readonly Revision[]): string | undefined => history.find(({ owner }) => owner)?.owner;
+
+const encodingOf = ({ driver }: Release): BufferEncoding => (driver === 'configmap' ? 'utf8' : 'base64');
+
+async function readRecord(
+  client: ApiClient,
+  release: Release,
+  revision: Revision,
+): Promise<{ info?: object; apply_method?: string }> {
+  const { data } = await client.get(storageOf(release), { namespace: release.namespace, name: revision.objectName });
+  const packed = Buffer.from(Buffer.from(data?.['release'] ?? '', encodingOf(release)).toString(), 'base64');
+  return JSON.parse((await promisify(gunzip)(packed, { maxOutputLength: maxRecordBytes })).toString());
+}
+
+export const wasAppliedServerSide = async (client: ApiClient, release: Release, revision: Revision): Promise<boolean> =>
+  (await readRecord(client, release, revision)).apply_method === 'ssa';
+
+/** Sets a revision that a killed helm left pending to failed. helm refuses the release until then, and has no command for it. */
+export async function markInterrupted(client: ApiClient, release: Release, revision: Revision): Promise<void> {
+  const key = { namespace: release.namespace, name: revision.objectName };
+  const record = await readRecord(client, release, revision);
+  record.info = { ...record.info, status: 'failed', description: `Interrupted while ${revision.status}` };
+  const repacked = (await promisify(gzip)(JSON.stringify(record))).toString('base64');
+  const labels = { status: 'failed', [`${prefix}/interrupted`]: String(revision.number) };
+  const patch = {
+    metadata: { resourceVersion: revision.resourceVersion, labels },
+    data: { release: Buffer.from(repacked).toString(encodingOf(release)) },
+  };
+  await client.patch(storageOf(release), key, patch, { type: 'merge' });
+}
+
+/** Unlike `helm upgrade`, `helm install` does not limit the history, which would grow with each retry. */
+export async function pruneFailedInstalls(
+  client: ApiClient,
+  release: Release,
+  history: readonly Revision[],
+): Promise<void> {
+  for (const { objectName: name, resourceVersion, isOurs, status } of history.slice(2))
+    if (isOurs && status === 'failed')
+      await client.delete(
+        storageOf(release),
+        { namespace: release.namespace, name },
+        { preconditions: { resourceVersion } },
+      );
+}

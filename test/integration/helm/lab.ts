@@ -1,0 +1,80 @@
+import { join } from 'node:path';
+import { unlessNotFound } from '../../../daemon/apimachinery/api-error.ts';
+import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
+import { type HelmChartSpec, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import { configmaps, secrets, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
+import { HelmController } from '../../../daemon/helm/helm-controller.ts';
+import { createLogger } from '../../../daemon/lib/logger.ts';
+import { runProgram } from '../../../daemon/lib/run-program.ts';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { ManualClock } from '../../../daemon/lib/testing/manual-clock.ts';
+import { administrator } from '../../../daemon/node/identities.ts';
+import { startInProcessCluster } from '../../../daemon/node/testing/in-process-cluster.ts';
+import { helmProgram } from './charts.ts';
+
+export const key = (name: string, namespace = 'default') => ({ namespace, name });
+
+/** The Helm controller with the real helm, on an API server in this process. Retries wait for `clock`. */
+export async function startHelmLab(t) {
+  const cluster = await startInProcessCluster({});
+  const client = cluster.api.clientFor(administrator);
+  const clock = new ManualClock(Date.now());
+  const directory = join(cluster.directory, 'runs');
+  const logger = createLogger('helm', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
+  const api = () => ({ server: cluster.api.url, ca: cluster.ca });
+  const start = (program: string) => new HelmController({ client, clock, logger, directory, program, api });
+  const lab = {
+    cluster,
+    client,
+    clock,
+    directory,
+    controller: start(helmProgram),
+    async restart(program = helmProgram) {
+      await lab.controller.stop();
+      lab.controller = start(program);
+    },
+    apply(name: string, spec: HelmChartSpec, { resource = helmcharts, namespace = 'default', annotations = {} } = {}) {
+      const object = { apiVersion: 'helm.cattle.io/v1', kind: resource.kind, metadata: { name, annotations }, spec };
+      return client.patch(resource, key(name, namespace), object, { type: 'apply', fieldManager: 'test', force: true });
+    },
+    /** Waits for the result of the chart's present spec. */
+    outcome: (name: string, pattern = /^(?!Installing)/, namespace = 'default') =>
+      eventually(
+        `${name}: ${pattern}`,
+        async () => {
+          const { metadata, status } = await client.get(helmcharts, key(name, namespace));
+          const ready = findCondition(status?.conditions, 'Ready');
+          const text = `${ready?.reason}: ${ready?.message}`;
+          if (ready?.observedGeneration !== metadata.generation || !pattern.test(text)) throw new Error(text);
+          return text;
+        },
+        60_000,
+        50,
+      ),
+    async deploy(name: string, spec: HelmChartSpec, namespace = 'default') {
+      await lab.apply(name, spec, { namespace });
+      return lab.outcome(name, undefined, namespace);
+    },
+    async remove(name: string, namespace = 'default') {
+      await client.delete(helmcharts, key(name, namespace));
+      await eventually(
+        `${name} is gone`,
+        async () => !(await unlessNotFound(client.get(helmcharts, key(name, namespace)))),
+      );
+    },
+    rendered: (name: string, namespace = 'default') => unlessNotFound(client.get(configmaps, key(name, namespace))),
+    values: async (name: string, namespace = 'default') =>
+      JSON.parse((await lab.rendered(name, namespace)).data.values),
+    secret: (name: string, stringData: object) => client.create(secrets, { metadata: key(name), stringData }),
+    helm: async (...args: string[]) =>
+      (await runProgram(helmProgram, args, { env: { HOME: cluster.directory, KUBECONFIG: cluster.kubeconfig } }))
+        .stdout,
+  };
+  t.teardown(async () => {
+    await lab.controller.stop();
+    await cluster.stop();
+  });
+  await client.create(serviceaccounts, { metadata: key('default') });
+  await eventually('the CRDs', () => client.list(helmcharts));
+  return lab;
+}
