@@ -18,6 +18,7 @@ export function fetchHelm(architecture: string = process.arch): string {
 }
 
 export function addHelm(architecture: string, stage: string): void {
+  if (process.env['ARCHIVE_WITHOUT_HELM'] === (architecture === 'x64' ? 'amd64' : architecture)) return;
   const fetched = fetchHelm(architecture);
   cpSync(join(fetched, 'helm'), join(stage, 'bin/helm'));
   cpSync(join(fetched, 'licences'), join(stage, 'licences/helm'), { recursive: true });
