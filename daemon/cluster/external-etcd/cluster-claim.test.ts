@@ -1,7 +1,8 @@
+import { generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
 import { fenceKey } from '../../store/fence-key.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
-import { claimEtcd, fingerprintOf } from './cluster-claim.ts';
+import { claimEtcd, clusterIdsOf, fingerprintOf, renewClaim } from './cluster-claim.ts';
 import { ServerRegistry } from './server-registry.ts';
 
 const claimant = (change = {}) => ({ clusterId: 'one', isNew: false, moved: undefined, onCreating() {}, ...change });
@@ -42,4 +43,16 @@ t.test('a removed server stays out until its name joins again', async (t) => {
   await servers.admit('n1', '10.0.0.1');
   t.equal(await servers.announce('n1', '10.0.0.9'), true);
   t.match(await servers.list(), [{ address: '10.0.0.9', state: 'started' }]);
+});
+
+t.test('after a rotation an older etcd is still ours, and a server that missed it is refused', async (t) => {
+  const store = new MemoryStore();
+  t.teardown(() => store.stop());
+  const next = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }) as string;
+  await claimEtcd(store, claimant({ clusterId: 'old', isNew: true }));
+  const rotated = claimant({ clusterId: clusterIdsOf(next)[0], otherIds: ['old'] });
+  await t.resolves(claimEtcd(store, rotated));
+  await renewClaim(store, next);
+  await t.resolves(claimEtcd(store, rotated));
+  await t.rejects(claimEtcd(store, claimant({ clusterId: 'old' })), /missed a CA rotation/);
 });
