@@ -133,7 +133,9 @@ async function* backendRecords(
   compact: number,
   compacted: number,
 ): AsyncGenerator<SnapshotRecord[]> {
-  for await (const leaf of reader.entries('key')) yield leaf.map(changeFromEtcd);
+  // `etcdutl snapshot restore --bump-revision` writes a revision without a change.
+  for await (const leaf of reader.entries('key'))
+    yield leaf.filter(({ value }) => value.length > 0).map(changeFromEtcd);
   const meta = (name: string | Buffer, value: Buffer): SnapshotRecord => ({
     family: 'meta',
     key: Buffer.from(name),

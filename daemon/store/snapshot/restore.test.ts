@@ -1,10 +1,13 @@
-import { createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { appendFileSync, createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { startEmbeddedStore } from '../embedded/embedded.ts';
+import { BoltWriter } from './bolt-writer.ts';
 import { restoreStore } from './restore.ts';
 import { SnapshotFileError, snapshotStatus } from './snapshot-file.ts';
 
@@ -108,4 +111,18 @@ t.test('a snapshot says what it is', async (t) => {
     members,
   });
   t.equal(revision, before.revision + 1);
+});
+
+t.test('the empty revision that etcdutl writes for --bump-revision counts, and is no key', async (t) => {
+  const snapshot = join(directory, 'bumped');
+  const handle = await open(snapshot, 'w+');
+  const writer = new BoltWriter(handle);
+  const key = Buffer.from('000000003b9aca005f0000000000000000', 'hex');
+  writer.smallBucket('key', [{ key, value: Buffer.alloc(0) }]);
+  writer.smallBucket('meta', [{ key: Buffer.from('scheduledCompactRev'), value: key }]);
+  await writer.finish();
+  await handle.close();
+  appendFileSync(snapshot, createHash('sha256').update(readFileSync(snapshot)).digest());
+  const dataDir = join(directory, 'from bumped');
+  t.same(await restoreStore({ snapshot, dataDir, nodeName: 'new', members }), { revision: 1_000_000_000 });
 });
