@@ -4,9 +4,9 @@ import { resetCluster } from './cluster/backup/cluster-reset.ts';
 import { finishReplacement } from './cluster/backup/replace-state.ts';
 import { moveToEtcd } from './cluster/external-etcd/move-to-etcd.ts';
 import { leave } from './cluster/leave.ts';
-import { doNotRestart, LeftClusterError, rejoinAdvice } from './cluster/left-cluster.ts';
+import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './cluster/left-cluster.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
-import { claimRunDir } from './cluster/run-dir.ts';
+import { claimRunDir, holderOf } from './cluster/run-dir.ts';
 import { addConfigOptions, type Config, ConfigError, resolveConfig } from './config/config.ts';
 import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
@@ -22,7 +22,7 @@ import { releaseIdleMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
 import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
-import { stopAll } from './node/stop-all.ts';
+import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;
@@ -115,7 +115,9 @@ async function run(): Promise<void> {
     if (flags['stopAll'] === true) throw new ConfigError('leave cannot be used with --stop-all');
     if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
     for (const warning of warnings) warnOnStderr(warning);
+    const isRunning = holderOf(config.runDir) !== undefined;
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
+    if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
     process.stdout.write(
       `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state and leaves its volumes\n`,
     );
@@ -152,12 +154,14 @@ async function run(): Promise<void> {
     release();
     return;
   }
-  writeRunRecord(config, logger);
+  if (!wasRemoved(config.dataDir)) writeRunRecord(config, logger);
   // Every path is absolute by now. The shell's directory may be removed or unmounted later.
   process.chdir('/');
   // Before the start: a node may wait for hours to become Ready, and run its pods from the checkpoint meanwhile.
   let node: RunningNode | undefined;
   let stopping = false;
+  let stoppingPods: Promise<void> | undefined;
+  const stopRemovedPods = (): Promise<void> => (stoppingPods ??= stopAllIfRemoved(config, logger));
   const stop = (signal: string): void => {
     if (stopping) {
       logger.warn({ signal }, 'already stopping');
@@ -165,13 +169,15 @@ async function run(): Promise<void> {
     }
     stopping = true;
     manager.stopping();
-    logger.info({ signal }, 'stopping; pods go on running');
-    setTimeout(() => {
+    logger.info({ signal }, wasRemoved(config.dataDir) ? 'stopping' : 'stopping; pods go on running');
+    const timeout = setTimeout(() => {
       logger.error({ seconds: stopTimeoutMs / 1000 }, 'the shutdown timed out');
       process.exit(1);
     }, stopTimeoutMs).unref();
     Promise.resolve(node?.stop()).then(
-      () => {
+      async () => {
+        clearTimeout(timeout);
+        await stopRemovedPods();
         release();
         process.exit(0);
       },
@@ -202,7 +208,10 @@ async function run(): Promise<void> {
     onFatal: failWith,
     logger,
   });
-  await node.started;
+  await node.started.catch(async (error: unknown) => {
+    await stopRemovedPods();
+    throw error;
+  });
   releaseIdleMemory(logger);
   // All is loaded by now. Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
   Object.preventExtensions(Object.prototype);

@@ -83,3 +83,8 @@ t.test('a list that outlives its revision can go on with what is there now', asy
   t.equal(rest.body.items.length, 7);
   t.not(rest.body.metadata.resourceVersion, first.body.metadata.resourceVersion);
 });
+
+t.test('a watch from a version of before a restore expires, so that its client lists again', async (t) => {
+  const { body } = await http.get('/api/v1/configmaps?watch=true&timeoutSeconds=10&resourceVersion=5000000000');
+  t.match(body, { type: 'ERROR', object: { code: 410, reason: 'Expired' } });
+});

@@ -14,6 +14,7 @@ import { reachableServers } from './join/reachable-servers.ts';
 import { markRemoved } from './left-cluster.ts';
 import { readCa, readPair } from './pki/pki.ts';
 import { stopDaemon } from './run-dir.ts';
+import { retryOnSlowStore } from './store-retry.ts';
 
 const drainSeconds = 120;
 
@@ -25,7 +26,7 @@ async function otherServers(
   const known = readMembership(config.dataDir)?.apiServers ?? [];
   const client = createHttpsClient({ servers: [...known, httpsUrl(config.nodeIp, config.apiPort)], tls });
   try {
-    const { items } = await client.list(endpointslices, { namespace: 'default' });
+    const { items } = await retryOnSlowStore(() => client.list(endpointslices, { namespace: 'default' }));
     const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
     return (await reachableServers(advertised, known, tls.ca))
       .map((server) => new URL(server).hostname)
@@ -53,7 +54,11 @@ async function removedBy(
   } catch (error) {
     const { code, details, message } = error as ServiceError;
     if (code === status.UNAVAILABLE && !hasBegun) return false;
-    throw new Error(details || message);
+    // An earlier attempt got that far.
+    if (code === status.NOT_FOUND && !hasBegun && readMembership(config.dataDir)?.nodeName === config.nodeName)
+      return true;
+    const advice = hasBegun ? `: to finish, run balsactl node remove ${config.nodeName} on a server` : '';
+    throw new Error(`${details || message}${advice}`);
   } finally {
     client.close();
   }
@@ -61,7 +66,7 @@ async function removedBy(
 
 /**
  * Takes this node out of its cluster for good: its pods go elsewhere, a server hands over its part in the store, and the daemon
- * that runs here ends. `say` is told of each step. Throws an Error that says what stands against it; then all is as it was.
+ * that runs here ends. `say` is told of each step. Throws an Error that says what stands against it.
  */
 export async function leave(config: Config, say: (text: string) => void): Promise<void> {
   const directory = join(config.dataDir, 'pki');

@@ -17,6 +17,10 @@ export class LeftClusterError extends Error {
 /** The way back for a node whose identity is of no use any more. */
 export const rejoinAdvice = 'run balsad --clean --keep-volumes on the node and join again';
 
+/** The same for a node that its cluster may still list. */
+export const replaceAdvice = (node = '<name>'): string =>
+  `run balsactl node remove ${node} on a server if the cluster lists it, then ${rejoinAdvice}`;
+
 /** Its first line is the time; a second one may say why. */
 const fileOf = (dataDir: string): string => join(dataDir, 'removed');
 

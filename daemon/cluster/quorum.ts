@@ -1,9 +1,7 @@
 import type { Logger } from '../lib/logger.ts';
-import { type Store, StoreError, type StoreErrorCode } from '../store/store.ts';
+import type { Store } from '../store/store.ts';
 import type { Startup } from './startup.ts';
-
-/** How a store answers while too few of its members are there. */
-const notYet: readonly StoreErrorCode[] = ['timeout', 'no_leader', 'leader_changed'];
+import { isTransientStoreError } from './store-retry.ts';
 
 const waiting =
   'waiting for a majority of the servers: are they up, and were the CAs not rotated without this one? ' +
@@ -21,7 +19,7 @@ export async function waitForQuorum(
       await store.range({ key: Buffer.from('/') });
       return;
     } catch (error) {
-      if (!(error instanceof StoreError) || !notYet.includes(error.code)) throw error;
+      if (!isTransientStoreError(error)) throw error;
       startup.signal?.throwIfAborted();
       const members = await store.members();
       const servers = members.map(({ name }) => name).join(', ');

@@ -41,8 +41,8 @@ export function claimRunDir(runDir: string): () => void {
   return () => rmSync(file, { force: true });
 }
 
-/** A daemon that stops in order takes some seconds, and gives up by itself after thirty. */
-const stopWithinMs = 45_000;
+/** A daemon that stops in order takes some seconds, and gives up by itself after thirty. A removed node's pods get thirty more. */
+const stopWithinMs = 75_000;
 
 export async function stopDaemon(runDir: string): Promise<void> {
   const pid = holderOf(runDir);

@@ -7,6 +7,7 @@ import { readMembership, withMembership } from '../cluster/join/membership-file.
 import { refuseRemoved } from '../cluster/left-cluster.ts';
 import { NodeSettings } from '../cluster/settings/node-settings.ts';
 import type { Startup } from '../cluster/startup.ts';
+import { isTransientStoreError } from '../cluster/store-retry.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
@@ -90,10 +91,11 @@ export async function startNode(
       failedServerComponents: () => failedServerComponents(manager.status()),
     },
   });
+  const isTransient = (error: unknown): boolean => isTransientStoreError(error) && startup.signal?.aborted !== true;
   let manager: ComponentManager<NodeParts, NodeEnv>;
   const start = async (): Promise<NodeEnv> => {
     const env = createEnv();
-    manager = new ComponentManager<NodeParts, NodeEnv>(nodeComponents, { env, logger, abortTimeoutMs });
+    manager = new ComponentManager<NodeParts, NodeEnv>(nodeComponents, { env, logger, abortTimeoutMs, isTransient });
     try {
       await manager.start(stopping);
       return env;

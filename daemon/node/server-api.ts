@@ -112,7 +112,10 @@ export async function startApi(
     logger,
   });
   // Among several servers the old address may be another's by now: there its lease is left to expire.
-  if (isOnlyServer && lastAddress !== undefined && lastAddress !== config.nodeIp) await api.forgetServer(lastAddress);
+  if (isOnlyServer && lastAddress !== undefined && lastAddress !== config.nodeIp)
+    await api
+      .forgetServer(lastAddress)
+      .catch((err: unknown) => logger.warn({ err }, 'the old address stays an endpoint until its lease expires'));
   return api;
 }
 

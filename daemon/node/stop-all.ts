@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { wasRemoved } from '../cluster/left-cluster.ts';
 import { claimRunDir, holderOf, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
 import { connectRuntime } from '../kubelet/cri.ts';
@@ -49,6 +50,22 @@ export async function stopAll(given: Config, logger: Logger): Promise<void> {
   const config = { ...given, ...record.options };
   await stopUnitOf(holderOf(config.runDir));
   await stopDaemon(config.runDir);
+  await stopWorkloads(config, logger);
+}
+
+/** The cluster replaces the pods of a node that it has removed, so they must not run on. The node's components have stopped. */
+export async function stopAllIfRemoved(given: Config, logger: Logger): Promise<void> {
+  if (!wasRemoved(given.dataDir)) return;
+  try {
+    const record = await findRunRecord(given);
+    if (record?.networkNamespace === ownNetworkNamespace())
+      await stopWorkloads({ ...given, ...record.options }, logger);
+  } catch (err) {
+    logger.error({ err }, 'this node was removed, but its pods may still run: run balsad --stop-all');
+  }
+}
+
+async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
   const root = await realpath(config.dataDir);
   // A server that runs no pods has no rules either; those of the host are another node's.
   if (!['kubelet', 'containerd'].some((name) => existsSync(join(root, name)))) return;

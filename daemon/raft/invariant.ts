@@ -6,3 +6,6 @@ export class InvariantViolation extends Error {
 export function invariant(condition: boolean, rule: string, facts: Readonly<Record<string, unknown>> = {}): void {
   if (!condition) throw new InvariantViolation(`${rule} ${JSON.stringify(facts)}`);
 }
+
+/** Broken when the leader commits an entry that this member has acknowledged, and its disk has lost. */
+export const committedEntryExists = 'only an entry that is there is committed';

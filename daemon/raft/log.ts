@@ -1,4 +1,4 @@
-import { invariant } from './invariant.ts';
+import { committedEntryExists, invariant } from './invariant.ts';
 import { type Entry, limitBytes, type Snapshot } from './message.ts';
 import type { LogStorage } from './storage.ts';
 import { Unstable } from './unstable.ts';
@@ -111,7 +111,7 @@ export class RaftLog {
 
   commitTo(index: number): void {
     if (index <= this.committed) return;
-    invariant(index <= this.lastIndex(), 'only an entry that is there is committed', { index, last: this.lastIndex() });
+    invariant(index <= this.lastIndex(), committedEntryExists, { index, last: this.lastIndex() });
     this.committed = index;
   }
 

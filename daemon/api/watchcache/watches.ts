@@ -17,6 +17,9 @@ import type { WatchCaches } from './watch-caches.ts';
 import { missedOf, type Receiver, stateOf, WatchFeed } from './watch-feed.ts';
 import { type WatchBatch, WatchGroups } from './watch-groups.ts';
 
+/** No server lags so far: such a version is from before a restore, and a watch that waited for it would stay silent. */
+const maxRevisionsAhead = 100_000_000;
+
 export interface WatchQuery {
   readonly selection: Selection;
   readonly resourceVersion?: string;
@@ -77,6 +80,10 @@ export class Watches {
     if (version === '') await this.#reads.reach(undefined);
     else if (from > this.#hub.revision && !(await this.#hub.waitFor(from, catchUpMs))) {
       if (wantsState) throw tooLargeResourceVersion(from, this.#hub.revision);
+      if (from - this.#hub.revision > maxRevisionsAhead) {
+        sink.onEnd(expired(`resource version ${from} is from before a restore (${this.#hub.revision})`));
+        return () => undefined;
+      }
       sink = laterSink(sink, from);
     }
     if (this.#stopping || !this.#hub.ready) throw timeout('the server is shutting down', 1);

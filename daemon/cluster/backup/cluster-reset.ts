@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Metadata } from '@grpc/grpc-js';
 import { ControlClient, type StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import type { Config } from '../../config/options.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
@@ -11,6 +12,7 @@ import type { Member } from '../../store/store.ts';
 import { callPeer } from '../control/peer-control.ts';
 import { claimDataFormat } from '../data-format.ts';
 import { hasMarker } from '../external-etcd/store-choice.ts';
+import { isUnknownCa } from '../join/join-call.ts';
 import { readMembership, withMembership, writeMembership } from '../join/membership-file.ts';
 import { refuseRemoved } from '../left-cluster.ts';
 import { isEmptyStore } from '../new-cluster.ts';
@@ -50,10 +52,14 @@ async function requireBestSurvivor(config: Config, others: readonly Member[], re
     ),
   );
   for (const [index, answer] of answers.entries()) {
+    const { name } = others[index]!;
+    if (answer.status === 'rejected' && isUnknownCa(errorMessage(answer.reason)))
+      throw new Error(
+        `${name} runs with other CAs, so this server may have missed a rotation and all writes since: join this one again, or stop ${name} to give its data up`,
+      );
     // Servers that do not answer are what a reset is for.
     const store = answer.status === 'fulfilled' ? answer.value.store : undefined;
     if (store === undefined) continue;
-    const { name } = others[index]!;
     if (store.leaderId !== 0n)
       throw new Error(`${name} is in a cluster that has a quorum: start balsad here without --cluster-reset`);
     if (store.revision > revision)

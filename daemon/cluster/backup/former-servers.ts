@@ -13,8 +13,8 @@ const record = (key: Buffer, fields: object): PutRequest => ({
 });
 
 /** What a restored store begins with, so that servers of the old cluster are recognized when they come back. */
-export function formerServerRecords(names: readonly string[], clusterId: string | undefined): readonly PutRequest[] {
-  return [record(pendingKey, { names }), ...(clusterId === undefined ? [] : [record(formerClusterKey(clusterId), {})])];
+export function formerServerRecords(names: readonly string[], clusterIds: readonly string[]): readonly PutRequest[] {
+  return [record(pendingKey, { names }), ...clusterIds.map((id) => record(formerClusterKey(id), {}))];
 }
 
 /** Revokes the certificates of the servers that a restore has left out. Runs before this server admits joins. */

@@ -1,4 +1,5 @@
-import { existsSync } from 'node:fs';
+import { createHash, randomUUID } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Config, kebab } from '../../config/options.ts';
 import { optionRowOf, type RestoredOptions, restoredOptionsName } from '../../config/restored-options.ts';
@@ -19,10 +20,16 @@ import { writeStateFile } from '../state-file.ts';
 import { formerServerRecords } from './former-servers.ts';
 import { type ClusterLabel, sharedKeys } from './label.ts';
 import { replaceState } from './replace-state.ts';
+import { retiredKeyHints } from './retired-keys.ts';
 import { requireStoreClosed } from './store-holder.ts';
 
-/** Revisions that clients of the old cluster may have seen after the snapshot; as etcd recommends for Kubernetes. */
-const skipRevisions = 1_000_000_000;
+/**
+ * Skips the revisions that clients may have seen after the snapshot: etcd recommends a billion. Each restore takes its own multiple,
+ * or a second one would reuse the revisions of the first. Members with the same token agree on it.
+ */
+function revisionsToSkip(clusterToken: string = randomUUID()): number {
+  return (1 + (createHash('sha256').update(clusterToken).digest().readUInt32BE() % 10_000)) * 1_000_000_000;
+}
 
 export interface RestoreClusterOptions {
   readonly snapshot: string;
@@ -57,19 +64,27 @@ const recordsOf = (node: string): readonly DeleteRangeRequest[] =>
 export const serversLeftOut = ({ label, servers }: RestoreClusterOptions): readonly string[] =>
   (label?.servers ?? []).filter((name) => name !== '' && !servers.some((server) => server.name === name));
 
+/** Differs from the snapshot's after an earlier reset or restore. A damaged file must not prevent the restore. */
+function replacedClusterId({ dataDir }: Config): string | undefined {
+  const file = join(dataDir, 'store/member.json');
+  return existsSync(file) ? /"clusterId": "(\d+)"/.exec(readFileSync(file, 'utf8'))?.[1] : undefined;
+}
+
 /** Makes `<draft>/store`, with a new cluster id: members of the old store cannot take part in it. Returns its revision. */
 export async function draftStore(draft: string, options: RestoreClusterOptions): Promise<number> {
   const { config, label, servers, snapshot, clusterToken } = options;
   const gone = serversLeftOut(options);
+  // Several members must begin with the same log, whatever each one's disk held.
+  const formerIds = [label?.clusterId ?? [], servers.length === 1 ? (replacedClusterId(config) ?? []) : []].flat();
   const { revision } = await restoreStore({
     snapshot,
     dataDir: join(draft, 'store'),
     nodeName: config.nodeName,
     members: servers.map(({ name, address }) => ({ name, peerUrls: [httpsUrl(address, config.storePeerPort)] })),
     ...(clusterToken === undefined ? {} : { clusterToken }),
-    skipRevisions,
+    skipRevisions: revisionsToSkip(clusterToken),
     without: [...gone.flatMap(recordsOf), ...ofEtcd],
-    with: label === undefined ? [] : formerServerRecords(gone, label.clusterId),
+    with: formerIds.length === 0 && label === undefined ? [] : formerServerRecords(gone, formerIds),
   });
   return revision;
 }
@@ -110,6 +125,7 @@ function draftKeys(draft: string, { label, config: { dataDir } }: RestoreCluster
   for (const { path, text } of keys) writeSecretFile(join(draft, 'pki', path), text);
   const secretsKeys = addToKeyFile(draft, label?.secretsKeys ?? readKeyFile(dataDir));
   return [
+    retiredKeyHints(draft, dataDir),
     keys.length === 0
       ? 'the snapshot holds no cluster keys: kubeconfigs, tokens and agents of the old cluster will not be known to the new one'
       : [],

@@ -4,6 +4,7 @@ import { hostOf } from '../../lib/host-port.ts';
 import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal, requireEmbedded } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
+import { retryOnSlowStore } from '../store-retry.ts';
 import type { NodeRemoval } from './node-removal.ts';
 
 /** The member of that name, or of that id in hexadecimal. Throws ApiError when there is none. */
@@ -32,8 +33,11 @@ async function reply(running: ClusterStore, member: Member): Promise<MemberRespo
 
 /** Ends the member's part in the store, where that does not cost the quorum, and sends no client to its API server any more. */
 export async function endMembership({ store, forgetServer }: NodeRemoval, member: Member): Promise<void> {
-  await (isExternal(store) ? store.servers.remove(member.name) : store.membership.remove(member.id));
-  for (const url of member.peerUrls) await forgetServer(hostOf(url));
+  await retryOnSlowStore(async () => {
+    if (isExternal(store)) await store.servers.remove(member.name);
+    else if ((await store.store.members()).some(({ id }) => id === member.id)) await store.membership.remove(member.id);
+  });
+  for (const url of member.peerUrls) await retryOnSlowStore(() => forgetServer(hostOf(url)));
 }
 
 /** It is trusted no more either: its daemon ends, and can only join again, with other certificates. */
@@ -43,7 +47,7 @@ export async function removeMember(removal: NodeRemoval, wanted: string): Promis
   const member = await find(store, wanted);
   await endMembership(removal, member);
   // One that never started has no name yet, nor anything that it could show.
-  if (member.name !== '') await revokeCertificatesOf(client, member.name);
+  if (member.name !== '') await retryOnSlowStore(() => revokeCertificatesOf(client, member.name));
   return reply(store, member);
 }
 

@@ -8,6 +8,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
+import { retryOnSlowStore } from '../store-retry.ts';
 import { drain } from './drain.ts';
 import { endMembership } from './members.ts';
 
@@ -26,7 +27,7 @@ const checks = 5;
 
 async function nodeObject(client: ApiClient, name: string): Promise<Node | undefined> {
   try {
-    return await client.get(nodes, { name });
+    return await retryOnSlowStore(() => client.get(nodes, { name }));
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
     throw error;
@@ -46,9 +47,10 @@ function admit(caller: Identity, node: string, isServer: boolean): void {
 async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void> {
   const { leader } = await store.store.status();
   if (leader !== member.id) return;
-  // Of the servers on an external etcd, only this one is known to run.
+  // Of the other servers, only this one is known to run.
   if (isExternal(store)) return store.moveLeader(store.memberId);
-  const heir = (await store.store.members()).find(({ id, isLearner, name }) => id !== leader && !isLearner && name);
+  const voters = (await store.store.members()).filter(({ id, isLearner, name }) => id !== leader && !isLearner && name);
+  const heir = voters.find(({ id }) => id === store.memberId) ?? voters[0];
   if (heir === undefined) return;
   await store.moveLeader(heir.id);
   // A new leader refuses changes of membership until it has applied an entry of its own term. A read waits for that.
@@ -72,11 +74,11 @@ export async function* removeNode(
   if (name === ownName) throw apiError('BadRequest', `${name} cannot remove itself: ask another server with --server`);
 
   if (node !== undefined && isReady(node)) {
-    const left = await drain(client, name, drainSeconds);
+    const left = await retryOnSlowStore(() => drain(client, name, drainSeconds));
     yield { text: left.length === 0 ? 'its pods have gone elsewhere' : `pods left behind: ${left.join(', ')}` };
   }
   if (member !== undefined) {
-    await handLeadOn(removal, member);
+    await retryOnSlowStore(() => handLeadOn(removal, member));
     await endMembership(removal, member);
     yield {
       text: isExternal(store)
@@ -84,10 +86,10 @@ export async function* removeNode(
         : 'it is no member of the store any more',
     };
   }
-  await revokeCertificatesOf(client, name);
+  await retryOnSlowStore(() => revokeCertificatesOf(client, name));
   yield { text: 'its certificates are refused' };
   for (let check = 0; check < checks && (await nodeObject(client, name)) !== undefined; check++) {
-    await client.delete(nodes, { name }).catch((error: unknown) => {
+    await retryOnSlowStore(() => client.delete(nodes, { name })).catch((error: unknown) => {
       if (!isApiError(error, 'NotFound')) throw error;
     });
     await delay(200);

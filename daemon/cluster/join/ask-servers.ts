@@ -1,8 +1,9 @@
 import { errorMessage } from '../../lib/errors.ts';
 import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
+import { replaceAdvice } from '../left-cluster.ts';
 import { caOf } from './ca-check.ts';
-import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';
+import { type Caller, callJoinServer, defaultJoinPort, isUnknownCa, type JoinAddress, JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
 
 export interface KnownServers {
@@ -14,6 +15,17 @@ export interface KnownServers {
 }
 
 const newAddressAdvice = "if a server's address has changed, start balsad with --join <new address>";
+
+/** That server is not verified, so this is only advice: the node keeps its pods and goes on trying. */
+export class UnknownCaError extends Error {
+  override readonly name = 'UnknownCaError';
+
+  constructor(host: string) {
+    super(
+      `the server at ${host} has other CAs than this node, as after a rotation that the node missed or a restore from before one. If that is its cluster, ${replaceAdvice()}`,
+    );
+  }
+}
 
 /** The join API of each server. A `--join` that is none of them comes first: it is newer than the list, or else costs a timeout. */
 function joinAddresses({ servers, joinPort = defaultJoinPort, join }: KnownServers): JoinAddress[] {
@@ -34,7 +46,7 @@ export async function askServers<Reply>(
   ca: string,
   use: (call: Caller) => Promise<Reply>,
 ): Promise<Reply> {
-  let answer: JoinError | undefined;
+  let answer: Error | undefined;
   let failure = 'none is known';
   for (const address of joinAddresses(known)) {
     try {
@@ -42,6 +54,7 @@ export async function askServers<Reply>(
     } catch (error) {
       if (error instanceof JoinError && !error.isUnavailable) answer = error;
       failure = errorMessage(error);
+      if (isUnknownCa(failure)) answer ??= new UnknownCaError(address.host);
     }
   }
   throw answer ?? new Error(`no server answers (${failure}); ${newAddressAdvice}`);

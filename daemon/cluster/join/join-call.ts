@@ -27,6 +27,12 @@ const withClockHint = (details: string): string =>
     ? `the server's certificate is not valid at ${new Date().toISOString()}, the time of this host's clock: if that is wrong, ${setClockAdvice}; if not, check the server's clock (${details})`
     : details;
 
+/** Whether a TLS handshake failed because the server's certificate is of a CA that this node does not trust. */
+export const isUnknownCa = (message: string): boolean =>
+  /self.signed certificate|unable to (verify the first|get (local )?issuer) certificate|certificate signature failure/.test(
+    message,
+  );
+
 /** What a server answered instead, in its words. */
 export class JoinError extends Error {
   override readonly name = 'JoinError';

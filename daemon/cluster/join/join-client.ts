@@ -24,6 +24,7 @@ import { addToKeyFile } from '../secrets-encryption/key-file.ts';
 import { parseKeySet } from '../secrets-encryption/key-set.ts';
 import { rememberJoinSettings } from '../settings/node-settings.ts';
 import type { Startup } from '../startup.ts';
+import { retryOnSlowStore } from '../store-retry.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { caOf } from './ca-check.ts';
 import { withDualStackAddress } from './dual-stack.ts';
@@ -226,7 +227,7 @@ export async function joinedCluster(
   try {
     membership = await (config.token === '' && fromFile !== undefined
       ? enrolWhenAvailable(config, fromFile, logger, startup)
-      : enrol(config, parseToken(config.token), logger));
+      : retryOnSlowStore(() => enrol(config, parseToken(config.token), logger)));
   } catch (error) {
     startup.signal?.throwIfAborted();
     throw new Error(`cannot join ${config.join}: ${errorMessage(error)}`);

@@ -41,7 +41,7 @@ import { hasReached } from '../../transport/tls/rotation-step.ts';
 import { succeeds } from '../backup/former-servers.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import type { ExternalEtcd } from '../external-etcd/external-etcd.ts';
-import { rejoinAdvice } from '../left-cluster.ts';
+import { rejoinAdvice, replaceAdvice } from '../left-cluster.ts';
 import { crossSignedFile } from '../pki/cross-signed.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { caRows } from '../pki/layout.ts';
@@ -50,6 +50,7 @@ import type { RemovedNodes } from '../pki/removed-nodes.ts';
 import { confirmStep } from '../pki/rotation-record.ts';
 import type { RotationSecretFollower } from '../pki/rotation-secret.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
+import { isTransientStoreError } from '../store-retry.ts';
 import { isProof, nodeOf, signCertificates, textOf } from './agent-certificates.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole, proofKeys } from './bootstrap-tokens.ts';
@@ -101,7 +102,8 @@ export function clockProblem(theirSeconds: bigint, nowMs: number): string | unde
   return `the node's clock is ${far} ${way} this server's: set it (see timedatectl), then join again`;
 }
 
-const joinAgain = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
+const joinAgain = (why: string, advice = rejoinAdvice): Refusal =>
+  new Refusal(status.UNAUTHENTICATED, `${why}: ${advice}`);
 
 type AddedServer = Pick<JoinServerResponse, 'memberId' | 'clusterId' | 'members' | 'secretsKeys'>;
 
@@ -205,11 +207,27 @@ class Joins {
   }
 
   async checkMembership({ certificate, signature, clusterId }: BelongRequest): Promise<BelongResponse> {
-    const { held } = this.#identified(certificate, certificate, signature);
+    const { node, held } = this.#identified(certificate, certificate, signature);
     const { store, config } = this.#options;
     if (await succeeds(store, clusterId))
       return { removed: true, reason: `the cluster was reset or restored on ${config.nodeName}`, settings: undefined };
-    return { removed: this.#isRemoved(held), reason: '', settings: await this.#settings() };
+    const removed = this.#isRemoved(held);
+    const settings = await this.#settings();
+    if (!removed && clusterId !== 0n && !isExternal(store)) await this.#requireMember(store, node, clusterId);
+    return { removed, reason: '', settings };
+  }
+
+  /** Refuses a server of whose end there is no record, as after an interrupted removal or a restore that went back further. */
+  async #requireMember(running: RunningStore, node: { name: string; ip: string }, clusterId: bigint): Promise<void> {
+    const isListed = (await running.store.members()).some(
+      ({ name, peerUrls }) =>
+        name === node.name || peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(node.ip)),
+    );
+    if (!isListed || clusterId !== running.clusterId)
+      throw joinAgain(
+        `${node.name} is no member of the store of ${this.#options.config.nodeName}`,
+        replaceAdvice(node.name),
+      );
   }
 
   #requireStep(step: string): void {
@@ -266,7 +284,7 @@ class Joins {
     const node = nodeOf(held);
     const issuer = certificatesOf(pki.cas.ca.cert).find((signingCa) => held.verify(signingCa.publicKey));
     if (node === undefined || issuer === undefined)
-      throw joinAgain('this certificate is none of a node of this cluster');
+      throw joinAgain('this certificate is none of a node of this cluster', replaceAdvice(node?.name));
     // A certificate older than its CA's was issued under an implausible clock: its time to be renewed began with the CA's renewal.
     if (Math.max(Date.parse(held.validTo), Date.parse(issuer.validFrom)) + lifetimeOf(held) < Date.now())
       throw joinAgain(`the certificate of ${node.name} expired on ${held.validTo}, too long ago to be renewed`);
@@ -344,6 +362,7 @@ class Joins {
     try {
       added = await membership.add([request.peerUrl], true, maxLearners);
     } catch (error) {
+      if (isTransientStoreError(error)) throw error;
       if (error instanceof StoreError && error.code === 'unhealthy_cluster')
         throw new Refusal(
           status.UNAVAILABLE,

@@ -4,8 +4,8 @@ import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
-import { askServers } from './ask-servers.ts';
-import type { JoinAddress } from './join-call.ts';
+import { askServers, UnknownCaError } from './ask-servers.ts';
+import { type JoinAddress, JoinError } from './join-call.ts';
 import { reachableServers } from './reachable-servers.ts';
 
 export interface MembershipCheckOptions {
@@ -32,6 +32,9 @@ export interface MembershipCheckOptions {
 }
 
 const defaultEveryMs = 15_000;
+
+const isLockedOut = (error: unknown): boolean =>
+  error instanceof UnknownCaError || (error instanceof JoinError && error.isRefusal);
 
 /**
  * Asks the servers now and then whether this node still belongs to the cluster: to one that was removed while it was cut off or
@@ -73,7 +76,8 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     if (clusterId === 0n) return askAnyOf(servers);
     const answers = await Promise.allSettled(servers.map((server) => askAnyOf([server])));
     const failures = answers.filter((answer) => answer.status === 'rejected');
-    if (failures.length === answers.length) throw failures[0]?.reason;
+    const lockout = failures.find(({ reason }) => isLockedOut(reason));
+    if (lockout !== undefined || failures.length === answers.length) throw (lockout ?? failures[0])?.reason;
   };
   const poll = async (): Promise<void> => {
     await ask().catch((error: Error) => {

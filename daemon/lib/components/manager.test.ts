@@ -260,3 +260,15 @@ t.test('whatever fails or is toggled: one instance a row, none outlives a need, 
   );
   t.pass();
 });
+
+t.test('a first start that fails for a transient reason is repeated, and the rows below wait', async (t) => {
+  const { log, row } = recorder();
+  const errors = [new Error('slow'), new Error('slow')];
+  const table = {
+    a: row('a', {}, () => errors.length > 0 && Promise.reject(errors.pop())),
+    b: row('b'),
+    c: row('c', {}, () => Promise.reject(new Error('broken'))),
+  };
+  await t.rejects(managerOf(table, { isTransient: ({ message }) => message === 'slow' }).start(), /broken/);
+  t.same(log, ['+a', '+b', '-b', '-a']);
+});

@@ -20,6 +20,8 @@ export interface ManagerOptions<Env> {
   /** How long a stop waits for a row that is fenced. Default: 5 s. */
   readonly fencedTimeoutMs?: number;
   readonly backoff?: BackoffLimits;
+  /** A row whose first start fails with such an error is tried again, instead of failing the table. */
+  readonly isTransient?: (error: unknown) => boolean;
   /** For rows that do not say. Default: `restart`. */
   readonly onUncaught?: UncaughtPolicy;
 }
@@ -171,7 +173,12 @@ export class ComponentManager<Parts, Env> {
         },
         (err: unknown) => {
           if (instance.signal.aborted) logger.debug({ err }, 'the start of the component was given up');
-          else if (component.mode !== 'background' && !this.#values.has(name) && this.#starting !== undefined) {
+          else if (
+            component.mode !== 'background' &&
+            !this.#values.has(name) &&
+            this.#starting !== undefined &&
+            !this.#options.isTransient?.(err)
+          ) {
             this.#isActive = false;
             this.#starting?.reject(err);
           } else {

@@ -10,7 +10,7 @@ import { migrateAuth } from '../etcd/auth-migration.ts';
 import { plainHandler } from '../etcd/plain.ts';
 import { etcdMethods } from '../etcd/services.ts';
 import type { SnapshotStream } from '../snapshot/snapshot-file.ts';
-import type { Store } from '../store.ts';
+import { type Store, StoreError } from '../store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
 import { refuseClonedMember } from './cloned-member.ts';
@@ -172,7 +172,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   const unfollow = peerListen?.tls?.renewals?.(() => thread.renewPeerTls(peerTls(peerListen)!));
   // A single member needs nobody: by the time its first read is confirmed it leads.
   const voters = thread.state?.config.voters ?? [];
-  if (voters.length === 1 && voters[0] === identity.memberId) await thread.confirmRead();
+  if (voters.length === 1 && voters[0] === identity.memberId) await waitUntilLeading(thread, logger);
 
   const running = store;
   running.onClose(running.diskGuard.monitor(logger));
@@ -217,6 +217,18 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       native.close();
     },
   };
+}
+
+/** A slow disk, or a long log to apply, can take longer than a read may. */
+async function waitUntilLeading(thread: RaftThread, logger: Logger): Promise<void> {
+  for (;;)
+    try {
+      await thread.confirmRead();
+      return;
+    } catch (err) {
+      if (!(err instanceof StoreError) || err.code !== 'timeout') throw err;
+      logger.warn({ err }, 'the store is slow to start');
+    }
 }
 
 /** Opens the store. The error for a damaged one says how to recover. */

@@ -1,4 +1,5 @@
 import { errorMessage } from '../../lib/errors.ts';
+import { committedEntryExists } from '../../raft/invariant.ts';
 import { StoreError } from '../store.ts';
 
 /** The store's files fail a checksum or do not hold what they should. Other failures of the disk are plain `corrupt` errors. */
@@ -14,9 +15,14 @@ export class StoreDamagedError extends StoreError {
 export const recoveryAdvice =
   'if this is the only server, run balsactl snapshot restore --replace <file>; otherwise remove this server and join it again';
 
+const lostWrites =
+  'it lacks writes that it had confirmed, as after going back to an old disk image: run balsactl node remove <this node> on another server, ' +
+  'then run balsad --clean --keep-volumes here and join again. If the others have no quorum without this server, start it again instead';
+
 /** Returns why a running store has stopped: one line for damage and disk errors, the stack for a bug. */
 export function describeFailure(error: unknown): string {
   if (!(error instanceof Error)) return errorMessage(error);
+  if (error.message.startsWith(committedEntryExists)) return lostWrites;
   if ('isDamaged' in error) return `it is damaged (${error.message}): ${recoveryAdvice}`;
   return 'code' in error && error.code === 'corrupt' ? error.message : (error.stack ?? error.message);
 }

@@ -1,0 +1,32 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { isApiError } from '../apimachinery/api-error.ts';
+import { StoreError, type StoreErrorCode } from '../store/store.ts';
+import { storeErrorTable } from '../store/store-error-table.ts';
+import { JoinError } from './join/join-call.ts';
+
+const transientCodes: readonly StoreErrorCode[] = ['timeout', 'no_leader', 'not_leader', 'leader_changed'];
+/** Why Raft turns down a change of members just now. */
+const transientRefusal = /^(no_leader|transferring|config_change_pending)$/;
+const attempts = 6;
+
+/** Whether the store was slow or between two leaders. A write that failed so may still have been done. */
+export function isTransientStoreError(error: unknown): boolean {
+  if (error instanceof StoreError) return transientCodes.includes(error.code) || transientRefusal.test(error.message);
+  if (error instanceof JoinError)
+    return (
+      transientCodes.some((code) => error.message.includes(storeErrorTable[code].message)) ||
+      transientRefusal.test(error.message)
+    );
+  return isApiError(error, 'Timeout') || isApiError(error, 'ServiceUnavailable');
+}
+
+/** Runs a step of a user's command, and repeats it a few times while the store is slow. The step must be idempotent. */
+export async function retryOnSlowStore<T>(step: () => Promise<T>, pauseMs = 1000): Promise<T> {
+  for (let attempt = 1; ; attempt++)
+    try {
+      return await step();
+    } catch (error) {
+      if (attempt === attempts || !isTransientStoreError(error)) throw error;
+      await delay(pauseMs);
+    }
+}
