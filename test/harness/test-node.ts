@@ -69,7 +69,8 @@ export class TestNode {
   readonly runDir: string;
   readonly kubeconfig: string;
   #flags: readonly string[];
-  readonly #programs: Programs;
+  /** For the next start or command. */
+  programs: Programs;
   #process: ChildProcess | undefined;
   /** Resolves when the process has ended and the log holds all that it said. */
   #ended: Promise<void> = Promise.resolve();
@@ -84,7 +85,7 @@ export class TestNode {
     this.runDir = join(this.directory, 'run');
     this.kubeconfig = join(this.dataDir, 'admin.kubeconfig');
     this.#flags = flags;
-    this.#programs = programs;
+    this.programs = programs;
     mkdirSync(this.dataDir, { recursive: true });
   }
 
@@ -94,6 +95,10 @@ export class TestNode {
 
   get pid(): number {
     return this.#process?.pid ?? 0;
+  }
+
+  get ended(): Promise<void> {
+    return this.#ended;
   }
 
   #ownFlags(): string[] {
@@ -107,7 +112,7 @@ export class TestNode {
 
   /** Runs a command of balsad's beside the daemon, such as `leave`; yields what it says. A failure throws that. */
   balsad(...command: string[]): Promise<string> {
-    return this.namespace.exec([...this.#programs.balsad, ...command, ...this.#ownFlags()], { timeout: 300_000 });
+    return this.namespace.exec([...this.programs.balsad, ...command, ...this.#ownFlags()], { timeout: 300_000 });
   }
 
   /** From the next start on it is given no `--node-ip`. */
@@ -124,7 +129,7 @@ export class TestNode {
   async start(timeoutMs = 90_000, once: readonly string[] = []): Promise<number> {
     const began = performance.now();
     const flags = [...this.#ownFlags(), ...this.#flags, ...once];
-    const [program, args] = this.namespace.enter([...this.#programs.balsad, ...flags]);
+    const [program, args] = this.namespace.enter([...this.programs.balsad, ...flags]);
     // nsenter execs, so this pid is balsad's own.
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
     this.#process = child;
@@ -212,7 +217,7 @@ export class TestNode {
 
   /** Runs balsactl as the administrator; never throws. */
   balsactl(...args: string[]): Promise<CommandResult> {
-    const command = [...this.#programs.balsactl, `--kubeconfig=${this.kubeconfig}`, ...args];
+    const command = [...this.programs.balsactl, `--kubeconfig=${this.kubeconfig}`, ...args];
     return runCommand(...this.namespace.enter(command), { timeout: 300_000 });
   }
 
