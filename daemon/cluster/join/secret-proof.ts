@@ -1,7 +1,6 @@
 // Both sides of Join/ProveSecret. docs/internals/cluster.md has the protocol.
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { Http2Stream } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import { type ServerUnaryCall, status } from '@grpc/grpc-js';
 import {
@@ -26,9 +25,9 @@ const channelBinding = (socket: TLSSocket): Buffer =>
 
 /** grpc-js has no public way from a call to its socket. */
 export function channelBindingOfCall(call: ServerUnaryCall<ProveSecretRequest, ProveSecretResponse>): Buffer {
-  const { session } = (call as unknown as { call: { stream: Http2Stream } }).call.stream;
+  const { session } = (call as unknown as { call: { stream: { session?: { socket: TLSSocket } } } }).call.stream;
   if (session === undefined) throw new Error('the connection is closed');
-  return channelBinding(session.socket as TLSSocket);
+  return channelBinding(session.socket);
 }
 
 const mac = (key: string, binding: Buffer, statement: string): Buffer =>
