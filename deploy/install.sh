@@ -139,6 +139,8 @@ unpack() {
     built_for=$(printf '%s\n' "$facts" | sed -n 's/^architecture=//p')
     [ "$built_for" = "$architecture" ] || fail "$source is for $built_for, and this host needs the archive for $architecture"
     tar -xz --no-same-owner -C "$work" <"$archive" || fail "cannot unpack into $home: see above, and make room if the disk is full"
+    # balsactl upgrade knows a release by this.
+    sha256sum <"$archive" | cut -d ' ' -f 1 >"$work/balsa/SHA256"
     # On the disk before anything points at it.
     sync -f "$work"
     release=release-${work##*-}
@@ -202,7 +204,7 @@ main() {
     umask 022
     mkdir -p "$home" || fail "$home cannot be made: /opt must be writable"
     exec 9<"$home"
-    flock -n 9 || fail 'another install.sh runs on this host: wait until it has ended'
+    flock -n 9 || fail 'another install.sh runs on this host, or balsactl upgrade does: wait until it has ended'
     trap clean_up EXIT
     trap 'exit 1' HUP INT TERM
     previous=$(readlink "$home/current" || true)
@@ -222,7 +224,7 @@ main() {
     # Checks the options before it writes anything.
     "$balsactl" install --no-start "$@" >/dev/null || fail 'nothing was changed' $?
     accepted=yes
-    rm -rf "$work"
+    rm -rf "$work" "$home/.upgrade"
     "$balsactl" install "$@"
 }
 

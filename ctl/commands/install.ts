@@ -1,6 +1,6 @@
 import { type StdioOptions, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { readMembership, withMembership } from '../../daemon/cluster/join/membership-file.ts';
@@ -18,6 +18,7 @@ import {
   refuseBesideArchive,
   removeArchive,
   removeOldReleases,
+  upgradeUnitFile,
 } from '../installation/archive.ts';
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
 import {
@@ -140,6 +141,8 @@ export function addInstall(program: Command): void {
       if (!fromArchive) refuseBesideArchive();
       // Without systemd there is no service to stop: balsad was only put in place, as with install --no-start.
       const isService = existsSync(systemdDirectory);
+      // It would start balsad again.
+      if (isService && existsSync(upgradeUnitFile)) systemctl('disable', '--now', basename(upgradeUnitFile));
       if (isService) systemctl('disable', '--now', unit);
       const balsad = fromArchive ? archiveCommand('balsad') : '/usr/bin/balsad';
       if (flags.clean === true && spawnSync(balsad, ['--clean', ...cleanFlags], { stdio }).status !== 0)

@@ -20,6 +20,14 @@ import { serviceOptionsFile } from './service-options.ts';
 const home = '/opt/balsa';
 const current = join(home, 'current');
 const unitFile = '/etc/systemd/system/balsad.service';
+/** There while `deploy/archive/upgrade` tries a new release. */
+export const upgradeUnitFile = '/etc/systemd/system/balsa-upgrade.service';
+const upgradeFiles = [
+  upgradeUnitFile,
+  '/etc/systemd/system/.balsad.service.old',
+  join(home, '.upgrade'),
+  join(home, '.unpack-upload'),
+];
 const commands = ['balsad', 'balsactl'];
 /** The second is for hosts whose /usr is read-only. */
 const commandDirectories = ['/usr/local/bin', '/opt/bin'] as const;
@@ -93,6 +101,7 @@ export const removeOldReleases = (): void => removeReleases(home, readlinkSync(c
 /** Removes what `install.sh` and `linkArchive` made, except the options. Other files in /opt/balsa stay. */
 export function removeArchive(root: string): void {
   const [installed, inUse, unit] = [join(root, home), join(root, current), join(root, unitFile)];
+  for (const path of upgradeFiles) rmSync(join(root, path), { recursive: true, force: true });
   // A second attempt needs the unit, balsactl and its release, so those go last.
   if (entryAt(inUse)?.isSymbolicLink()) removeReleases(installed, readlinkSync(inUse));
   for (const name of ['kubectl', ...commands])

@@ -104,6 +104,8 @@ export interface ApiServer {
   disconnect(localAddress: string): void;
   /** The address from which a node's tunnel comes, if the node is connected and behind NAT. */
   natAddressOf(node: string): string | undefined;
+  /** Connects to a node's kubelet, directly or through its tunnel. */
+  readonly kubeletDialer: ApiParts['egress']['toKubelet'];
   components(): readonly ComponentStatus[];
   /** Fails `/readyz`, ends watches, finishes the requests in flight, and closes. */
   stop(): Promise<void>;
@@ -139,6 +141,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     forgetServer: (address) => parts.get('kubernetes-service').forget(address),
     disconnect: (localAddress) => parts.get('listener').disconnect(localAddress),
     natAddressOf: (node) => parts.get('egress').natAddressOf(node),
+    kubeletDialer: (node, address) => parts.get('egress').toKubelet(node, address),
     components: () => parts.status(),
     async stop() {
       phase.isStopping = true;

@@ -6,6 +6,8 @@ import { nodes } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { fallbackClient } from '../cluster/checkpoint/fallback-client.ts';
 import { readMembership } from '../cluster/join/membership-file.ts';
+import { upgradeRoute } from '../cluster/upgrade/agent-route.ts';
+import { NodeUpgrader } from '../cluster/upgrade/node-upgrader.ts';
 import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
@@ -116,18 +118,23 @@ export function kubeletOptions(
 
 export async function startNodeKubelet(
   needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'checkpoint'>,
-  context: Context & Pick<NodeContext, 'later'>,
+  context: Context & Pick<NodeContext, 'later' | 'node'>,
 ): Promise<Kubelet> {
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
   const policies = context.later('network-policy');
   const { access, checkpoint } = needs;
-  const hostProblems = hostChecker(context.config, { logger: context.logger });
+  const { config, node, logger } = context;
+  const hostProblems = hostChecker(config, { logger });
   // First, so that the log has the remedy even if the same problem fails the start.
   await hostProblems();
   return startKubelet({
     ...kubeletOptions(needs, context),
     hostProblems,
     serving: access.serving,
+    // A server is upgraded through its control API.
+    upgradeRoute: config.role.includes('server')
+      ? undefined
+      : upgradeRoute(new NodeUpgrader({ config, components: node.components, logger })),
     podObjects: checkpoint && ((client) => fallbackClient(client, checkpoint)),
     podCidrs: () => configuredPodCidrs(context.config.dataDir),
     isolate: isDisabled(context.config, 'network-policy') ? undefined : (pod, ips) => policies().isolate(pod, ips),

@@ -61,6 +61,7 @@ export interface NodeEnv {
     isOnlyServer?: () => Promise<boolean>;
     /** Set while the API server runs. */
     removal: NodeRemoval | undefined;
+    kubeletDialer?: ApiServer['kubeletDialer'] | undefined;
     /** Set on a server that has had a quorum. */
     serverSettings?: ServerSettings;
     sharedPlugins?: SharedPlugins;

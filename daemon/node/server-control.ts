@@ -60,6 +60,7 @@ export function startEarlyControl(
     components: () => [...node.components(), ...(node.serverSettings?.problems() ?? [])],
     settings: () => node.serverSettings,
     sharedPlugins: () => node.sharedPlugins,
+    kubeletDialer: (name, address) => node.kubeletDialer?.(name, address),
     plugins: () => node.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,
@@ -77,8 +78,10 @@ export function provideApi({ store, api }: NodeNeeds<'store' | 'api'>, { config,
     forgetServer: (address) => api.forgetServer(address),
     ownName: config.nodeName,
   };
+  node.kubeletDialer = api.kubeletDialer;
   onStop(() => {
     node.removal = undefined;
+    node.kubeletDialer = undefined;
   });
 }
 

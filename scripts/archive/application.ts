@@ -34,6 +34,7 @@ const edited: readonly { from: string; to: string; replace: Record<string, strin
     executable: true,
   },
   { from: 'deploy/archive/balsactl', to: 'bin/balsactl', replace: {}, executable: true },
+  { from: 'deploy/archive/upgrade', to: 'libexec/upgrade', replace: {} },
   { from: 'deploy/archive/iptables', to: 'libexec/iptables', replace: {}, executable: true },
 ];
 

@@ -63,6 +63,7 @@ const ctlLayers: Layers = {
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
   kubeconfig: belowFeatures,
+  upgrade: belowFeatures,
   trace: [...belowFeatures, 'history'],
   history: [...belowFeatures, 'daemon/cluster'],
 

@@ -542,6 +542,7 @@ const optionRows: readonly Row[] = [
     oidcGroupsPrefix oidcRequiredClaim oidcSigningAlgs authenticationTokenWebhookConfigFile authorizationMode
     authorizationWebhookConfigFile nodeStartupGracePeriod logLevel encryptionProviderConfig`,
   ),
+  options(integration('installation/upgrade-guard'), 'remoteUpgrade'),
   options(
     integration('daemon/hardening'),
     `enableAdmissionPlugins disableAdmissionPlugins admissionControlConfigFile authenticationConfig authorizationConfig

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
 import { version } from '../../daemon/lib/version.ts';
 import { TestEtcd } from '../harness/test-etcd.ts';
 import {
@@ -25,6 +26,8 @@ t.jobs = 2;
 const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
 // A build blocks this process, so all come before the first node starts.
 for (const { commit } of releases) programsOf(commit, node20);
+
+const isPrevious = (release: Release): boolean => release === releases.at(-1);
 
 /** Nodes that run the release until `use` says otherwise. */
 function createNodes(t: Test, { commit }: Release) {
@@ -63,11 +66,17 @@ kind: Pod
 metadata: { name: db }
 spec:
   nodeSelector: { kubernetes.io/hostname: ${nodeName} }
+  terminationGracePeriodSeconds: 1
   containers: [{ name: db, image: 'balsa.local/demo:v1', volumeMounts: [{ name: data, mountPath: /data }] }]
   volumes: [{ name: data, persistentVolumeClaim: { claimName: data } }]
 `;
 
 const formatOf = (node: TestNode): number => JSON.parse(readFileSync(join(node.dataDir, 'format.json'), 'utf8')).format;
+const restoreFlags = (node: TestNode) => [
+  `--data-dir=${node.dataDir}`,
+  `--node-name=${node.name}`,
+  `--node-ip=${node.namespace.address}`,
+];
 const apply = (node: TestNode, input: string) => node.kubectl(['apply', '-f', '-'], { input });
 const inDatabase = (server: TestNode, script: string) => server.kubectl(['exec', 'db', '--', 'sh', '-c', script]);
 const containers = (server: TestNode) => server.kubectl(['get', 'pods', '-o', 'jsonpath={..containerID}']);
@@ -144,6 +153,60 @@ function encryptWithProvider(servers: readonly [TestNode, ...TestNode[]]): void 
   for (const server of servers) server.configure(`--encryption-provider-config=${file}`);
 }
 
+/** Restarts `nodes`, of which the server is the last, with the previous release. */
+async function goBackWithData(t: Test, nodes: readonly TestNode[]): Promise<void> {
+  const [host, server] = [nodes[0]!, nodes.at(-1)!];
+  await server.kubectl(['create', 'secret', 'generic', 'newer', '--from-literal=by=the-newer-release']);
+  const before = {
+    objects: await objects(server),
+    history: await history(server),
+    containers: await containers(server),
+  };
+  for (const node of nodes) {
+    await node.stop();
+    await node.start();
+  }
+  t.strictSame(await objects(server), before.objects, 'the previous release has all objects');
+  t.strictSame(await history(server), before.history);
+  await expose(server, host, 'back');
+  t.equal(await containers(server), before.containers, 'going back restarts no container');
+}
+
+/** Runs the numbered steps of the guide's section. */
+async function goBackToSnapshot(
+  server: TestNode,
+  agent: TestNode,
+  snapshot: string,
+  install: () => void,
+): Promise<void> {
+  const guide = readFileSync(new URL('../../docs/guide/upgrade.md', import.meta.url), 'utf8');
+  const [, ...steps] = guide.split('### Go back to a snapshot')[1]!.split(/^\d\. /m);
+  for (const step of steps) {
+    const [program, ...args] =
+      /^ {7}(.+)/m
+        .exec(step)?.[1]
+        ?.replace(/\S+\.snapshot/, snapshot)
+        .split(' ') ?? [];
+    if (step.startsWith('Install')) install();
+    else if (step.startsWith('Start')) for (const node of [server, agent]) await node.start();
+    else if (program === 'balsad')
+      await Promise.all(
+        (step.startsWith('On every node') ? [server, agent] : [server]).map((node) => node.balsad(...args)),
+      );
+    else {
+      const { code, stderr } = await server.balsactl(...args, ...restoreFlags(server));
+      if (code !== 0) throw new Error(`${step}${stderr}`);
+    }
+  }
+}
+
+/** `balsactl upgrade` reaches both nodes, and leaves them alone. */
+async function checkSkipped(t: Test, server: TestNode, agent: TestNode, reason: string): Promise<void> {
+  const { code, stdout, stderr } = await server.balsactl('upgrade', smallArchive(server.directory));
+  t.match({ code, stderr }, { code: 1, stderr: 'every node is skipped' });
+  t.match(stdout, `${server.name}: skipped: it was not installed from an archive\n${agent.name}: skipped: ${reason}`);
+}
+
 async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   const { nodes, use } = createNodes(t, release);
   const [server, agent, spare] = nodes;
@@ -160,14 +223,29 @@ async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   await server.start();
   await checkVersion(t, server);
   t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'an old agent works with the new server');
+  await checkSkipped(t, server, agent, 'its release is too old');
   await agent.kill();
   await agent.start();
   await checkKept(t, server, agent, before);
   t.same([server, agent].map(formatOf), [release.format, 1]);
+  await checkSkipped(t, server, agent, 'it was not installed');
+  const proxied = await server.tryKubectl(['get', '--raw', `/api/v1/nodes/${agent.name}/proxy/upgrade`]);
+  t.match(proxied.stderr, 'only balsactl upgrade', 'nodes/proxy gives no right to upgrade');
 
+  const installRelease = () => use(programsOf(release.commit, node20));
+  if (isPrevious(release)) {
+    installRelease();
+    await goBackWithData(t, [agent, server]);
+  } else {
+    await goBackToSnapshot(server, agent, snapshot, installRelease);
+    t.strictSame(await objects(server), before.objects, 'the release has the objects of its snapshot');
+    await expose(server, agent, 'back');
+  }
+  t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'the volume has survived going back');
+
+  use(builtPrograms);
   await server.stop();
-  const here = ['--data-dir', spare.dataDir, '--node-name', spare.name, '--node-ip', spare.namespace.address];
-  const restored = await spare.balsactl('snapshot', 'restore', snapshot, ...here);
+  const restored = await spare.balsactl('snapshot', 'restore', snapshot, ...restoreFlags(spare));
   t.equal(restored.code, 0, restored.stderr);
   await spare.start();
   t.strictSame(await objects(spare), before.objects, 'the snapshot has it all');

@@ -35,6 +35,11 @@ import {
   type SettingsServer,
   SettingsService,
 } from '../../../proto/generated/balsa/control/v1/settings.ts';
+import {
+  type UpgradeStep,
+  type UpgradesServer,
+  UpgradesService,
+} from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
@@ -54,6 +59,7 @@ import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { ServerSettings } from '../settings/server-settings.ts';
+import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { type CallAdapters, callAdapters, requireAdministrator } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
@@ -66,6 +72,7 @@ import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-ca
 import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
+import { type KubeletDialer, routeUpgradeStep } from './upgrades.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -84,6 +91,7 @@ export interface ControlServerOptions {
   /** Undefined until the store has a quorum. */
   readonly settings?: () => ServerSettings | undefined;
   readonly sharedPlugins?: () => { remove(name: string): Promise<void> } | undefined;
+  readonly kubeletDialer?: KubeletDialer;
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -285,6 +293,19 @@ function settingsHandlers(options: ControlServerOptions, { administrative }: Cal
   };
 }
 
+function upgradeHandlers(options: ControlServerOptions, { administrative }: CallAdapters): UpgradesServer {
+  const routing = {
+    ownName: options.config.nodeName,
+    upgrader: new NodeUpgrader(options),
+    store: options.store.store,
+    peers: { port: options.listen.port, tls: options.api.tls },
+    kubeletDialer: options.kubeletDialer,
+  };
+  return {
+    step: administrative('upgrade nodes', (step: UpgradeStep, caller) => routeUpgradeStep(routing, caller, step)),
+  };
+}
+
 /** Serves `balsa.control.v1` over mTLS. Every call acts as the certificate's subject, through the Kubernetes API. */
 export async function startControlServer(
   options: ControlServerOptions,
@@ -296,6 +317,7 @@ export async function startControlServer(
   server.addService(ControlService, controlHandlers(options, adapters));
   server.addService(SettingsService, settingsHandlers(options, adapters));
   addAdministrationServices(server, options, adapters);
+  server.addService(UpgradesService, upgradeHandlers(options, adapters));
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync(hostPort(listen.host, listen.port), serverCredentials(tls), (error, bound) =>
       error === null ? resolve(bound) : reject(error),

@@ -28,7 +28,7 @@ function readyCondition(object: Node | Pod): { status: string; reason: string; m
   return { status: found?.status ?? 'Unknown', reason: found?.reason ?? '', message: found?.message ?? '' };
 }
 
-function nodeReply(node: Node): NodeReply {
+export function nodeReply(node: Node): NodeReply {
   const ready = readyCondition(node);
   return {
     name: node.metadata.name ?? '',

@@ -83,6 +83,13 @@ export const nodeOptions = {
       help: "the cloud's ID of this machine, for the Node's spec.providerID; cannot be changed once set",
     },
     {
+      name: 'remoteUpgrade',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: true,
+      help: "let balsactl upgrade replace this node's release, if it was installed from an archive",
+    },
+    {
       name: 'logLevel',
       scope: 'node',
       kind: 'choice',

@@ -63,8 +63,10 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   pods: row({ needs: ['runtime', 'events'], start: createPodParts }),
   server: row({
     needs: ['pods'],
-    start: ({ pods: { context, workers } }, { options: { serving, nodeName, logger } }) =>
-      serving === undefined ? undefined : startKubeletServer({ context, workers, serving, nodeName, logger }),
+    start: ({ pods: { context, workers } }, { options: { serving, upgradeRoute, nodeName, logger } }) =>
+      serving === undefined
+        ? undefined
+        : startKubeletServer({ context, workers, serving, upgradeRoute, nodeName, logger }),
   }),
   node: row({ needs: ['runtime', 'pods', 'server'], start: createNodeParts }),
   'pod-sources': row({ needs: ['pods', 'node'], start: createPodSources }),

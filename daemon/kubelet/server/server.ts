@@ -3,6 +3,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
@@ -51,15 +52,19 @@ export interface KubeletServer {
   stop(): Promise<void>;
 }
 
+/** Serves `/upgrade`, for `balsactl upgrade`. */
+export type UpgradeRoute = (request: IncomingMessage, response: ServerResponse, caller: Identity) => Promise<void>;
+
 interface ServerOptions {
   readonly context: KubeletContext;
   readonly workers: PodWorkers;
   readonly serving: ServingOptions;
+  readonly upgradeRoute?: UpgradeRoute | undefined;
   readonly nodeName: string;
   readonly logger: Logger;
 }
 
-type Handler = (url: URL, request: IncomingMessage, response: ServerResponse) => Promise<void>;
+type Handler = (url: URL, request: IncomingMessage, response: ServerResponse, caller: Identity) => Promise<void>;
 
 function send(response: ServerResponse, type: string, body: string): void {
   response.writeHead(200, { 'Content-Type': type }).end(body);
@@ -102,7 +107,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
 }
 
 function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
-  const { context, workers, nodeName } = options;
+  const { context, workers, nodeName, upgradeRoute } = options;
   const rates = new UsageRates();
   const directories = new DirectorySizes(options.logger);
   const refreshCredentials = podCredentials(context, workers);
@@ -144,6 +149,7 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
       if (request.method !== 'POST') throw new HttpError(405, 'Method Not Allowed');
       sendJson(response, await refreshCredentials(url.searchParams));
     },
+    ...(upgradeRoute && { upgrade: (_, request, response, caller) => upgradeRoute(request, response, caller) }),
     configz: async (_, __, response) => sendJson(response, { kubeletconfig: kubeletConfiguration(context) }),
     exec: upgradeRequired,
     attach: upgradeRequired,
@@ -181,12 +187,12 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
 
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     try {
-      await access.check(request);
+      const caller = await access.check(request);
       const url = urlOf(request);
       const first = url.pathname.split('/')[1] ?? '';
       const handler = Object.hasOwn(table, first) ? table[first] : undefined;
       if (handler === undefined) throw new HttpError(404, '404 page not found');
-      await handler(url, request, response);
+      await handler(url, request, response, caller);
     } catch (error) {
       const { code, message } = asHttpError(error);
       if (code >= 500) logger.warn({ err: error, path: request.url }, 'request to the kubelet failed');

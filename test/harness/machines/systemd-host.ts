@@ -12,6 +12,8 @@ import { NamespaceMachine } from './machine.ts';
 /** A minimal Debian that systemd has booted, with its own processes, network and cgroups. */
 export interface SystemdHost extends NamespaceMachine {
   readonly address: string;
+  /** Kills every process at once, and boots again. Further commands go to the result. */
+  reset(): Promise<NamespaceMachine>;
   destroy(): Promise<void>;
 }
 
@@ -22,6 +24,31 @@ const init = `for point in $(awk '$3 == "cgroup" { print $2 }' /proc/mounts); do
 mount --bind /proc/sys/net /proc/sys/net
 mount -o remount,bind,rw /proc/sys/net
 exec /lib/systemd/systemd`;
+
+function startSystem(name: string, nspawn: readonly string[], cgroups: readonly string[]) {
+  const enterCgroups = cgroups.map((path) => `echo $$ > ${path}/cgroup.procs`).join('\n');
+  const child = spawn('sh', ['-ec', `${enterCgroups}\nexec "$@"`, 'sh', ...nspawn, 'sh', '-ec', init], {
+    env: { ...process.env, SYSTEMD_SECCOMP: '0' },
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const ended = once(child, 'exit');
+  const isSystemd = (pid: string): boolean => pid !== '' && readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n';
+  const children = (): string[] => execFileSync('pgrep', ['-P', `${child.pid}`], { encoding: 'utf8' }).split('\n');
+  const systemd = async () =>
+    Number(await eventually(`${name} starts systemd`, async () => children().find(isSystemd)));
+  return {
+    systemd,
+    async booted(): Promise<NamespaceMachine> {
+      const host = new NamespaceMachine(name, await systemd(), ['mount', 'uts', 'ipc', 'net', 'pid', 'cgroup']);
+      await eventually(`${name} has booted`, () => host.sh('systemctl is-active multi-user.target'), 180_000);
+      return host;
+    },
+    async kill(): Promise<void> {
+      child.kill('SIGKILL');
+      await ended;
+    },
+  };
+}
 
 /** Boots `suite` as the host `name`, with `shared` at /mnt, read-only. */
 export async function bootSystemdHost(
@@ -60,27 +87,25 @@ export async function bootSystemdHost(
     '--link-journal=no',
     '--console=pipe',
   ];
-  const enterCgroups = cgroups.map((path) => `echo $$ > ${path}/cgroup.procs`).join('\n');
-  const child = spawn('sh', ['-ec', `${enterCgroups}\nexec "$@"`, 'sh', ...nspawn, 'sh', '-ec', init], {
-    env: { ...process.env, SYSTEMD_SECCOMP: '0' },
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  const ended = once(child, 'exit');
+  let system = startSystem(name, nspawn, cgroups);
+  const powerOff = async (): Promise<void> => {
+    await system.kill();
+    for (const path of cgroups) await eventually(`${path} is empty`, async () => removeCgroup(path) ?? true);
+  };
   const destroy = async (): Promise<void> => {
     // Every process of the system is in this network namespace or ends with its systemd, which is.
     network.destroy();
-    child.kill('SIGKILL');
-    await ended;
-    for (const path of cgroups) await eventually(`${path} is empty`, async () => removeCgroup(path) ?? true);
+    await powerOff();
     rmSync(directory, { recursive: true, force: true });
   };
+  const reset = async (): Promise<NamespaceMachine> => {
+    process.kill(await system.systemd(), 'SIGKILL');
+    await powerOff();
+    system = startSystem(name, nspawn, makeCgroups(id));
+    return system.booted();
+  };
   try {
-    const isSystemd = (pid: string): boolean => pid !== '' && readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n';
-    const children = (): string[] => execFileSync('pgrep', ['-P', `${child.pid}`], { encoding: 'utf8' }).split('\n');
-    const systemd = await eventually(`${name} starts systemd`, async () => children().find(isSystemd));
-    const host = new NamespaceMachine(name, Number(systemd), ['mount', 'uts', 'ipc', 'net', 'pid', 'cgroup']);
-    await eventually(`${name} has booted`, () => host.sh('systemctl is-active multi-user.target'), 180_000);
-    return Object.assign(host, { address: network.address, destroy });
+    return Object.assign(await system.booted(), { address: network.address, destroy, reset });
   } catch (error) {
     await destroy();
     throw error;

@@ -87,6 +87,8 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Nodes/Remove of the agent', admits: ['agent', ...administrator], request: { node: agentName } },
   { method: 'Nodes/Remove of a server', admits: administrator, request: { node: serverName } },
 
+  { method: 'Upgrades/Step', admits: administrator, request: node },
+
   { method: 'SecretsEncryption/Status', admits: administrator },
   { method: 'SecretsEncryption/Rotate', admits: administrator },
   { method: 'SecretsEncryption/ExchangeKeys', admits: administrator },

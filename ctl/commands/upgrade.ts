@@ -1,0 +1,86 @@
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Metadata } from '@grpc/grpc-js';
+import type { Command, Option } from 'commander';
+import { stepTimeoutMs } from '../../daemon/cluster/upgrade/node-upgrader.ts';
+import { ListOption } from '../../daemon/config/repeated-flags.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { UpgradesClient } from '../../proto/generated/balsa/control/v1/upgrades.ts';
+import { call, withServer } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { flagSeconds } from '../command-line/durations.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { readArchives, type VerifyFlags } from '../upgrade/archive-file.ts';
+import { nodesInOrder } from '../upgrade/plan.ts';
+import { upgradeCluster } from '../upgrade/rolling-upgrade.ts';
+import { save } from './snapshot.ts';
+
+interface UpgradeFlags extends OutputFlags, VerifyFlags {
+  readonly skip?: readonly string[];
+  readonly snapshot: boolean;
+  readonly snapshotDir: string;
+  readonly timeout: string;
+}
+
+const repeatable = (flag: string, help: string): Option =>
+  new ListOption(flag, help).argParser((value, earlier: string[] = []) => [...earlier, ...value.split(',')]);
+
+async function upgrade(program: Command, files: readonly string[], flags: UpgradeFlags): Promise<void> {
+  const timeoutSeconds = flagSeconds('--timeout', flags.timeout);
+  if (timeoutSeconds < 30 || timeoutSeconds > 86_400) throw new UsageError('--timeout: between 30s and 24h');
+  const archives = await readArchives(files, flags);
+  const cluster = await withServer(program, (client) => call<StatusResponse>((done) => client.status({}, done)));
+  if (cluster.apiError !== '' || cluster.members.length === 0)
+    throw new Error(
+      `the cluster is not healthy: ${cluster.apiError || 'its store does not answer'}; see balsactl status`,
+    );
+  const report = (node: string, event: string, message: string): void =>
+    tell(flags, node === '' ? message : `${node}: ${message}`, { node, event, message });
+  const client = connect(program.opts<ConnectionFlags>(), UpgradesClient);
+  await upgradeCluster({
+    archives,
+    nodes: nodesInOrder(cluster, flags.skip ?? []),
+    timeoutSeconds,
+    report,
+    sleep,
+    elapsedMs: () => performance.now(),
+    // Later than the server's own deadline, whose error says more.
+    send: (step) =>
+      call((done) => client.step(step, new Metadata(), { deadline: Date.now() + stepTimeoutMs(step) + 2000 }, done)),
+    async takeSnapshot() {
+      if (!flags.snapshot) return;
+      if (cluster.store?.isExternal)
+        throw new Error('the store is an external etcd: take a snapshot with etcdctl, then add --no-snapshot');
+      const file = resolve(
+        flags.snapshotDir,
+        `before-upgrade-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.snapshot`,
+      );
+      await withServer(program, (control) => save(control, file, false)).catch((error: unknown) => {
+        throw new Error(
+          `cannot save a snapshot in --snapshot-dir ${resolve(flags.snapshotDir)}: ${errorMessage(error)}`,
+        );
+      });
+      report('', 'snapshot', `saved ${file}: it holds the cluster's keys`);
+    },
+  }).finally(() => client.close());
+}
+
+/** `balsactl upgrade <archive>...` */
+export function addUpgrade(program: Command): void {
+  program
+    .command('upgrade')
+    .description('upgrade the nodes that were installed from an archive, one at a time; run it again to resume')
+    .argument('<archive...>', 'the new release, one file for each architecture')
+    .addOption(
+      repeatable('--sha256 <sum>', 'expected sum; repeat it for each archive (default: from <archive>.sha256)'),
+    )
+    .option('--public-key <file>', 'upgrade only if <archive>.sig is a signature by this key (PEM)')
+    .addOption(repeatable('--skip <node>', 'leave this node as it is; may be repeated'))
+    .option('--snapshot-dir <directory>', 'where to save before-upgrade-<time>.snapshot', '.')
+    .option('--no-snapshot', 'take no snapshot')
+    .option('--timeout <time>', 'how long a node has to become healthy before it returns to its old release', '3m')
+    .addOption(jsonOption())
+    .action((files: string[], flags: UpgradeFlags) => upgrade(program, files, flags));
+}

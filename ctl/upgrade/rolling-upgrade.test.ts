@@ -1,0 +1,157 @@
+import { join } from 'node:path';
+import { status } from '@grpc/grpc-js';
+import t from 'tap';
+import { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import {
+  UpgradeStep_Action as Action,
+  NodeRelease,
+  type UpgradeStep,
+} from '../../proto/generated/balsa/control/v1/upgrades.ts';
+import { nodesInOrder } from './plan.ts';
+import { upgradeCluster } from './rolling-upgrade.ts';
+
+const file = join(t.testdir({ archive: 'bytes' }), 'archive');
+const archive = { file, sha256: 'new', version: '0.6.0', architecture: 'amd64', bytes: 5, unpackedBytes: 50 };
+const old = { version: '0.5.0', sha256: 'old', architecture: 'amd64', freeBytes: 100n, problems: [] };
+const listed = StatusResponse.create({
+  members: [{ name: 's1', isLeader: true }, { name: 's2' }],
+  nodes: [{ name: 'a' }, { name: 's1' }],
+});
+
+/** Nodes that act as `deploy/archive/upgrade` does, in virtual time. */
+class Cluster {
+  readonly nodes: Record<string, NodeRelease> = {};
+  readonly events: string[] = [];
+  readonly reports: string[] = [];
+  now = 0;
+  afterStep = (_step: UpgradeStep): void => {};
+  #returnsAt = 0;
+
+  constructor(changes: Record<string, Partial<NodeRelease>> = {}) {
+    for (const name of ['s1', 's2', 'a']) this.nodes[name] = NodeRelease.create({ ...old, ...changes[name] });
+  }
+
+  #take(step: UpgradeStep): NodeRelease {
+    const node = this.nodes[step.node]!;
+    const enter = (phase: string, change = {}): void => {
+      Object.assign(node, change, { attempt: { phase, sha256: 'new', reason: 'it was not confirmed' } });
+      this.events.push(`${step.node} ${phase}`);
+    };
+    if (node.attempt?.phase === 'trying' && node.sha256 === 'new' && this.now > this.#returnsAt) enter('returned', old);
+    if (step.action === Action.UNPACK && node.attempt?.phase !== 'staged') enter('staged');
+    if (step.action === Action.CONFIRM) enter('kept');
+    if (step.action === Action.TRY && node.attempt?.phase === 'staged') {
+      enter('trying', { version: archive.version, sha256: 'new' });
+      this.#returnsAt = this.now + step.timeoutSeconds * 1000;
+    }
+    this.afterStep(step);
+    return { ...node };
+  }
+
+  async upgrade(...skip: string[]): Promise<void> {
+    await upgradeCluster({
+      archives: [archive],
+      nodes: nodesInOrder(listed, skip),
+      timeoutSeconds: 60,
+      send: async (step) => this.#take(step),
+      report: (_node, _event, message) => this.reports.push(message),
+      elapsedMs: () => this.now,
+      sleep: async (ms) => {
+        this.now += ms;
+      },
+      takeSnapshot: async () => void this.events.push('snapshot'),
+    });
+  }
+}
+
+const upgraded = (...names: string[]) => names.flatMap((name) => [`${name} staged`, `${name} trying`, `${name} kept`]);
+const unavailable = { code: status.UNAVAILABLE, details: 'no answer' };
+
+t.test('a snapshot, followers, the leader, agents; and nothing the second time', async (t) => {
+  const cluster = new Cluster();
+  await cluster.upgrade();
+  await cluster.upgrade();
+  t.same(cluster.events, ['snapshot', ...upgraded('s2', 's1', 'a')]);
+});
+
+t.test('an obstacle is found before anything changes', async (t) => {
+  for (const [changes, message, ...skip] of [
+    [{ a: { problems: ['dns is failed'] } }, /not healthy.*a: dns is failed/s],
+    [{ s1: { problems: ['no answer'] } }, /s1: no answer/, 's1'],
+    [{ a: { attempt: { phase: 'trying', sha256: 'other', reason: '' } } }, /a: another upgrade/],
+    [{ a: { architecture: 'arm64' } }, /a: name the archive for arm64/],
+    [{ a: { freeBytes: 54n } }, /a: .* free, and needs/],
+    [{ s1: { version: '0.4.9' } }, /s1: .*too old/],
+    [{ a: { version: '0.2.0', refusal: 'opted out' } }, /a: .*too old/],
+    [{ s1: { version: '0.10.0' } }, /s1: .*newer than 0.6.0/],
+    [{ s1: { refusal: 'opted out' } }, /s1: .*agents may not be newer/],
+    [{}, /every node is skipped/, 's1', 's2', 'a'],
+    [{}, /no node typo/, 'typo'],
+  ] as const) {
+    const cluster = new Cluster(changes);
+    await t.rejects(cluster.upgrade(...skip), message);
+    t.same(cluster.events, []);
+  }
+});
+
+t.test('an agent that has opted out, or is down and skipped, is left and named', async (t) => {
+  for (const [a, ...skip] of [[{ refusal: 'opted out' }], [{ version: '', problems: ['no answer'] }, 'a']] as const) {
+    const cluster = new Cluster({ a });
+    await cluster.upgrade(...skip);
+    t.same(cluster.events, ['snapshot', ...upgraded('s2', 's1')]);
+    t.match(cluster.reports.at(-1), /^2 of 3 nodes .*skipped: a$/);
+  }
+});
+
+t.test('a release that is healthy only at times is not confirmed', async (t) => {
+  const cluster = new Cluster();
+  const { s2 } = cluster.nodes;
+  cluster.afterStep = () => {
+    s2.problems = s2.sha256 === 'new' && cluster.now % 10_000 === 0 ? ['proxy is failed'] : [];
+  };
+  await t.rejects(cluster.upgrade(), /s2 has returned to 0.5.0, because it was not confirmed.*after 0 of 3/s);
+  t.same(cluster.events, ['snapshot', 's2 staged', 's2 trying', 's2 returned']);
+  t.ok(cluster.reports.includes('waiting: proxy is failed'));
+});
+
+t.test('a node that stays away ends the wait', async (t) => {
+  const cluster = new Cluster();
+  cluster.afterStep = ({ action }) => {
+    if (action === Action.DESCRIBE && cluster.events.includes('s2 trying')) throw unavailable;
+  };
+  await t.rejects(cluster.upgrade(), /s2 has not come back \(no answer\)/);
+});
+
+t.test('a server that fails later stops the upgrade, also at its end', async (t) => {
+  for (const event of ['s1 staged', 'a kept']) {
+    const cluster = new Cluster();
+    cluster.afterStep = () => {
+      if (cluster.events.includes(event)) cluster.nodes.s2.problems = ['scheduler is failed'];
+    };
+    await t.rejects(cluster.upgrade(), /s2: scheduler is failed/);
+    t.equal(cluster.events.at(-1), event);
+  }
+});
+
+t.test('after a lost answer or an interruption at any point, each node restarts once', async (t) => {
+  const all = upgraded('s2', 's1', 'a');
+  for (const event of all)
+    for (const failure of [unavailable, { code: status.UNAUTHENTICATED }]) {
+      const cluster = new Cluster();
+      cluster.afterStep = () => {
+        if (!cluster.events.includes(event)) return;
+        if (failure === unavailable) cluster.afterStep = () => {};
+        throw failure;
+      };
+      if (failure !== unavailable) {
+        await t.rejects(cluster.upgrade());
+        cluster.afterStep = () => {};
+      }
+      await cluster.upgrade();
+      t.same(
+        cluster.events.filter((one) => one !== 'snapshot'),
+        all,
+        event,
+      );
+    }
+});

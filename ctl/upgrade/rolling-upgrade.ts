@@ -1,0 +1,89 @@
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import type { Archive } from './archive-file.ts';
+import {
+  describeNode,
+  followTrial,
+  isSwitching,
+  pollIntervalMs,
+  sendArchive,
+  startTrial,
+  type UpgradeContext,
+} from './node-steps.ts';
+import { type ClusterNode, type DescribedNode, isStaged, planUpgrade } from './plan.ts';
+
+export interface RollingUpgrade extends UpgradeContext {
+  readonly archives: readonly Archive[];
+  /** In their order. */
+  readonly nodes: readonly ClusterNode[];
+  readonly takeSnapshot: () => Promise<void>;
+}
+
+/** Outlasts a change of leader, or the restart that an interrupted run has begun. */
+const healthTimeoutMs = 30_000;
+
+const listed = (lines: readonly string[]): string => lines.map((line) => `\n  ${line}`).join('');
+
+/** A skipped server still counts for the quorum. */
+function problemsOf(node: DescribedNode): string[] {
+  if (node.role === 'agent' && (node.isSkipped || node.refusal !== '')) return [];
+  const problems = isSwitching(node) ? ['another upgrade is in progress'] : node.problems;
+  return problems.map((problem) => `${node.name}: ${problem}`);
+}
+
+/** Describes the nodes once they are healthy. First finishes a trial that an interrupted run has left. */
+async function whenHealthy(upgrade: RollingUpgrade, nodes: readonly ClusterNode[]): Promise<DescribedNode[]> {
+  const deadline = upgrade.elapsedMs() + healthTimeoutMs;
+  for (let polls = 0; ; polls++) {
+    const described = await Promise.all(
+      nodes.map(async (node) => ({ ...node, ...(await describeNode(upgrade, node.name)) })),
+    );
+    const switching = described.find((node) => isSwitching(node) && !node.isSkipped);
+    const archive = upgrade.archives.find(({ sha256 }) => sha256 === switching?.attempt?.sha256);
+    if (switching !== undefined && archive !== undefined) {
+      upgrade.report(switching.name, 'resuming', 'resuming its upgrade');
+      await followTrial(upgrade, switching.name, archive);
+      return whenHealthy(upgrade, nodes);
+    }
+    const problems = described.flatMap(problemsOf);
+    if (problems.length === 0) return described;
+    if (upgrade.elapsedMs() >= deadline)
+      throw new Error(
+        `the cluster is not healthy; repair these nodes, or leave an agent out with --skip:${listed(problems)}`,
+      );
+    if (polls === 0) upgrade.report('', 'waiting', `waiting for ${problems[0]}`);
+    await upgrade.sleep(pollIntervalMs);
+  }
+}
+
+/** Upgrades one node at a time, and stops at the first failure. All progress is on the nodes, so another run resumes. */
+export async function upgradeCluster(upgrade: RollingUpgrade): Promise<void> {
+  const { nodes, archives, report } = upgrade;
+  const { upgrades, skipped, obstacles } = planUpgrade(await whenHealthy(upgrade, nodes), archives);
+  for (const { name, refusal } of skipped) report(name, 'skipped', `skipped: ${refusal || 'it is named by --skip'}`);
+  if (obstacles.length > 0) throw new Error(`the upgrade cannot start:${listed(obstacles)}`);
+  if (upgrades.length > 0) await upgrade.takeSnapshot();
+  for (const [index, { node, archive }] of upgrades.entries()) {
+    report(node.name, 'starting', `${node.role}, from ${node.version} (${index + 1} of ${upgrades.length})`);
+    try {
+      if (!isStaged(node, archive)) await sendArchive(upgrade, node.name, archive);
+      // The previous node may have failed since it was confirmed.
+      const watched = [node.name, upgrades[index - 1]?.node.name];
+      await whenHealthy(
+        upgrade,
+        nodes.filter(({ name, role }) => role === 'server' || watched.includes(name)),
+      );
+      await startTrial(upgrade, node.name, archive);
+      await followTrial(upgrade, node.name, archive);
+    } catch (error) {
+      const advice = `the upgrade has stopped after ${index} of ${upgrades.length} nodes; run the command again to resume`;
+      throw new Error(`${errorMessage(error)}\nhint: ${advice}`);
+    }
+  }
+  if (upgrades.length > 0) await whenHealthy(upgrade, nodes);
+  const summary = `${nodes.length - skipped.length} of ${nodes.length} nodes run this release, ${archives[0]?.version}`;
+  report(
+    '',
+    'done',
+    skipped.length === 0 ? summary : `${summary}; skipped: ${skipped.map(({ name }) => name).join(', ')}`,
+  );
+}

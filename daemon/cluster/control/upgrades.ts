@@ -1,0 +1,100 @@
+import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import {
+  UpgradeStep_Action as Action,
+  NodeRelease,
+  type UpgradeStep,
+  UpgradesClient,
+} from '../../../proto/generated/balsa/control/v1/upgrades.ts';
+import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+import type { Member, Store } from '../../store/store.ts';
+import type { Dialer } from '../../transport/http/dialer.ts';
+import type { TcpAddress } from '../../transport/tunnel/tunnel.ts';
+import { sendToAgent, tooOld } from '../upgrade/agent-route.ts';
+import { type NodeUpgrader, stepTimeoutMs } from '../upgrade/node-upgrader.ts';
+import { callPeer, type PeerAccess } from './peer-control.ts';
+import { failingChecks } from './readiness.ts';
+import type { RestCaller } from './rest-caller.ts';
+import { nodeReply } from './status.ts';
+
+/** Connects directly or through the node's tunnel. */
+export type KubeletDialer = (node: string, address: TcpAddress) => Dialer | undefined;
+
+export interface UpgradeRouting {
+  readonly ownName: string;
+  readonly upgrader: NodeUpgrader;
+  readonly store: Store;
+  readonly peers: PeerAccess;
+  readonly kubeletDialer: KubeletDialer | undefined;
+}
+
+/** Undefined for a server that runs no pods. */
+async function findNode(caller: RestCaller, name: string): Promise<Node | undefined> {
+  try {
+    return (await caller.json<Node>({ method: 'GET', path: `/api/v1/nodes/${encodeURIComponent(name)}` })).value;
+  } catch (error) {
+    if (isApiError(error) && error.code === 404) return undefined;
+    throw error;
+  }
+}
+
+function problemsOf(node: Node | undefined): string[] {
+  if (node === undefined) return [];
+  const { ready, reason } = nodeReply(node);
+  return reason === '' ? [] : [ready ? reason : `it is NotReady: ${reason}`];
+}
+
+async function onThisServer(
+  { upgrader, store }: UpgradeRouting,
+  caller: RestCaller,
+  step: UpgradeStep,
+): Promise<NodeRelease> {
+  const reply = await upgrader.take(step);
+  if (step.action !== Action.DESCRIBE || reply.problems.length > 0) return reply;
+  const [checks, { errors }, node] = await Promise.all([
+    failingChecks(caller),
+    store.status(),
+    findNode(caller, step.node),
+  ]);
+  const failing = checks.map(({ name, reason }) => `the check ${name} fails: ${reason}`);
+  return { ...reply, problems: [...failing, ...errors, ...problemsOf(node)] };
+}
+
+async function onPeer(member: Member, peers: PeerAccess, step: UpgradeStep): Promise<NodeRelease> {
+  const deadline = Date.now() + stepTimeoutMs(step);
+  try {
+    return await callPeer<UpgradesClient, NodeRelease>(member, peers, UpgradesClient, (client, done) =>
+      client.step({ ...step, forwarded: true }, new Metadata(), { deadline }, done),
+    );
+  } catch (error) {
+    const { code, details, message } = error as ServiceError;
+    if (code === status.UNIMPLEMENTED)
+      return NodeRelease.create({ ...tooOld, problems: [`${tooOld.refusal}: upgrade this server first`] });
+    throw apiError(code === status.INVALID_ARGUMENT ? 'BadRequest' : 'ServiceUnavailable', details ?? message);
+  }
+}
+
+async function onAgent(routing: UpgradeRouting, caller: RestCaller, step: UpgradeStep): Promise<NodeRelease> {
+  const node = await findNode(caller, step.node);
+  if (node === undefined) throw apiError('NotFound', `the cluster has no node ${step.node}`);
+  const [host] = internalIpsOf(node);
+  const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
+  if (host === undefined || !port) throw apiError('ServiceUnavailable', 'it has reported no address');
+  const dialer = routing.kubeletDialer?.(step.node, { host, port });
+  if (dialer === undefined) throw apiError('ServiceUnavailable', 'the server that was asked is starting');
+  const reply = await sendToAgent({ host, port, dialer }, routing.peers.tls, step);
+  return { ...reply, problems: [...reply.problems, ...problemsOf(node)] };
+}
+
+/** Takes an administrator's step to its node, and adds what the cluster knows of that node's health. */
+export async function routeUpgradeStep(
+  routing: UpgradeRouting,
+  caller: RestCaller,
+  step: UpgradeStep,
+): Promise<NodeRelease> {
+  if (step.node === '') throw apiError('BadRequest', 'node: a name is required');
+  if (step.node === routing.ownName || step.forwarded) return onThisServer(routing, caller, step);
+  const member = (await routing.store.members()).find(({ name }) => name === step.node);
+  return member === undefined ? onAgent(routing, caller, step) : onPeer(member, routing.peers, step);
+}
