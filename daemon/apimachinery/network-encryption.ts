@@ -1,3 +1,4 @@
+import { cidrsContain } from '../lib/ip.ts';
 import type { Node, NodeCondition } from './types/core-v1.ts';
 
 /** The ConfigMap whose key `encryption` tells every node whether to encrypt pod traffic: `wireguard` or `none`. */
@@ -16,3 +17,9 @@ export const wireguardFailureOf = (node: Node): NodeCondition | undefined =>
   node.status?.conditions?.find(
     ({ type, reason }) => type === unavailableCondition.type && reason === unavailableCondition.reason,
   );
+
+/** Why a node with this address and these ranges of its own cannot work under encryption. Undefined if it can. */
+export function encryptionLockout(address: string, ownCidrs: readonly string[], podCidr: string): string | undefined {
+  if (!cidrsContain(podCidr.split(','), address) || cidrsContain(ownCidrs, address)) return undefined;
+  return `--network-encryption wireguard drops plain text in the pod range ${podCidr}, which would cut off the node at ${address}: move it to another network, or create the cluster with another --pod-cidr`;
+}

@@ -5,6 +5,9 @@ import type { Node } from './types/core-v1.ts';
 /** On a Node that was deleted and has registered again: the ranges that its pods have addresses from, separated by commas. */
 export const previousPodCidrsAnnotation = 'balsa.io/previous-pod-cidrs';
 
+/** On a Node: the CIDRs in the pod range that its host used when it registered, separated by commas. */
+export const hostNetworksAnnotation = 'balsa.io/host-networks';
+
 /** The address of a server whose host has none: IPv4's dummy address (RFC 7600). Unlike loopback, pods can reach it. */
 export const fallbackNodeIp = '192.0.0.8';
 

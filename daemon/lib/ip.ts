@@ -172,3 +172,20 @@ export function cidrCovers(outer: string, inner: string): boolean {
   const [address = '', length] = inner.split('/');
   return prefix !== undefined && prefix.length <= Number(length) && prefixContains(prefix, address);
 }
+
+export const cidrOfAddress = (address: string): string => `${address}/${address.includes(':') ? 128 : 32}`;
+
+export const cidrsOverlap = (a: string, b: string): boolean => cidrCovers(a, b) || cidrCovers(b, a);
+
+/** The addresses of `cidr` that are in none of `holes`. */
+export function cidrWithout(cidr: string, holes: readonly string[]): string[] {
+  if (holes.some((hole) => cidrCovers(hole, cidr))) return [];
+  const prefix = parsePrefix(cidr);
+  if (prefix === undefined || !holes.some((hole) => cidrCovers(cidr, hole))) return [cidr];
+  const family = prefix.first.length === 4 ? 4 : 6;
+  const [first, last] = [bytesToNumber(prefix.first), bytesToNumber(prefix.last)];
+  const halves = [first, (first + last + 1n) / 2n].map(
+    (value) => `${formatIp({ family, value })}/${prefix.length + 1}`,
+  );
+  return halves.flatMap((half) => cidrWithout(half, holes));
+}

@@ -49,7 +49,7 @@ export interface IngressSource {
 /** Lets pods reach the world beyond the cluster under the node's address. Packets between pods keep their source. */
 export class MasqueradeTable {
   readonly #netlink: Netlink;
-  readonly #clusterPodCidrs: readonly string[];
+  #clusterPodCidrs: readonly string[];
   /** The last `keepSourceTo` that was written, as text to compare. */
   #written: string | undefined;
   #writtenIngress: IngressSource | undefined;
@@ -58,6 +58,12 @@ export class MasqueradeTable {
   constructor(netlink: Netlink, clusterPodCidrs: readonly string[]) {
     this.#netlink = netlink;
     this.#clusterPodCidrs = clusterPodCidrs;
+  }
+
+  /** Takes effect with the next `sync`. */
+  setPodCidrs(cidrs: readonly string[]): void {
+    if (!isDeepStrictEqual(cidrs, this.#clusterPodCidrs)) this.#written = undefined;
+    this.#clusterPodCidrs = cidrs;
   }
 
   /** Takes note of a change by another program. True: the next `sync` replaces the table. */

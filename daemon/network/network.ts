@@ -17,9 +17,10 @@ import { isOnLink, subnetsOf, type Uplink, uplinkOf } from '../netlink/uplink.ts
 import { removeUnusedShapers, shaperPrefix } from './bandwidth.ts';
 import { ipamDirOf, writeCniConfig } from './cni-config.ts';
 import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
+import { removeUnusedHostPortChains } from './host-port-chains.ts';
 import { keepHostPorts } from './host-ports.ts';
 import { type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
-import { describeOverlaps, findOverlaps } from './overlap.ts';
+import { describeOverlaps, findOverlaps, rangesOfPods } from './overlap.ts';
 import { findingsOn } from './paths/node-writer.ts';
 import { isReady } from './paths/path-checks.ts';
 import { PathMonitor } from './paths/path-monitor.ts';
@@ -95,6 +96,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     const { found, advice } = describeOverlaps(overlaps);
     logger.warn(`${found}: ${advice}`);
   }
+  const hostNetworks = overlaps.filter(({ option }) => option === '--pod-cidr').map(({ network }) => network);
   const ipamDir = ipamDirOf(options.dataDir);
   const masquerade = new MasqueradeTable(netlink, clusterPodCidrs);
   const firewall = startFirewall({ netlink, clusterPodCidrs, onProblem: () => loop.request(), logger });
@@ -136,6 +138,9 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
     const tunnelled = isEncrypted ? peers : peers.filter(({ route }) => route === 'vxlan');
     const hasTunnel = isEncrypted || routing === 'vxlan' || tunnelled.length > 0;
     const mtu = Math.max(uplink.mtu - (hasTunnel ? tunnel.overhead : 0), hasIpv6 ? minIpv6Mtu : 0);
+    const ofPods = rangesOfPods(clusterPodCidrs, hostNetworks, all.flatMap(podCidrsOf));
+    masquerade.setPodCidrs(ofPods);
+    firewall.setPodCidrs(ofPods);
     if (!isEncrypted) firewall.setTunnelPeers([...new Set(tunnelled.map(({ ip }) => ip))].sort(), tunnel);
     const ingress = isEncrypted ? undefined : ingressSourceOf(options, podCidrs, peers);
     await masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel, ingress);
@@ -211,11 +216,14 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
 }
 
 /** Takes away what the network made in this network namespace; links of pods go with the pods. */
-export async function removeNetwork(_logger: Logger): Promise<void> {
+export async function removeNetwork(logger: Logger): Promise<void> {
   const netlink = loadNetlink();
   await removeNetworkPolicy(netlink);
   await removePodNetwork(netlink);
   await removeServiceLink(netlink);
+  await removeUnusedHostPortChains(netlink).catch((error: unknown) =>
+    logger.warn({ err: error }, 'cannot remove the iptables chains CNI-HOSTPORT-*'),
+  );
 }
 
 /** Takes away what `startNetwork` made. */

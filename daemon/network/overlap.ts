@@ -1,4 +1,12 @@
-import { cidrsContain, nthAddress, parsePrefix, prefixContains } from '../lib/ip.ts';
+import {
+  cidrOfAddress,
+  cidrsContain,
+  cidrsOverlap,
+  cidrWithout,
+  nthAddress,
+  parsePrefix,
+  prefixContains,
+} from '../lib/ip.ts';
 import type { Link, Route } from '../netlink/netlink.ts';
 import { routeProtocol, routeTypes } from '../netlink/route-changes.ts';
 
@@ -11,6 +19,8 @@ export interface Overlap {
   /** The flag that sets the range. */
   readonly option: '--pod-cidr' | '--service-cidr';
   readonly cidr: string;
+  /** The route's destination. */
+  readonly network: string;
   /** Such as `10.100.0.0/16 dev eth1`. */
   readonly route: string;
 }
@@ -36,7 +46,7 @@ export function findOverlaps(ranges: ClusterRanges, routes: readonly Route[], li
       const network = `${destination}/${prefixLength}`;
       if (!prefixContains(range, destination) && !prefixContains(parsePrefix(network)!, cidr.split('/')[0]!)) return [];
       const link = linkOf.get(index);
-      return [{ option, cidr, route: link === undefined ? network : `${network} dev ${link.name}` }];
+      return [{ option, cidr, network, route: link === undefined ? network : `${network} dev ${link.name}` }];
     });
   };
   return [
@@ -55,21 +65,40 @@ export function describeOverlaps(overlaps: readonly Overlap[]): { found: string;
   };
 }
 
-type NodeSettings = Readonly<Record<'nodeIp' | 'podCidr' | 'serviceCidr' | 'clusterDns', string>>;
+const defaultGateways = (routes: readonly Route[]): string[] =>
+  routes.filter(({ prefixLength }) => prefixLength === 0).flatMap(({ gateway }) => gateway ?? []);
 
-/** Says how the cluster would take the node's own address or its default gateway's. Undefined if it would not. */
+/** What the host uses of the pod range, as CIDRs: `addresses`, its gateways and the networks that it has routes to. */
+export function hostNetworksIn(
+  podCidrs: readonly string[],
+  addresses: readonly string[],
+  routes: readonly Route[],
+  links: readonly Link[],
+): string[] {
+  const single = [...addresses, ...defaultGateways(routes)].filter((address) => cidrsContain(podCidrs, address));
+  const networks = findOverlaps({ podCidrs, serviceCidrs: [] }, routes, links).map(({ network }) => network);
+  return [...new Set([...single.map(cidrOfAddress), ...networks])];
+}
+
+/** The cluster's pod ranges, less those of the host's networks that no node's range overlaps. */
+export function rangesOfPods(
+  podCidrs: readonly string[],
+  hostNetworks: readonly string[],
+  nodeCidrs: readonly string[],
+): string[] {
+  const holes = hostNetworks.filter((network) => !nodeCidrs.some((cidr) => cidrsOverlap(cidr, network)));
+  return podCidrs.flatMap((cidr) => cidrWithout(cidr, holes));
+}
+
+type NodeSettings = Readonly<Record<'serviceCidr' | 'clusterDns' | 'proxyMode', string>>;
+
+/** Says how the node would take its default gateway's address for itself. Undefined if it would not. */
 export function describeLockout(
-  { nodeIp, podCidr, serviceCidr, clusterDns }: NodeSettings,
+  { serviceCidr, clusterDns, proxyMode }: NodeSettings,
   routes: readonly Route[],
 ): string | undefined {
-  const gateways = routes.filter(({ prefixLength }) => prefixLength === 0).flatMap(({ gateway }) => gateway ?? []);
-  // Of the Service range, only the addresses in use are taken.
-  const builtInServices = [nthAddress(serviceCidr.split(',')[0]!, 1), clusterDns];
-  for (const address of [nodeIp, ...gateways]) {
-    const isPods = cidrsContain(podCidr.split(','), address);
-    if (!isPods && !builtInServices.includes(address)) continue;
-    const [option, range] = isPods ? ['--pod-cidr', podCidr] : ['--service-cidr', serviceCidr];
-    return `${option} ${range} contains this host's ${address === nodeIp ? 'address' : 'gateway'} ${address}, so the cluster could cut the host off its network: choose a ${option} that your network does not use`;
-  }
-  return undefined;
+  const local = [clusterDns, ...(proxyMode === 'ipvs' ? [nthAddress(serviceCidr.split(',')[0]!, 1)] : [])];
+  const gateway = defaultGateways(routes).find((address) => local.includes(address));
+  if (gateway === undefined) return undefined;
+  return `--service-cidr ${serviceCidr} gives a built-in Service the address of this host's gateway ${gateway}, which would cut the host off its network: choose a --service-cidr that your network does not use`;
 }

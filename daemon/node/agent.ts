@@ -32,13 +32,13 @@ import { limitPodBandwidth } from '../network/bandwidth.ts';
 import { configuredPodCidrs, ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
 import { type Network, startNetwork } from '../network/network.ts';
 import { writeNetworkRecord } from '../network/network-record.ts';
-import { firstRoutingReport } from '../network/paths/routing-report.ts';
 import { releaseLeakedAddresses } from '../network/pod-attachments.ts';
 import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/policy/network-policy.ts';
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
 import type { AgentAccess } from './agent-access.ts';
 import type { NodeContext, NodeNeeds, NodeParts } from './components.ts';
+import { networkAnnotations } from './network-annotations.ts';
 import { runsHaproxy, servesIngress } from './routes.ts';
 
 /* No more than this is asked for, because the same components also start from the checkpoint. */
@@ -107,7 +107,6 @@ export function kubeletOptions(
       : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
     imageDirectory: { directory: config.imagesDir || join(config.dataDir, 'images'), create: !config.imagesDir },
     externalIps: nodeExternalIpsOf(config),
-    nodeAnnotations: isDisabled(config, 'network') ? {} : firstRoutingReport(config.podRouting),
     cloud: cloudOptions(config, addresses),
     taints: nodeTaintsOf(config),
     nodeLabels: { ...nodeLabelsOf(config), [servingLabel]: runsHaproxy(config) ? 'true' : null },
@@ -129,6 +128,7 @@ export async function startNodeKubelet(
   await hostProblems();
   return startKubelet({
     ...kubeletOptions(needs, context),
+    nodeAnnotations: await networkAnnotations(context.config),
     hostProblems,
     serving: access.serving,
     // A server is upgraded through its control API.

@@ -21,6 +21,6 @@ export async function prepareNetworkEncryption(_: unknown, { settings, logger }:
 
 export async function setNetworkEncryption({ api }: NodeNeeds<'api'>, { config, logger }: NodeContext): Promise<void> {
   const { networkEncryption } = config;
-  if (await writeEncryptionSetting(api.clientFor(administrator), networkEncryption))
+  if (await writeEncryptionSetting(api.clientFor(administrator), networkEncryption, config.podCidr))
     logger.warn(`--network-encryption ${networkEncryption} now holds for every node of the cluster`);
 }

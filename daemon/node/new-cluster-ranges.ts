@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { encryptionLockout } from '../apimachinery/network-encryption.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
@@ -10,6 +11,8 @@ import { describeLockout } from '../network/overlap.ts';
 export async function checkNewClusterRanges(config: Config): Promise<void> {
   const isNew = !existsSync(join(config.dataDir, 'store')) && !hasMarker(config.dataDir);
   if (!isNew || !config.role.includes('agent') || isDisabled(config, 'network')) return;
-  const lockout = describeLockout(config, await loadNetlink().routes());
+  const lockout =
+    describeLockout(config, await loadNetlink().routes()) ??
+    (config.networkEncryption === 'wireguard' ? encryptionLockout(config.nodeIp, [], config.podCidr) : undefined);
   if (lockout !== undefined) throw new Error(lockout);
 }

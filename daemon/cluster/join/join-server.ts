@@ -19,9 +19,13 @@ import {
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
+import { encryptionLockout } from '../../apimachinery/network-encryption.ts';
+import { podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { readEncryptionSetting } from '../../client/encryption-setting.ts';
 import type { Config } from '../../config/config.ts';
 import { isDisabled } from '../../config/parts.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -183,14 +187,14 @@ class Joins {
     return address;
   }
 
-  /** A cluster whose server is itself in the pod range must be able to grow. */
-  #refusePodAddress(address: string): void {
+  /** A cluster whose server is itself in that node's range must be able to grow. */
+  #refusePodAddress(address: string, other: Node): void {
     const { config } = this.#options;
-    const ranges = config.podCidr.split(',');
+    const ranges = podCidrsOf(other);
     if (isDisabled(config, 'network') || !cidrsContain(ranges, address) || cidrsContain(ranges, config.nodeIp)) return;
     throw new Refusal(
       status.FAILED_PRECONDITION,
-      `the address ${address} is in the cluster's pod range ${config.podCidr}, whose routes could cut the node off its network: move it to another network, or create the cluster with another --pod-cidr`,
+      `the address ${address} is in the pod range ${ranges.join()} of the node ${other.metadata.name}, where the cluster routes its packets: move this node to another network, or create the cluster with another --pod-cidr`,
     );
   }
 
@@ -427,8 +431,11 @@ class Joins {
     if (this.#ownCertificates().some((certificate) => certificate.checkHost(nodeName) !== undefined))
       throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
     const address = this.#unlessOwn(nodeIp);
-    this.#refusePodAddress(address);
+    const lockout = encryptionLockout(address, [], this.#options.config.podCidr);
+    if (lockout !== undefined && (await readEncryptionSetting(client)) === 'wireguard')
+      throw new Refusal(status.FAILED_PRECONDITION, lockout);
     for (const present of (await client.list(nodes)).items) {
+      if (present.metadata.name !== nodeName) this.#refusePodAddress(address, present);
       const ready = present.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True');
       if (present.metadata?.name === nodeName && ready)
         throw new Refusal(

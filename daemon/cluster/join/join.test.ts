@@ -212,7 +212,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
 
   const ready: Node = {
     metadata: { name: 'n3' },
-    spec: {},
+    spec: { podCIDR: '10.50.0.0/24' },
     status: {
       conditions: [{ type: 'Ready', status: 'True' }],
       addresses: [{ type: 'InternalIP', address: '10.9.8.3' }],
@@ -237,7 +237,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     [attempt('n4', '10.9.8.3', token), /the address 10\.9\.8\.3 is that of the node n3/],
     [attempt('n4', '::ffff:10.9.8.3', token), /is that of the node n3/],
     [attempt('n4', '10.9.8.9', token), /the address 10\.9\.8\.9 is that of the server n9/],
-    [attempt('n4', '10.50.0.7', token), /is in the cluster's pod range 10\.50\.0\.0\/16/],
+    [attempt('n4', '10.50.0.7', token), /is in the pod range 10\.50\.0\.0\/24 of the node n3/],
     [attempt('n3', '10.9.8.3', token), /a node n3 is in the cluster and Ready/],
     [attempt('n4', '10.9.8.4', token, '--role', 'server'), /this token is for an agent/],
     [attempt('n4', '10.9.8.4', token.replace('abc123', 'abc124')), /not known or has expired/],

@@ -1,5 +1,11 @@
 import { type Cidr, formatIp, parseCidr } from '../../lib/ip.ts';
 
+/** Indexes of blocks, which may lie outside the network. */
+interface Span {
+  readonly first: bigint;
+  readonly last: bigint;
+}
+
 /** A pod network cut into equal blocks, one per node. Addresses are integers, so both IP families are alike. */
 export class CidrSet {
   readonly #base: bigint;
@@ -33,17 +39,33 @@ export class CidrSet {
     return blocks.length > 0;
   }
 
-  /** A free block, one of `preferred` if possible; undefined when all are taken. `preferred` may be any text. */
-  allocate(preferred: readonly string[] = []): string | undefined {
+  /**
+   * A free block; undefined when all are taken. If possible it is one of `preferred`, or else overlaps none of `avoided`,
+   * of which the widest are given up first. Both may hold any text.
+   */
+  allocate(preferred: readonly string[] = [], avoided: readonly string[] = []): string | undefined {
     for (const cidr of preferred) {
       const [index] = parseCidr(cidr)?.prefixLength === this.#blockPrefix ? this.#blocksOf(cidr) : [];
       if (index !== undefined && !this.#used.has(index)) return this.#take(index);
     }
-    for (let tried = 0n; tried < this.#count; tried++) {
-      const index = (this.#next + tried) % this.#count;
-      if (this.#used.has(index)) continue;
+    const networks = avoided.flatMap((cidr) => parseCidr(cidr) ?? []).filter(({ bits }) => bits === this.#bits);
+    const lengths = [...new Set(networks.map(({ prefixLength }) => prefixLength))].sort((a, b) => a - b);
+    for (const shortest of [...lengths, Number.POSITIVE_INFINITY]) {
+      const spans = networks.filter(({ prefixLength }) => prefixLength >= shortest).map((cidr) => this.#spanOf(cidr));
+      const index = this.#firstFree(this.#next, spans) ?? this.#firstFree(0n, spans);
+      if (index === undefined) continue;
       this.#next = index + 1n;
       return this.#take(index);
+    }
+    return undefined;
+  }
+
+  #firstFree(from: bigint, skipped: readonly Span[]): bigint | undefined {
+    for (let index = from; index < this.#count; index++) {
+      if (this.#used.has(index)) continue;
+      const span = skipped.find(({ first, last }) => first <= index && index <= last);
+      if (span === undefined) return index;
+      index = span.last;
     }
     return undefined;
   }
@@ -58,12 +80,15 @@ export class CidrSet {
     for (const index of this.#blocksOf(cidr)) this.#used.delete(index);
   }
 
-  #blocksOf(cidr: string): bigint[] {
-    const { ip, prefixLength, bits } = readCidr(cidr);
-    if (bits !== this.#bits) return [];
+  #spanOf({ ip, prefixLength, bits }: Cidr): Span {
     const hostMask = (1n << BigInt(bits - prefixLength)) - 1n;
-    const first = this.#indexOf(ip.value & ~hostMask);
-    const last = this.#indexOf(ip.value | hostMask);
+    return { first: this.#indexOf(ip.value & ~hostMask), last: this.#indexOf(ip.value | hostMask) };
+  }
+
+  #blocksOf(cidr: string): bigint[] {
+    const parsed = readCidr(cidr);
+    if (parsed.bits !== this.#bits) return [];
+    const { first, last } = this.#spanOf(parsed);
     const blocks: bigint[] = [];
     for (let i = first < 0n ? 0n : first; i <= last && i < this.#count; i++) blocks.push(i);
     return blocks;

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
+import { hostNetworksAnnotation } from '../../apimachinery/node-addresses.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 import { CidrSet } from './cidr-set.ts';
@@ -26,6 +27,27 @@ t.test('a preferred block is given only if it is a free block of this network', 
   t.equal(set.allocate(['fd00::/24', '10.244.7.0/24']), '10.244.7.0/24');
   for (const [i, text] of ['10.244.7.0/24', '10.244.8.0/23', '10.9.0.0/24', '10.245.0.0/24', '', 'x/24'].entries())
     t.equal(set.allocate([text]), `10.244.${i}.0/24`, text);
+});
+
+t.test('avoided networks are given out last, the widest first', async (t) => {
+  const set = new CidrSet('10.244.0.0/22', 24);
+  const avoided = ['10.244.0.1/32', '10.244.0.0/23', '10.0.0.0/8', '::/0', 'x'];
+  for (const block of [2, 3, 1, 0]) t.equal(set.allocate([], avoided), `10.244.${block}.0/24`);
+  t.equal(set.allocate([], avoided), undefined);
+  t.equal(new CidrSet('fd00::/16', 64).allocate([], ['fd00::/17']), 'fd00:8000::/64');
+});
+
+t.test("no node gets a range in a host's network", async (t) => {
+  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16' });
+  const node = cluster.seedNode('a');
+  const annotations = { [hostNetworksAnnotation]: '10.244.0.0/24,10.244.2.0/23' };
+  await cluster.client.update(nodes, { ...node, metadata: { ...node.metadata, annotations } });
+  await cluster.start();
+  cluster.seedNode('b');
+  await cluster.settle();
+  t.equal((await cluster.get(nodes, 'a')).spec?.podCIDR, '10.244.1.0/24');
+  t.equal((await cluster.get(nodes, 'b')).spec?.podCIDR, '10.244.4.0/24');
+  await cluster.stop();
 });
 
 t.test('property: no block is given out twice, and all are given out', async () => {

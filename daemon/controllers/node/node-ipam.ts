@@ -1,5 +1,5 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
+import { hostNetworksAnnotation, previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -78,8 +78,9 @@ class NodeIpam {
     if (node === undefined || this.#missing(cidrsOf(node)).length === 0) return;
     const report = (reason: string): void =>
       this.#context.event(nodes, node, 'Normal', reason, `Node ${name} status is now: ${reason}`);
+    const avoided = [...new Set(this.#nodes.lister.list().flatMap(hostNetworksOf))];
     for (const set of this.#missing(this.#heldBy(node))) {
-      const cidr = set.allocate(node.metadata.annotations?.[previousPodCidrsAnnotation]?.split(',', 2));
+      const cidr = set.allocate(node.metadata.annotations?.[previousPodCidrsAnnotation]?.split(',', 2), avoided);
       if (cidr === undefined) {
         report('CIDRNotAvailable');
         throw new Error('CIDR allocation failed; there are no remaining CIDRs left to allocate in the accepted range');
@@ -102,3 +103,8 @@ function cidrsOf(node: Node): readonly string[] {
   if (podCIDRs !== undefined && podCIDRs.length > 0) return podCIDRs;
   return podCIDR === undefined || podCIDR === '' ? [] : [podCIDR];
 }
+
+const maxHostNetworks = 64;
+
+const hostNetworksOf = (node: Node): string[] =>
+  node.metadata.annotations?.[hostNetworksAnnotation]?.split(',', maxHostNetworks) ?? [];

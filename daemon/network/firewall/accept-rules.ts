@@ -21,31 +21,33 @@ export type AcceptRules = Readonly<Record<BuiltInChain, readonly AcceptRule[]>>;
  * where an accept in this one does not overrule them.
  */
 export function acceptRules(
-  podCidr: string,
+  podCidrs: readonly string[],
   tunnelPeers: readonly string[],
   { name, port }: Tunnel = tunnels.vxlan,
 ): AcceptRules {
-  const loopback = podCidr.includes(':') ? '::1/128' : '127.0.0.0/8';
+  const loopback = podCidrs[0]?.includes(':') ? '::1/128' : '127.0.0.0/8';
   const established = '-m conntrack --ctstate RELATED,ESTABLISHED';
-  const toPods = { comment: `to pods ${podCidr}`, matches: `-d ${podCidr}` };
+  const pods = (words: string, matches: (cidr: string) => string): AcceptRule[] =>
+    podCidrs.map((cidr) => ({ comment: `${words} pods ${cidr}`, matches: matches(cidr) }));
+  const toPods = pods('to', (cidr) => `-d ${cidr}`);
   const toServices = { comment: 'to Services', matches: `-m mark --mark ${masqueradeMark}/${masqueradeMark}` };
   const tunnel = (word: string, flag: string): AcceptRule[] =>
     tunnelPeers.map((ip) => ({ comment: `${name} ${word} ${ip}`, matches: `${flag} ${ip} -p udp --dport ${port}` }));
   return {
     INPUT: [
-      { comment: `from pods ${podCidr}`, matches: `-s ${podCidr} ! -d ${loopback}` },
-      { comment: `replies from pods ${podCidr}`, matches: `-s ${podCidr} ${established}` },
+      ...pods('from', (cidr) => `-s ${cidr} ! -d ${loopback}`),
+      ...pods('replies from', (cidr) => `-s ${cidr} ${established}`),
       toServices,
       ...tunnel('from', '-s'),
     ],
     FORWARD: [
-      { comment: `from pods ${podCidr}`, matches: `-s ${podCidr}` },
-      toPods,
+      ...pods('from', (cidr) => `-s ${cidr}`),
+      ...toPods,
       // Endpoints need not be pods, and only a connection's first packet is marked.
       toServices,
       { comment: 'translated connections', matches: `-m conntrack --ctstate DNAT ${established}` },
     ],
-    OUTPUT: [toPods, toServices, ...tunnel('to', '-d')],
+    OUTPUT: [...toPods, toServices, ...tunnel('to', '-d')],
   };
 }
 

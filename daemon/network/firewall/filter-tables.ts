@@ -15,12 +15,14 @@ export interface FilterTable {
 }
 
 /** The filter tables that exist. On a host without one, this starts no process and creates nothing. */
-export async function findFilterTables(netlink: Netlink): Promise<FilterTable[]> {
+export const findFilterTables = (netlink: Netlink): Promise<FilterTable[]> => findTables(netlink, 'filter');
+
+export async function findTables(netlink: Netlink, table: 'filter' | 'nat'): Promise<FilterTable[]> {
   const tables: FilterTable[] = [];
   for (const family of ipFamilies()) {
     const exists = {
-      legacy: await hasLegacyTable(family, 'filter'),
-      nft: (await netlink.nftablesTable(family, 'filter')) !== null,
+      legacy: await hasLegacyTable(family, table),
+      nft: (await netlink.nftablesTable(family, table)) !== null,
     };
     for (const variant of ['legacy', 'nft'] as const) {
       if (!exists[variant]) continue;

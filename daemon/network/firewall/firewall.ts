@@ -19,6 +19,8 @@ export interface FirewallOptions {
 }
 
 export interface Firewall {
+  /** Narrows what is accepted, so that the host stays closed to its own network where that is in the pod range. */
+  setPodCidrs(cidrs: readonly string[]): void;
   /** The addresses of the nodes behind the tunnel. Nothing is written before the first call. */
   setTunnelPeers(addresses: readonly string[], tunnel: Tunnel): void;
   /** Names the firewalls that are certain to deny pod traffic, with the commands that allow it. */
@@ -31,6 +33,7 @@ export interface Firewall {
  * the commands for firewalls of other kinds. The rules stay when it stops.
  */
 export function startFirewall({ netlink, clusterPodCidrs, onProblem, logger }: FirewallOptions): Firewall {
+  let podCidrs = clusterPodCidrs;
   let tunnelPeers: readonly string[] | undefined;
   let tunnel: Tunnel = tunnels.vxlan;
   const withoutProgram = new Set<string>();
@@ -39,8 +42,8 @@ export function startFirewall({ netlink, clusterPodCidrs, onProblem, logger }: F
     const failures: unknown[] = [];
     for (const { family, variant, name, commands } of await findFilterTables(netlink)) {
       const inFamily = (address: string): boolean => address.includes(':') === (family === 'ip6');
-      const podCidr = clusterPodCidrs.find(inFamily);
-      if (podCidr === undefined) continue;
+      const cidrs = podCidrs.filter(inFamily);
+      if (cidrs.length === 0) continue;
       if (commands === undefined) {
         // An nftables table of that name need not come from iptables.
         const level = variant === 'legacy' ? 'warn' : 'info';
@@ -49,7 +52,7 @@ export function startFirewall({ netlink, clusterPodCidrs, onProblem, logger }: F
         withoutProgram.add(name);
         continue;
       }
-      const rules = acceptRules(podCidr, tunnelPeers.filter(inFamily), tunnel);
+      const rules = acceptRules(cidrs, tunnelPeers.filter(inFamily), tunnel);
       try {
         if (!(await change(commands, (table) => installLines(table, rules)))) continue;
         logger.info({ firewall: name }, 'added accept rules for pods to the host firewall');
@@ -92,6 +95,11 @@ export function startFirewall({ netlink, clusterPodCidrs, onProblem, logger }: F
   });
   reports.request();
   return {
+    setPodCidrs(cidrs) {
+      if (cidrs.join() === podCidrs.join()) return;
+      podCidrs = cidrs;
+      loop.request();
+    },
     setTunnelPeers(addresses, kind) {
       if (tunnelPeers?.join() === addresses.join() && kind === tunnel) return;
       if (kind !== tunnel) {

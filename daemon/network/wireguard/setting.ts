@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
-import { isApiError } from '../../apimachinery/api-error.ts';
-import { encryptionSetting } from '../../apimachinery/network-encryption.ts';
+import { encryptionLockout, encryptionSetting } from '../../apimachinery/network-encryption.ts';
+import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
-import { configmaps } from '../../apimachinery/types/resources.ts';
+import { configmaps, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { readEncryptionSetting } from '../../client/encryption-setting.ts';
 import type { Config } from '../../config/options.ts';
 import { keyFileOf } from './key.ts';
 
@@ -13,17 +14,20 @@ export function isEncryptionOn(setting: ConfigMap | undefined, dataDir: string):
   return value === 'wireguard' || (value !== 'none' && existsSync(keyFileOf(dataDir)));
 }
 
-/** Sets the encryption of the whole cluster. Returns false if it was so already. */
+/** Sets the encryption of the whole cluster. Returns false if it was so already. Throws if it would cut a node off. */
 export async function writeEncryptionSetting(
   client: ApiClient,
   encryption: Config['networkEncryption'],
+  podCidr: string,
 ): Promise<boolean> {
   const data = { encryption };
-  const present = await client.get(configmaps, encryptionSetting).catch((error: unknown) => {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  });
-  if (present?.data?.['encryption'] === encryption) return false;
+  if ((await readEncryptionSetting(client)) === encryption) return false;
+  if (encryption === 'wireguard') {
+    const [lockout] = (await client.list(nodes)).items.flatMap((node) =>
+      internalIpsOf(node).flatMap((address) => encryptionLockout(address, podCidrsOf(node), podCidr) ?? []),
+    );
+    if (lockout !== undefined) throw new Error(lockout);
+  }
   const patch = { apiVersion: 'v1', kind: 'ConfigMap', metadata: encryptionSetting, data };
   await client.patch(configmaps, encryptionSetting, patch, { type: 'apply', fieldManager: 'balsad', force: true });
   return true;

@@ -228,7 +228,7 @@ await t.test('--clean removes our rules and leaves those of the host', async (t)
   await node.stop();
   await node.balsad('--clean');
   const saved = await sh('for p in iptables ip6tables; do $p-nft-save; $p-legacy-save; done');
-  t.notMatch(saved, /BALSA/);
+  t.notMatch(saved, /BALSA|CNI-/);
   t.match(saved, '-A FORWARD -j REJECT');
   t.equal(await sh('ip route show table all proto 98'), '');
 });

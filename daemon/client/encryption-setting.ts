@@ -1,0 +1,13 @@
+import { isApiError } from '../apimachinery/api-error.ts';
+import { encryptionSetting } from '../apimachinery/network-encryption.ts';
+import { configmaps } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from './api-client.ts';
+
+/** The cluster's `--network-encryption`; undefined if it was never set. */
+export async function readEncryptionSetting(client: ApiClient): Promise<string | undefined> {
+  const present = await client.get(configmaps, encryptionSetting).catch((error: unknown) => {
+    if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  });
+  return present?.data?.['encryption'];
+}

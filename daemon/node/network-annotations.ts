@@ -1,0 +1,22 @@
+import { hostNetworksAnnotation } from '../apimachinery/node-addresses.ts';
+import type { Config } from '../config/config.ts';
+import { isDisabled } from '../config/parts.ts';
+import { loadNetlink } from '../netlink/netlink.ts';
+import { hostNetworksIn } from '../network/overlap.ts';
+import { firstRoutingReport } from '../network/paths/routing-report.ts';
+
+/** What the cluster must know of a new Node's network before it gives the node a pod range. */
+export async function networkAnnotations(config: Config): Promise<Record<string, string>> {
+  if (isDisabled(config, 'network')) return {};
+  const netlink = loadNetlink();
+  const used = hostNetworksIn(
+    config.podCidr.split(','),
+    [config.nodeIp],
+    await netlink.routes(),
+    await netlink.links(),
+  );
+  return {
+    ...firstRoutingReport(config.podRouting),
+    ...(used.length > 0 && { [hostNetworksAnnotation]: used.join() }),
+  };
+}
