@@ -76,8 +76,9 @@ async function compare({ name, asked = name, clients }: Comparison, upstreams: r
     const title = `${clientName}: ${asked} from ${upstreams.join(', ')}`;
     if (!only.test(title)) continue;
     // BIND's first response for a name can differ from those out of its cache.
-    await lookUp(client, name, upstreams);
-    const direct = await lookUp(client, name, upstreams);
+    await lookUp(client, name, [addresses.resolver]);
+    // Without the refusing server: once c-ares has one family's answer, it does not retry the other's query.
+    const direct = await lookUp(client, name, [addresses.resolver]);
     for (const turn of ['first', 'second']) {
       const found = await lookUp(client, asked, [ownAddress]);
       counts.compared++;
@@ -134,11 +135,7 @@ try {
   );
   await checkBind();
   await compareAll(comparisons, [addresses.resolver]);
-  // Node.js tells c-ares not to go on after a refusal.
-  await compareAll(
-    [{ name: 'both.plain.example', clients: addressLibraries }],
-    [addresses.refusing, addresses.resolver],
-  );
+  await compareAll([{ name: 'both.plain.example', clients: libraries }], [addresses.refusing, addresses.resolver]);
 } finally {
   rmSync(directory, { recursive: true });
 }
