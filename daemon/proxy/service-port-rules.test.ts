@@ -146,9 +146,13 @@ t.test('health check node port', async (t) => {
     { name: 'a', port: 1 },
     { name: 'b', port: 2 },
   ];
-  const rules = serviceRules(web, [slice([at('10.0.0.1'), at('10.0.0.2', away)], { ports })], topology);
-  t.same(healthCheckOf(web, rules), { port: 31000, namespace: 'default', name: 'web', localEndpoints: 1 });
-  t.equal(healthCheckOf(service({ ...spec, externalTrafficPolicy: 'Cluster' }), rules), undefined);
+  const slices = [slice([at('10.0.0.1'), at('10.0.0.2', away)], { ports })];
+  t.same(healthCheckOf(web, slices, topology), { port: 31000, namespace: 'default', name: 'web', localEndpoints: 1 });
+  t.equal(healthCheckOf(service({ ...spec, externalTrafficPolicy: 'Cluster' }), slices, topology), undefined);
+  const renamed = slice([at('10.0.0.1'), at('10.0.0.3', { conditions: { ready: false } })], {
+    ports: [{ name: 'old', port: 1 }],
+  });
+  t.equal(healthCheckOf(web, [renamed], topology)?.localEndpoints, 1, 'ready endpoints count under any port name');
 });
 
 t.test('source ranges come from the older annotation unless the field has any', async (t) => {

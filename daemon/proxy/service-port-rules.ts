@@ -70,20 +70,29 @@ export function serviceRules(
 }
 
 /** The health check port that the Service asks every node to answer on; undefined: none. */
-export function healthCheckOf(service: Service, rules: readonly ServicePortRule[]): HealthCheck | undefined {
+export function healthCheckOf(
+  service: Service,
+  slices: readonly EndpointSlice[],
+  { nodeName }: NodeTopology,
+): HealthCheck | undefined {
   const spec = service.spec;
   if (spec?.type !== 'LoadBalancer' || spec.externalTrafficPolicy !== 'Local') return undefined;
   if (spec.healthCheckNodePort === undefined || spec.healthCheckNodePort === 0) return undefined;
   // A node with only terminating endpoints fails the check, so that the load balancer moves on while they still serve.
-  const count = (family: IpFamily): number => {
-    const ready = rules.filter((rule) => rule.family === family && rule.hasReadyLocalEndpoints);
-    return new Set(ready.flatMap((rule) => rule.localEndpoints.map((endpoint) => endpoint.ip))).size;
+  const count = (family: 'IPv4' | 'IPv6'): number => {
+    // As in kube-proxy, a port of any name counts, so the check holds while a port is renamed.
+    const ready = slices
+      .filter((slice) => isProxied(service) && isProxiedSlice(slice))
+      .filter(({ addressType, ports }) => addressType === family && ports?.some(({ port }) => port))
+      .flatMap(({ endpoints }) => endpoints ?? [])
+      .filter((endpoint) => endpoint.nodeName === nodeName && endpoint.conditions?.ready !== false);
+    return new Set(ready.map(({ addresses }) => addresses[0])).size;
   };
   return {
     port: spec.healthCheckNodePort,
     namespace: service.metadata?.namespace ?? '',
     name: service.metadata?.name ?? '',
-    localEndpoints: Math.max(count('ip'), count('ip6')),
+    localEndpoints: Math.max(count('IPv4'), count('IPv6')),
   };
 }
 
@@ -149,7 +158,6 @@ function portRule(
     externalLocal,
     clusterEndpoints: cluster.map(plain),
     localEndpoints: local.map(plain),
-    hasReadyLocalEndpoints: local.some((endpoint) => endpoint.ready),
     hasAnyEndpoints: known.some((endpoint) => endpoint.ready || (endpoint.serving && endpoint.terminating)),
   };
 }

@@ -45,8 +45,6 @@ export interface ServicePortRule {
   readonly clusterEndpoints: readonly RuleEndpoint[];
   /** Endpoints on this node for traffic under a Local policy. */
   readonly localEndpoints: readonly RuleEndpoint[];
-  /** False also when `localEndpoints` are terminating. */
-  readonly hasReadyLocalEndpoints: boolean;
   /** There is a usable endpoint somewhere: a Local policy without a local endpoint drops instead of rejecting. */
   readonly hasAnyEndpoints: boolean;
 }

@@ -109,17 +109,18 @@ export class ServiceTable {
     for (const key of this.#changed) {
       const before = this.#rulesOf.get(key) ?? [];
       const service = this.#services.get(key);
+      const slices = [...(this.#slices.get(key)?.values() ?? [])];
       const computed =
         service === undefined
           ? []
-          : serviceRules(service, [...(this.#slices.get(key)?.values() ?? [])], this.#topology).map((rule) =>
+          : serviceRules(service, slices, this.#topology).map((rule) =>
               unchanged(ports.get(rule.key), this.#guarded(service, rule)),
             );
       for (const rule of before) ports.delete(rule.key);
       for (const rule of computed) ports.set(rule.key, rule);
       if (computed.length === 0) this.#rulesOf.delete(key);
       else this.#rulesOf.set(key, computed);
-      const healthCheck = service === undefined ? undefined : healthCheckOf(service, computed);
+      const healthCheck = service === undefined ? undefined : healthCheckOf(service, slices, this.#topology);
       if (healthCheck === undefined) this.#healthChecks.delete(key);
       else this.#healthChecks.set(key, healthCheck);
     }

@@ -23,7 +23,6 @@ const rule: ServicePortRule = {
   externalLocal: false,
   clusterEndpoints: [here, there],
   localEndpoints: [here],
-  hasReadyLocalEndpoints: true,
   hasAnyEndpoints: true,
 };
 
