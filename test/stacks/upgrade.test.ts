@@ -270,6 +270,9 @@ async function upgradeOnEtcd(t: Test, release: Release): Promise<void> {
   await server.start();
   await checkKept(t, server, server, before);
   t.equal(formatOf(server), 3);
+  if (!isPrevious(release)) return;
+  use(programsOf(release.commit, node20));
+  await goBackWithData(t, [server]);
 }
 
 async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
@@ -325,6 +328,16 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
     /^\S+$/,
     'old Secrets are still read',
   );
+  if (isPrevious(release)) {
+    const secrets = (node: TestNode) => node.kubectl(['get', 'secrets', '-o', 'jsonpath={..data}']);
+    const before = await secrets(first);
+    use(programsOf(release.commit, node20));
+    for (const node of nodes) {
+      await node.stop();
+      await node.start();
+      t.equal(await secrets(node), before, `${node.name} has gone back with its data`);
+    }
+  }
   if (release.format > 1) return;
   await first.stop();
   use(programsOf(release.commit, node20));
