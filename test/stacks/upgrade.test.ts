@@ -84,7 +84,10 @@ const containers = (server: TestNode) => server.kubectl(['get', 'pods', '-o', 'j
 async function objects(server: TestNode): Promise<unknown> {
   const kinds = 'secrets,configmaps,services,ingresses,deployments,replicasets,boats,pvc,pv,crds';
   const { items } = JSON.parse(await server.kubectl(['get', kinds, '-o', 'json']));
-  return items.map(({ metadata, status: _, ...content }) => ({ uid: metadata.uid, ...content }));
+  const isAddedByUpgrade = ({ spec }) => spec?.group === 'helm.cattle.io';
+  return items
+    .filter((item) => !isAddedByUpgrade(item))
+    .map(({ metadata, status: _, ...content }) => ({ uid: metadata.uid, ...content }));
 }
 
 async function history(server: TestNode): Promise<unknown[]> {

@@ -567,7 +567,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await until('the address', ingressAddresses);
     await lab.stop();
     await deleteObjectsOfDisabledParts(
-      { leader: lab.api },
+      { leader: lab.api, settings: { partsToDelete: async () => ['ingress', 'gateway'] } },
       { config: { disable: ['ingress', 'gateway'] }, logger: { info() {} } },
     );
     t.equal(await ingressAddresses(), undefined);
