@@ -11,6 +11,7 @@ import { removePodCgroup, removeTiers } from './container/cgroups.ts';
 import { cgroupHost, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
 import { type DropIns, mergeDropIns, startWithDropIns, unknownRuntime } from './containerd-drop-ins.ts';
 import { connectRuntime } from './cri.ts';
+import { retryStop } from './pods/retry-stop.ts';
 import { installedRuntimeHandlers } from './runtime-handlers.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -217,7 +218,7 @@ export async function removeAllPods(endpoint: string): Promise<void> {
     const sandboxes = await runtime.listPodSandboxes();
     await Promise.all(
       sandboxes.map(async ({ id, metadata }) => {
-        await runtime.stopPodSandbox(id);
+        await retryStop(() => runtime.stopPodSandbox(id));
         await runtime.removePodSandbox(id);
         if (metadata !== undefined) await removePodCgroup(metadata.uid, cgroups);
       }),

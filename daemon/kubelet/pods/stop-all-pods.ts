@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -8,9 +7,9 @@ import { createKubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { killPod } from './kill.ts';
 import { readPodRuntime } from './pod-runtime.ts';
+import { retryStop } from './retry-stop.ts';
 
 const maxGraceSeconds = 30;
-const retryDelayMs = 1000;
 
 /**
  * Stops every pod of a runtime without the API, and returns what failed. The runtime keeps its records, as over a reboot: by them the
@@ -28,12 +27,7 @@ export async function stopAllPods(runtime: ContainerRuntime, nodeName: string, l
       await killPod(context, pod, state, { graceSeconds: Math.min(wanted, maxGraceSeconds) });
     };
     try {
-      await stop().catch(async (err: unknown) => {
-        // containerd fails with "ttrpc: closed" when a container exits just as it is killed.
-        logger.debug({ err, pod: name }, 'stopping the pod failed; retrying');
-        await sleep(retryDelayMs);
-        await stop();
-      });
+      await retryStop(stop);
     } catch (error) {
       failures.push(`pod ${namespace}/${name}: ${errorMessage(error)}`);
     }
