@@ -30,7 +30,9 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
     const id = await kubectl(`get pod ${pod} -o jsonpath={.status.containerStatuses[0].containerID}`);
     const below = part === '' ? '' : `/cri-containerd-${id.replace('containerd://', '')}.scope`;
     const directory = `/sys/fs/cgroup/kubepods.slice/kubepods-*.slice/kubepods-*-pod${uid.replaceAll('-', '_')}.slice`;
-    return (file) => first.sh(`cat ${directory}${below}/${file}`);
+    const node = await kubectl(`get pod ${pod} -o jsonpath={.spec.nodeName}`);
+    const machine = cluster.machines.find(({ name }) => name === node);
+    return (file) => machine.sh(`cat ${directory}${below}/${file}`);
   };
 
   await test('systemd looks after balsad as the unit says', async (t) => {
@@ -44,8 +46,7 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
   await test('pods run with the limits they have, each and as a whole', async (t) => {
     await kubectl('apply -f -', readFileSync(workload, 'utf8'));
     await webReady();
-    const here = await kubectl('get pods -l app=web --field-selector=spec.nodeName=node-1 -o name');
-    const web = here.split('\n')[0]?.replace('pod/', '') ?? '';
+    const web = await kubectl('get pods -l app=web -o jsonpath={.items[0].metadata.name}');
     const container = await cgroupOf(web, 'container');
     t.equal(await container('memory.max'), String(64 << 20));
     t.equal(await container('memory.oom.group'), '1');
