@@ -115,6 +115,7 @@ const prerequisites = [
   program('wg', 'wireguard-tools', 'test'),
   program('wireguard-go', 'wireguard-go', 'test'),
   program('tcpdump', 'tcpdump', 'test'),
+  program('pebble', 'pebble', 'test'),
   program('chromium', 'chromium', 'test'),
   program('etcd', 'etcd-server', 'test'),
   program('etcdctl', 'etcd-client', 'test'),
