@@ -18,11 +18,12 @@ import { createCa, createSigningRequest, sign } from '../../transport/tls/certif
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { nextKey, noKeys } from '../secrets-encryption/key-set.ts';
+import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
 import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
-import { clockProblem, startJoinServer } from './join-server.ts';
+import { startJoinServer } from './join-server.ts';
 import { startMembershipCheck } from './membership-check.ts';
 import { withMembership } from './membership-file.ts';
 import { caHash, formatToken, parseToken } from './token.ts';

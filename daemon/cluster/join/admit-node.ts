@@ -1,0 +1,138 @@
+// Which token, name and address a node may join with.
+
+import { X509Certificate } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
+import { formatDuration } from '../../apimachinery/duration.ts';
+import { encryptionLockout } from '../../apimachinery/network-encryption.ts';
+import { podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
+import { readEncryptionSetting } from '../../client/encryption-setting.ts';
+import { isDisabled } from '../../config/parts.ts';
+import { hostOf } from '../../lib/host-port.ts';
+import { cidrsContain } from '../../lib/ip.ts';
+import { version } from '../../lib/version.ts';
+import { skewProblem } from '../../lib/version-skew.ts';
+import type { Member } from '../../store/store.ts';
+import { backdateMs } from '../../transport/tls/certificate.ts';
+import { isExternal } from '../cluster-store.ts';
+import { admittedRole } from './bootstrap-tokens.ts';
+import type { JoinContext } from './join-context.ts';
+import { canonicalAddress } from './node-addresses.ts';
+import { Refusal } from './refusal.ts';
+import type { TokenRole } from './token.ts';
+
+/** More, and certificates that one makes are not valid yet for the other. */
+const maxClockDifferenceSeconds = backdateMs / 1000;
+
+/** Why a node whose clock says this cannot join; undefined when its clock is near enough to this server's. */
+export function clockProblem(theirSeconds: bigint, nowMs: number): string | undefined {
+  const ahead = Number(theirSeconds) - Math.floor(nowMs / 1000);
+  if (theirSeconds === 0n || Math.abs(ahead) <= maxClockDifferenceSeconds) return undefined;
+  const [far, way] = [formatDuration(Math.abs(ahead) * 1000), ahead > 0 ? 'ahead of' : 'behind'];
+  return `the node's clock is ${far} ${way} this server's: set it (see timedatectl), then join again`;
+}
+
+/** Refuses who holds no fitting token, and names and addresses by which a node could pass for another or for a server. */
+export async function admitNode(
+  context: JoinContext,
+  role: TokenRole,
+  node: { token: string; nodeName: string; nodeIp: string; version: string; unixSeconds: bigint },
+  source?: string,
+): Promise<void> {
+  const { client, logger } = context;
+  const token = await admittedRole(client, node.token);
+  if (token === undefined) {
+    logger.warn({ node: node.nodeName, address: node.nodeIp }, 'refused a join with an invalid or expired token');
+    throw new Refusal(
+      status.UNAUTHENTICATED,
+      'the token is not known or has expired: make another with `balsactl token create`',
+    );
+  }
+  if (token.role !== role && token.role !== 'server')
+    throw new Refusal(
+      status.PERMISSION_DENIED,
+      `this token is for an agent: make one with \`balsactl token create --role ${role}\``,
+    );
+  const skew = skewProblem(role, node.version, version);
+  if (skew !== undefined) throw new Refusal(status.FAILED_PRECONDITION, skew);
+  const wrongClock = clockProblem(node.unixSeconds, Date.now());
+  if (wrongClock !== undefined) throw new Refusal(status.FAILED_PRECONDITION, wrongClock);
+  const { nodeName, nodeIp } = node;
+  if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > 253)
+    throw new Refusal(status.INVALID_ARGUMENT, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
+  if (ownCertificates(context).some((certificate) => certificate.checkHost(nodeName) !== undefined))
+    throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
+  const address = unlessOwn(context, nodeIp);
+  const lockout = encryptionLockout(address, [], context.config.podCidr);
+  if (lockout !== undefined && (await readEncryptionSetting(client)) === 'wireguard')
+    throw new Refusal(status.FAILED_PRECONDITION, lockout);
+  for (const present of (await client.list(nodes)).items) {
+    if (present.metadata.name !== nodeName) refusePodAddress(context, address, present);
+    const ready = present.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True');
+    if (present.metadata?.name === nodeName && ready)
+      throw new Refusal(
+        status.ALREADY_EXISTS,
+        `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
+      );
+  }
+  await refuseServerName(context, role, nodeName, nodeIp);
+  const holder = await context.addresses.otherHolder(nodeName, address, source);
+  if (holder !== undefined)
+    throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${holder}`);
+  await context.addresses.forget(nodeName);
+  logger.info({ node: nodeName, address: nodeIp, role, token: token.id }, 'a node joins');
+}
+
+/** The address in its canonical form. Refuses one by which an agent could pass for a server. */
+export async function agentAddress(context: JoinContext, nodeIp: string): Promise<string> {
+  const address = unlessOwn(context, nodeIp);
+  for (const { name, peerUrls } of await context.store.store.members())
+    if (peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
+      throw new Refusal(status.ALREADY_EXISTS, `the address ${address} is that of the server ${name}`);
+  return address;
+}
+
+/** The address in its canonical form. Refuses what is no address, or is in this server's certificates. */
+function unlessOwn(context: JoinContext, nodeIp: string): string {
+  const address = canonicalAddress(nodeIp);
+  if (address === undefined) throw new Refusal(status.INVALID_ARGUMENT, `node address ${nodeIp} is not an IP address`);
+  if (ownCertificates(context).some((certificate) => certificate.checkIP(address) !== undefined))
+    throw new Refusal(
+      status.ALREADY_EXISTS,
+      `the address ${nodeIp} is a server's: say your own with --node-ip. If both machines have that address, as with VirtualBox's NAT, restart the server with a --node-ip too`,
+    );
+  return address;
+}
+
+/** A cluster whose server is itself in that node's range must be able to grow. */
+function refusePodAddress(context: JoinContext, address: string, other: Node): void {
+  const { config } = context;
+  const ranges = podCidrsOf(other);
+  if (isDisabled(config, 'network') || !cidrsContain(ranges, address) || cidrsContain(ranges, config.nodeIp)) return;
+  throw new Refusal(
+    status.FAILED_PRECONDITION,
+    `the address ${address} is in the pod range ${ranges.join()} of the node ${other.metadata.name}, where the cluster routes its packets: move this node to another network, or create the cluster with another --pod-cidr`,
+  );
+}
+
+function ownCertificates(context: JoinContext): X509Certificate[] {
+  const { apiserver, control } = context.pki.leaves;
+  return [apiserver, control].map(({ cert }) => new X509Certificate(cert));
+}
+
+export async function serverNamed(context: JoinContext, name: string): Promise<Member | undefined> {
+  return (await context.store.store.members()).find((member) => member.name === name);
+}
+
+/** A server need not have a Node. One that repeats its own join is checked when it is added. */
+async function refuseServerName(context: JoinContext, role: TokenRole, name: string, nodeIp: string): Promise<void> {
+  const server = await serverNamed(context, name);
+  if (server === undefined) return;
+  const isAtAddress = server.peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(nodeIp));
+  if (role === 'server' && (isAtAddress || isExternal(context.store))) return;
+  throw new Refusal(
+    status.ALREADY_EXISTS,
+    `the name ${name} is a server's: choose another with --node-name, or if that server is gone for good, \`balsactl node remove ${name}\` first`,
+  );
+}

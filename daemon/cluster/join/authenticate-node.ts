@@ -1,0 +1,96 @@
+// Recognises a node that has joined, by its certificate.
+
+import { X509Certificate } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
+import type { BelongRequest, BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import { hostOf } from '../../lib/host-port.ts';
+import type { RunningStore } from '../../store/embedded/embedded.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
+import { succeeds } from '../backup/former-servers.ts';
+import { isExternal } from '../cluster-store.ts';
+import { rejoinAdvice, replaceAdvice } from '../left-cluster.ts';
+import { lifetimeOf } from '../pki/pki.ts';
+import { serverNamed } from './admit-node.ts';
+import { isProof, nodeOf } from './agent-certificates.ts';
+import type { JoinContext } from './join-context.ts';
+import { clusterSettings } from './join-settings.ts';
+import { canonicalAddress } from './node-addresses.ts';
+import { Refusal } from './refusal.ts';
+
+const joinAgain = (why: string, advice = rejoinAdvice): Refusal =>
+  new Refusal(status.UNAUTHENTICATED, `${why}: ${advice}`);
+
+/**
+ * Admits who holds the certificate of a node that still belongs to the cluster, and has signed `text` with its key. For this, and
+ * nothing else, a certificate is good for as long again after it has expired: a node may have been off.
+ */
+export async function authenticateAgent(
+  context: JoinContext,
+  certificate: string,
+  text: string,
+  signature: Buffer,
+): Promise<{ name: string; ip: string }> {
+  const { node, held } = identifyNode(context, certificate, text, signature);
+  if (isRemoved(context, held)) throw joinAgain(`the node ${node.name} was removed from the cluster`);
+  if ((await serverNamed(context, node.name)) !== undefined) throw joinAgain(`the name ${node.name} is a server's`);
+  return node;
+}
+
+function isRemoved(context: JoinContext, held: X509Certificate): boolean {
+  return context.removedNodes.isRevoked({ node: nodeOf(held)?.name, validFrom: Date.parse(held.validFrom) });
+}
+
+/** Whose certificate it is, removed or not. */
+function identifyNode(
+  context: JoinContext,
+  certificate: string,
+  text: string,
+  signature: Buffer,
+): { node: { name: string; ip: string }; held: X509Certificate } {
+  const { pki } = context;
+  let held: X509Certificate;
+  try {
+    held = new X509Certificate(certificate);
+    if (!isProof(text, held, signature)) throw new Error('not signed by its key');
+  } catch (error) {
+    throw joinAgain(`no good certificate of a node (${errorMessage(error)})`);
+  }
+  const node = nodeOf(held);
+  const issuer = certificatesOf(pki.cas.ca.cert).find((signingCa) => held.verify(signingCa.publicKey));
+  if (node === undefined || issuer === undefined)
+    throw joinAgain('this certificate is none of a node of this cluster', replaceAdvice(node?.name));
+  // A certificate older than its CA's was issued under an implausible clock: its time to be renewed began with the CA's renewal.
+  if (Math.max(Date.parse(held.validTo), Date.parse(issuer.validFrom)) + lifetimeOf(held) < Date.now())
+    throw joinAgain(`the certificate of ${node.name} expired on ${held.validTo}, too long ago to be renewed`);
+  return { node, held };
+}
+
+export async function checkMembership(
+  context: JoinContext,
+  { certificate, signature, clusterId }: BelongRequest,
+): Promise<BelongResponse> {
+  const { node, held } = identifyNode(context, certificate, certificate, signature);
+  const { store, config } = context;
+  if (await succeeds(store, clusterId))
+    return { removed: true, reason: `the cluster was reset or restored on ${config.nodeName}`, settings: undefined };
+  const removed = isRemoved(context, held);
+  const settings = await clusterSettings(context);
+  if (!removed && clusterId !== 0n && !isExternal(store)) await requireMember(context, store, node, clusterId);
+  return { removed, reason: '', settings };
+}
+
+/** Refuses a server of whose end there is no record, as after an interrupted removal or a restore that went back further. */
+async function requireMember(
+  context: JoinContext,
+  running: RunningStore,
+  node: { name: string; ip: string },
+  clusterId: bigint,
+): Promise<void> {
+  const isListed = (await running.store.members()).some(
+    ({ name, peerUrls }) =>
+      name === node.name || peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(node.ip)),
+  );
+  if (!isListed || clusterId !== running.clusterId)
+    throw joinAgain(`${node.name} is no member of the store of ${context.config.nodeName}`, replaceAdvice(node.name));
+}
