@@ -1,3 +1,5 @@
+// The server's side of another server's join.
+
 import { status } from '@grpc/grpc-js';
 import type { JoinServerRequest, JoinServerResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';

@@ -129,6 +129,13 @@ t.test("a proof is void in another TLS session, even with the server's certifica
   await t.rejects(joinAt(await listen(t, relay), asAgent(ofAgents)), /not this cluster's for agents/);
 });
 
+t.test('there is no proof without a TLS 1.3 session', async (t) => {
+  const on = (socket: object) => ({ call: { stream: { session: { socket } } } });
+  const older = { getProtocol: () => 'TLSv1.2', exportKeyingMaterial: () => Buffer.alloc(32) };
+  for (const call of [{}, { call: { stream: {} } }, on({}), on(older)])
+    t.throws(() => channelBindingOfCall(call), /no open TLS 1.3 session/);
+});
+
 t.test("a joining server believes neither the agents' secret nor its own proof", async (t) => {
   const answers = [
     (call) => serverProof(read(ofAgents).proofKey, channelBindingOfCall(call), 'ab'),

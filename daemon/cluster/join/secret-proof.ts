@@ -23,11 +23,13 @@ const timeoutMs = 10_000;
 const channelBinding = (socket: TLSSocket): Buffer =>
   socket.exportKeyingMaterial(32, 'EXPORTER-Channel-Binding', Buffer.alloc(0));
 
-/** grpc-js has no public way from a call to its socket. */
+/** grpc-js has no public way from a call to its socket. If its private fields change, this throws, and no proof is accepted. */
 export function channelBindingOfCall(call: ServerUnaryCall<ProveSecretRequest, ProveSecretResponse>): Buffer {
-  const { session } = (call as unknown as { call: { stream: { session?: { socket: TLSSocket } } } }).call.stream;
-  if (session === undefined) throw new Error('the connection is closed');
-  return channelBinding(session.socket);
+  const internals = call as unknown as { call?: { stream?: { session?: { socket?: TLSSocket } } } };
+  const socket = internals.call?.stream?.session?.socket;
+  if (socket?.getProtocol?.() !== 'TLSv1.3')
+    throw new Error('the call has no open TLS 1.3 session to bind the proof to');
+  return channelBinding(socket);
 }
 
 const mac = (key: string, binding: Buffer, statement: string): Buffer =>
