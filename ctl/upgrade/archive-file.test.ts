@@ -11,6 +11,8 @@ t.test('the sum comes from beside the archive, or from the flag', async (t) => {
   const file = smallArchive(directory);
   const sha256 = sumOf(file);
   t.match(await readArchives([file], {}), [{ sha256, version: '0.3.0', architecture: 'amd64' }]);
+  writeFileSync(`${file}.sha256`, `\ufeff${sha256.toUpperCase()}\r\n`, 'utf16le');
+  await t.resolves(readArchives([file], {}), 'as PowerShell writes it');
   writeFileSync(`${file}.sha256`, '0'.repeat(64));
   await t.rejects(readArchives([file], {}), /has the SHA-256/);
   writeFileSync(`${file}.sha256`, '<html>Not Found');

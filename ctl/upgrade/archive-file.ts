@@ -3,6 +3,7 @@ import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
+import { decodeText } from '../../daemon/apimachinery/text-file.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
@@ -37,8 +38,8 @@ function readPublicKey(file: string): KeyObject {
 }
 
 function sumBeside(file: string): string {
-  const text = readBeside(`${file}.sha256`, 'put it beside the archive, or give the sum with --sha256').toString();
-  const sum = /\b[0-9a-f]{64}\b/i.exec(text)?.[0];
+  const bytes = readBeside(`${file}.sha256`, 'put it beside the archive, or give the sum with --sha256');
+  const sum = /\b[0-9a-f]{64}\b/i.exec(decodeText(bytes, `${file}.sha256`))?.[0];
   if (sum === undefined) throw new Error(`${file}.sha256 holds no SHA-256: download it again`);
   return sum;
 }
