@@ -1,6 +1,7 @@
 import { hostNetworksAnnotation } from '../apimachinery/node-addresses.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
+import { cidrsContain } from '../lib/ip.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
 import { hostNetworksIn } from '../network/overlap.ts';
 import { firstRoutingReport } from '../network/paths/routing-report.ts';
@@ -15,8 +16,11 @@ export async function networkAnnotations(config: Config): Promise<Record<string,
     await netlink.routes(),
     await netlink.links(),
   );
+  // Encryption drops plain text in the whole pod range but the node's own part, so that part must hold the node's address.
+  const needsOwnNetwork =
+    config.networkEncryption === 'wireguard' && cidrsContain(config.podCidr.split(','), config.nodeIp);
   return {
     ...firstRoutingReport(config.podRouting),
-    ...(used.length > 0 && { [hostNetworksAnnotation]: used.join() }),
+    ...(used.length > 0 && !needsOwnNetwork && { [hostNetworksAnnotation]: used.join() }),
   };
 }

@@ -64,24 +64,24 @@ export async function admitNode(
   if (ownCertificates(context).some((certificate) => certificate.checkHost(nodeName) !== undefined))
     throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
   const address = unlessOwn(context, nodeIp);
-  const lockout = encryptionLockout(address, [], context.config.podCidr);
-  if (lockout !== undefined && (await readEncryptionSetting(client)) === 'wireguard')
-    throw new Refusal(status.FAILED_PRECONDITION, lockout);
-  for (const present of (await client.list(nodes)).items) {
-    if (present.metadata.name !== nodeName) refusePodAddress(context, address, present);
-    const ready = present.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True');
-    if (present.metadata?.name === nodeName && ready)
-      throw new Refusal(
-        status.ALREADY_EXISTS,
-        `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
-      );
-  }
+  const present = (await client.list(nodes)).items;
+  const replaced = present.find(({ metadata }) => metadata.name === nodeName);
+  // A reinstalled machine has nothing but a token to show, so the name of a NotReady agent is free.
+  if (replaced?.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True'))
+    throw new Refusal(
+      status.ALREADY_EXISTS,
+      `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
+    );
+  await checkPodRanges(context, address, present, replaced);
   await refuseServerName(context, role, nodeName, nodeIp);
   const holder = await context.addresses.otherHolder(nodeName, address, source);
   if (holder !== undefined)
     throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${holder}`);
   await context.addresses.forget(nodeName);
-  logger.info({ node: nodeName, address: nodeIp, role, token: token.id }, 'a node joins');
+  const fields = { node: nodeName, address: nodeIp, role, token: token.id };
+  logger.info(fields, 'a node joins');
+  if (replaced !== undefined)
+    logger.warn(fields, 'the joining node takes over the name and the pods of a NotReady node');
 }
 
 /** The address in its canonical form. Refuses one by which an agent could pass for a server. */
@@ -105,14 +105,21 @@ function unlessOwn(context: JoinContext, nodeIp: string): string {
   return address;
 }
 
-/** A cluster whose server is itself in that node's range must be able to grow. */
-function refusePodAddress(context: JoinContext, address: string, other: Node): void {
-  const { config } = context;
-  const ranges = podCidrsOf(other);
-  if (isDisabled(config, 'network') || !cidrsContain(ranges, address) || cidrsContain(ranges, config.nodeIp)) return;
-  throw new Refusal(
-    status.FAILED_PRECONDITION,
-    `the address ${address} is in the pod range ${ranges.join()} of the node ${other.metadata.name}, where the cluster routes its packets: move this node to another network, or create the cluster with another --pod-cidr`,
+/** Without encryption an overlap only gets a warning: the request has arrived, so this server reaches the node. */
+async function checkPodRanges(
+  { config, client, logger }: JoinContext,
+  address: string,
+  present: readonly Node[],
+  own: Node | undefined,
+): Promise<void> {
+  if (isDisabled(config, 'network')) return;
+  const lockout = encryptionLockout(address, own === undefined ? [] : podCidrsOf(own), config.podCidr);
+  if (lockout !== undefined && (await readEncryptionSetting(client)) === 'wireguard')
+    throw new Refusal(status.FAILED_PRECONDITION, lockout);
+  const other = present.find((node) => node !== own && cidrsContain(podCidrsOf(node), address));
+  if (other === undefined) return;
+  logger.warn(
+    `the address ${address} of a joining node is in the pod range ${podCidrsOf(other).join()} of the node ${other.metadata.name}, so other nodes may not reach it: move it to another network, or create the cluster with another --pod-cidr`,
   );
 }
 

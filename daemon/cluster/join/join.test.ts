@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { Metadata } from '@grpc/grpc-js';
 import t from 'tap';
 import { JoinServerRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { encryptionSetting } from '../../apimachinery/network-encryption.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
-import { nodes, secrets } from '../../apimachinery/types/resources.ts';
+import { configmaps, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { configFromArguments } from '../../config/config.ts';
@@ -238,7 +239,6 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     [attempt('n4', '10.9.8.3', token), /the address 10\.9\.8\.3 is that of the node n3/],
     [attempt('n4', '::ffff:10.9.8.3', token), /is that of the node n3/],
     [attempt('n4', '10.9.8.9', token), /the address 10\.9\.8\.9 is that of the server n9/],
-    [attempt('n4', '10.50.0.7', token), /is in the pod range 10\.50\.0\.0\/24 of the node n3/],
     [attempt('n3', '10.9.8.3', token), /a node n3 is in the cluster and Ready/],
     [attempt('n4', '10.9.8.4', token, '--role', 'server'), /this token is for an agent/],
     [attempt('n4', '10.9.8.4', token.replace('abc123', 'abc124')), /not known or has expired/],
@@ -249,6 +249,15 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     await t.rejects(failing(), message);
     t.throws(() => readdirSync(join(refused, 'pki')), { code: 'ENOENT' });
   }
+
+  const warnings = t.capture(logger, 'warn');
+  await attempt('n4', '10.50.0.7', token).join();
+  t.match(JSON.stringify(warnings.args()), 'is in the pod range 10.50.0.0/24 of the node n3');
+  await client.create(configmaps, { metadata: { ...encryptionSetting }, data: { encryption: 'wireguard' } });
+  await t.rejects(attempt('n5', '10.50.5.7', token).join(), /drops plain text/);
+  await client.create(nodes, { metadata: { name: 'n5' }, spec: { podCIDR: '10.50.5.0/24' } });
+  await attempt('n5', '10.50.5.7', token).join();
+  t.match(JSON.stringify(warnings.args()), /"token":"abc123".*takes over the name/, 'a reinstall, in its own range');
 });
 
 t.test('a node is told when its clock is wrong', async (t) => {

@@ -23,7 +23,8 @@ export async function writeEncryptionSetting(
   const data = { encryption };
   if ((await readEncryptionSetting(client)) === encryption) return false;
   if (encryption === 'wireguard') {
-    const [lockout] = (await client.list(nodes)).items.flatMap((node) =>
+    const withRange = (await client.list(nodes)).items.filter((node) => podCidrsOf(node).length > 0);
+    const [lockout] = withRange.flatMap((node) =>
       internalIpsOf(node).flatMap((address) => encryptionLockout(address, podCidrsOf(node), podCidr) ?? []),
     );
     if (lockout !== undefined) throw new Error(lockout);
