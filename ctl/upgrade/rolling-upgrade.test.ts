@@ -76,7 +76,7 @@ t.test('a snapshot, followers, the leader, agents; and nothing the second time',
 
 t.test('an obstacle is found before anything changes', async (t) => {
   for (const [changes, message, ...skip] of [
-    [{ a: { problems: ['dns is failed'] } }, /not healthy.*a: dns is failed/s],
+    [{ a: { problems: ['dns is failed'] } }, /not healthy.*a: dns is failed.*node by node/s],
     [{ s1: { problems: ['no answer'] } }, /s1: no answer/, 's1'],
     [{ a: { attempt: { phase: 'trying', sha256: 'other', reason: '' } } }, /a: another upgrade/],
     [{ a: { architecture: 'arm64' } }, /a: name the archive for arm64/],

@@ -21,6 +21,8 @@ export interface RollingUpgrade extends UpgradeContext {
 /** Outlasts a change of leader, or the restart that an interrupted run has begun. */
 const healthTimeoutMs = 30_000;
 
+const unhealthyAdvice = 'if the repair needs the new release, see "Upgrade node by node" in the upgrade guide';
+
 const listed = (lines: readonly string[]): string => lines.map((line) => `\n  ${line}`).join('');
 
 /** A skipped server still counts for the quorum. */
@@ -48,7 +50,7 @@ async function whenHealthy(upgrade: RollingUpgrade, nodes: readonly ClusterNode[
     if (problems.length === 0) return described;
     if (upgrade.elapsedMs() >= deadline)
       throw new Error(
-        `the cluster is not healthy; repair these nodes, or leave an agent out with --skip:${listed(problems)}`,
+        `the cluster is not healthy; repair these nodes, or leave an agent out with --skip:${listed(problems)}\nhint: ${unhealthyAdvice}`,
       );
     if (polls === 0) upgrade.report('', 'waiting', `waiting for ${problems[0]}`);
     await upgrade.sleep(pollIntervalMs);

@@ -192,7 +192,11 @@ export class ServerSettings {
     if (node.changesNetwork && node.restart !== undefined) problems.set('network', networkAdvice);
     for (const [name, problem] of problems) if (this.#problems.get(name) !== problem) logger.warn(problem);
     const holder = await this.#restartInTurn();
-    if (holder !== undefined) problems.set('restart', `the new settings apply here once ${holder} serves with them`);
+    if (holder !== undefined)
+      problems.set(
+        'restart',
+        `the new settings apply here once ${holder} serves with them; if this lasts, see its log, or undo the change with balsactl config`,
+      );
     this.#problems = problems;
     // The removal of a server changes no key here.
     const awaitsUpgrade = record.unsettled.length > 0 && members.length > Object.keys(record.servers).length;

@@ -36,6 +36,9 @@ const slowStepTimeoutMs = 900_000;
 export const stepTimeoutMs = ({ action }: UpgradeStep): number =>
   action === Action.DESCRIBE || action === Action.CONFIRM ? 10_000 : slowStepTimeoutMs;
 
+/** Rows for a HelmChart, a manifest or an image archive. Like a failing pod, they say nothing about the node or its release. */
+const workloadRow = /^(helm|manifests|kubelet)\//;
+
 const ownInstallation = (): Installation => ({
   release: /^(.*\/release-\w{6})\/app\/balsad\.js$/.exec(fileURLToPath(import.meta.url))?.[1],
   unitDirectory: '/etc/systemd/system',
@@ -121,7 +124,7 @@ export class NodeUpgrader {
     const { release } = this.#installation;
     const problems = this.#options
       .components()
-      .filter(({ state }) => state !== 'running')
+      .filter(({ name, state }) => state !== 'running' && !workloadRow.test(name))
       .map(({ name, state, message }) => `${name} is ${state}${message && `: ${message}`}`);
     const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
     const described = NodeRelease.create({ version, architecture, refusal, problems });
