@@ -11,6 +11,8 @@ import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 
 const finalizer = 'helm.balsa.io/uninstall';
+/** Comes with an object that was exported from k3s. Once the object is Balsa's, nothing else would remove it. */
+const k3sFinalizer = 'wrangler.cattle.io/on-helm-chart-remove';
 const unmanagedAnnotation = 'helmcharts.helm.cattle.io/unmanaged';
 
 /** They are annotations, because another helm-controller's CRD would prune them from the status. */
@@ -58,7 +60,7 @@ export async function claim(client: ApiClient, chart: HelmChart, wanted: Claim):
   )
     return chart;
   return patchMetadata(client, chart, {
-    finalizers: [...new Set([...(chart.metadata.finalizers ?? []), finalizer])],
+    finalizers: [...new Set([...(chart.metadata.finalizers ?? []), finalizer])].filter((name) => name !== k3sFinalizer),
     annotations: {
       [managedByAnnotation]: helmControllerName,
       ...Object.fromEntries(fields.map((field) => [annotationOf[field], wanted[field] ?? null])),

@@ -1,7 +1,13 @@
 import { rm } from 'node:fs/promises';
 import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
 import { findCondition, isConditionTrue } from '../apimachinery/conditions.ts';
-import { crdNameOf, type HelmChart, helmchartconfigs, helmcharts } from '../apimachinery/helm-chart.ts';
+import {
+  crdNameOf,
+  type HelmChart,
+  helmchartconfigs,
+  helmcharts,
+  isManagedByBalsa,
+} from '../apimachinery/helm-chart.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
 import { customresourcedefinitions } from '../apimachinery/types/resources.ts';
@@ -20,6 +26,8 @@ const retry = { baseDelayMs: 2000, maxDelayMs: 120_000 };
 const secretsPollIntervalMs = 10_000;
 /** The queue's other keys are `namespace/name`. */
 const crdsKey = 'crds';
+const configWithoutChart =
+  'the HelmChartConfig has no effect without a HelmChart of its name and namespace; Balsa bundles no chart, such as Traefik';
 
 const keyOf = ({ metadata }: KubernetesObject): string => `${metadata?.namespace}/${metadata?.name}`;
 
@@ -52,10 +60,14 @@ export class HelmController {
     );
   }
 
-  /** Rows for `balsactl status`: what fails, and the charts that are left alone. */
+  /** Rows for `balsactl status`: what fails, what is left alone, and HelmChartConfigs without effect. */
   statuses(): ComponentStatus[] {
     const rows = new Map<string, Pick<ComponentStatus, 'state' | 'message'>>();
+    if (isManagedByBalsa(this.#chartCrd.lister.list()[0]))
+      for (const config of this.#watched.get(helmchartconfigs)?.lister.list() ?? [])
+        rows.set(keyOf(config), { state: 'running', message: configWithoutChart });
     for (const chart of (this.#watched.get(helmcharts)?.lister.list() ?? []) as HelmChart[]) {
+      rows.delete(keyOf(chart));
       const message = this.#whyLeftAlone(chart);
       const failed = findCondition(chart.status?.conditions, 'Failed');
       if (message !== undefined) rows.set(keyOf(chart), { state: 'running', message });

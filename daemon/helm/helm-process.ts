@@ -35,6 +35,13 @@ const home = '/proc/self/cwd';
 const withLimits = `ulimit -c 0; ulimit -d ${2 * 2 ** 20}; echo 1000 >/proc/self/oom_score_adj; exec "$@"`;
 const maxMessageLength = 1500;
 
+/** helm's errors that a field of the HelmChart resolves. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/Apply failed with \d+ conflict/, 'spec.forceConflicts overwrites what others have changed'],
+  [/invalid ownership metadata/, 'spec.takeOwnership adopts the object'],
+  [/create: namespaces "[^"]+" not found/, 'spec.createNamespace creates it'],
+];
+
 function environment(host: HelmHost, driver: string): NodeJS.ProcessEnv {
   const proxy = proxyVariables(process.env);
   return {
@@ -67,7 +74,9 @@ function describeFailure(
     .slice(0, maxMessageLength)
     .replace(/\s+/g, ' ')
     .trim();
-  return line.replace(/(:\/\/)[^/@ ]*@/g, '$1') || reason;
+  const cause = line.replace(/(:\/\/)[^/@ ]*@/g, '$1') || reason;
+  const [, remedy] = remedies.find(([pattern]) => pattern.test(error)) ?? [];
+  return remedy === undefined ? cause : `${cause}; ${remedy}`;
 }
 
 /** Lets `use` run helm without privileges, in a directory that has `files` and is removed afterwards. */

@@ -103,11 +103,13 @@ await t.test("a user's own release is neither interrupted nor uninstalled, until
 
 await t.test('takeOwnership and forceConflicts', async (t) => {
   await client.create(configmaps, { metadata: key('taken'), data: { version: 'other' } });
-  t.match(await deploy('taken', { chartContent }), /invalid ownership/);
+  t.match(await deploy('taken', { chartContent }), /invalid ownership.*spec.takeOwnership/);
   t.match(
     await deploy('taken', { chartContent, takeOwnership: true, serverSide: 'true', forceConflicts: true }),
     /^Deployed/,
   );
+  await client.patch(configmaps, key('taken'), { data: { version: 'edited' } }, { type: 'merge' });
+  t.match(await deploy('taken', { chartContent }), /conflict.*spec.forceConflicts/);
 });
 
 const tenant = lab.cluster.api.clientFor({ name: 'tenant', groups: ['system:authenticated'] });
@@ -182,4 +184,13 @@ await t.test('another helm-controller is left alone', async (t) => {
   t.match(await deploy('web', { chartContent, set: { a: 1 } }), /^Deployed/, 'Balsa keeps its own');
   for (const chart of [claimed, unclaimed]) t.same(await client.get(helmcharts, chart.metadata), chart);
   t.match(lab.controller.statuses(), [{ message: /left to helm-controller/ }, { message: /brought the CRD/ }]);
+
+  const metadata = {
+    annotations: { [managedByAnnotation]: 'balsa' },
+    finalizers: ['wrangler.cattle.io/on-helm-chart-remove'],
+  };
+  await client.patch(helmcharts, key('claimed'), { metadata }, { type: 'merge' });
+  await outcome('claimed', /^Deployed/);
+  await lab.remove('claimed');
+  t.notOk(await rendered('claimed'), 'one from k3s can be deleted once it is handed over');
 });

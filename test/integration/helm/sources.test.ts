@@ -108,6 +108,9 @@ await t.test("values override each other in k3s's order, and go when they are re
   const from = (source, names) => Object.fromEntries([...names].map((name) => [name, source]));
   await lab.secret('values', { 'values.yaml': JSON.stringify(from('secret', 'cde')) });
   await lab.apply('values', { valuesContent: '\uFEFFd: config\r\ne: config\r\n' }, { resource: helmchartconfigs });
+  await eventually('a HelmChartConfig alone is reported', () =>
+    /no effect/.test(lab.controller.statuses()[0]?.message),
+  );
   await deploy('values', {
     chartContent,
     valuesContent: JSON.stringify(from('content', 'abcde')),
@@ -118,6 +121,7 @@ await t.test("values override each other in k3s's order, and go when they are re
     ],
     set: { e: 'x,y\\,z', 'f.on': 'true', 'f.count': 3, 'f.text': '3', 'g\\.h[0]': '$(i) j' },
   });
+  t.same(lab.controller.statuses(), []);
   t.strictSame(await lab.values('values'), {
     a: 'content',
     b: 'values',
@@ -164,7 +168,7 @@ await t.test('a failure names its cause, in the condition and in the status', as
     [{ chartContent, valuesContent: 'a: [', set: { password: 'hunter2' } }, /HelmChart.valuesContent.*line 1/],
     [{ chartContent, valuesSecrets: [{ name: 'absent', keys: ['a'] }] }, /no Secret "absent"/],
     [{ chartContent, valuesSecrets: [{ name: 'values', keys: ['a'] }] }, /no key "a"/],
-    [{ chartContent, targetNamespace: 'absent' }, /"absent" not found/],
+    [{ chartContent, targetNamespace: 'absent' }, /"absent" not found; spec.createNamespace/],
   ]) {
     const outcome = await deploy('bad', spec);
     t.match(outcome, cause, outcome);
