@@ -63,6 +63,7 @@ const footprint =
   'ls /opt/balsa /etc/systemd/system/ /etc/systemd/system/multi-user.target.wants; readlink /opt/balsa/current';
 const daemons = () => onAll('systemctl show -P InvocationID balsad');
 const containers = () => kubectl("get pods -o 'jsonpath={..containerID}'");
+const chartRevision = () => kubectl("get configmap addon -o 'jsonpath={.data.revision}'");
 const guardsEnded = () => eventually('the guards end', () => onAll('! systemctl is-active balsa-upgrade'));
 
 await kubectl('apply -f /opt/balsa/current/docs/examples/web.yaml');
@@ -79,6 +80,15 @@ for (const { name } of [one, agent])
   );
 await kubectl('wait --for condition=Ready pods --all --timeout 100s');
 const containersBefore = await containers();
+
+await t.test("the archive's helm installs a HelmChart", { timeout }, async (t) => {
+  await one.sh(`cd /root; mkdir -p addon/templates
+    echo '{apiVersion: v2, name: addon, version: 1.0.0}' >addon/Chart.yaml
+    printf 'apiVersion: v1\\nkind: ConfigMap\\nmetadata: {name: addon}\\ndata: {revision: "{{.Release.Revision}}"}' >addon/templates/a.yaml
+    printf 'apiVersion: helm.cattle.io/v1\\nkind: HelmChart\\nmetadata: {name: addon, namespace: default}\\nspec: {chartContent: %s}' \\
+      $(tar -cz addon | base64 -w 0) | install -D /dev/stdin /var/lib/balsa/manifests/addon.yaml`);
+  t.equal(await eventually('the chart is installed', chartRevision, 60_000), '1');
+});
 
 await t.test('a node returns from a daemon that crashes, and no other node is touched', { timeout }, async (t) => {
   const [files, running] = [await onAll(footprint), await daemons()];
@@ -97,6 +107,7 @@ await t.test('killed and run again, it upgrades all but the node that has opted 
     'a trial',
     async () => (await onAll('readlink /opt/balsa/.upgrade/phase || true')).includes('trying'),
     300_000,
+    1000,
   );
   await one.sh('systemctl kill --signal KILL first-run');
   const result = await upgrade('next');
@@ -123,13 +134,16 @@ await t.test('no request has failed, and no container has restarted', { timeout 
     );
   }
   t.equal(await containers(), containersBefore);
+  t.equal(await chartRevision(), '1');
 });
 
 await t.test('a host that dies in a release without a working program boots the old one', { timeout }, async (t) => {
   await guardsEnded();
   const files = await two.sh(footprint);
   const result = upgrade('hanging', '--skip one,three');
-  await eventually('the new release hangs', () => two.sh('rm /hung'), 300_000);
+  await eventually('the new release hangs', () => two.sh('rm /hung'), 300_000, 1000);
+  // The reset ends systemd a moment before the rest, and the guard would take that for a failed start.
+  await two.sh('systemctl kill --signal STOP balsa-upgrade');
   const rebooted = await two.reset();
   t.match(await result, { code: 1, output: /two has returned to [\d.]+, because the switch was interrupted/ });
   await eventually('its files are as before', async () => (await rebooted.sh(footprint)) === files);
