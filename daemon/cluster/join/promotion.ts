@@ -24,6 +24,8 @@ export async function becomeVoter(running: RunningStore, logger: Logger, signal?
     try {
       if (own === undefined)
         say('no response from the other members: check that they are up and that this member was not removed');
+      // Publishing the name is a membership change too, and the leader drops a concurrent one without an answer.
+      else if (own.name === '') say('this member has not published its name yet');
       else await membership.promote(memberId);
     } catch (error) {
       say(errorMessage(error));
