@@ -15,7 +15,7 @@ import { admitNode } from './admit-node.ts';
 import type { JoinContext } from './join-context.ts';
 import { clusterSettings } from './join-settings.ts';
 import { canonicalAddress } from './node-addresses.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal, takenBy } from './refusal.ts';
 
 /**
  * Learners there may be, those that join and those that were demoted. A client of etcd's API is held to one; who joins here asks for its
@@ -55,11 +55,7 @@ async function addServer(
   const other = (await servers.list()).find(({ name, address, state }) =>
     name === nodeName ? state !== 'joining' : canonicalAddress(address) === canonicalAddress(nodeIp),
   );
-  if (other !== undefined)
-    throw new Refusal(
-      status.ALREADY_EXISTS,
-      `the server ${other.name} has that name or address: if it is gone for good, \`balsactl node remove ${other.name}\` first`,
-    );
+  if (other !== undefined) throw takenBy(other.name, `the server ${other.name} has that name or address`);
   await servers.admit(nodeName, nodeIp);
   // Read once it is listed: a rotation either sees the new server, or has given its key to this one by now.
   return { memberId: 0n, clusterId: 0n, members: [], secretsKeys: secretsKeysFor(context, request) };
@@ -73,11 +69,7 @@ async function addMember(
   // What a join left behind that was cut off: a member that has never started.
   for (const member of await store.members()) {
     if (!member.peerUrls.includes(request.peerUrl)) continue;
-    if (member.name !== '')
-      throw new Refusal(
-        status.ALREADY_EXISTS,
-        `${request.peerUrl} is that of the member ${member.name}: if it is gone for good, \`balsactl member remove ${member.name}\` first`,
-      );
+    if (member.name !== '') throw takenBy(member.name, `${request.peerUrl} is that of the member ${member.name}`);
     await membership.remove(member.id);
   }
   let added: Member;

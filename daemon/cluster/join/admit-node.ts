@@ -19,7 +19,7 @@ import { isExternal } from '../cluster-store.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
 import type { JoinContext } from './join-context.ts';
 import { canonicalAddress } from './node-addresses.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal, takenBy } from './refusal.ts';
 import type { TokenRole } from './token.ts';
 
 /** More, and certificates that one makes are not valid yet for the other. */
@@ -68,15 +68,11 @@ export async function admitNode(
   const replaced = present.find(({ metadata }) => metadata.name === nodeName);
   // A reinstalled machine has nothing but a token to show, so the name of a NotReady agent is free.
   if (replaced?.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True'))
-    throw new Refusal(
-      status.ALREADY_EXISTS,
-      `a node ${nodeName} is in the cluster and Ready: choose another --node-name, or delete that node first`,
-    );
+    throw takenBy(nodeName, `a node ${nodeName} is in the cluster and Ready: choose another --node-name`);
   await checkPodRanges(context, address, present, replaced);
   await refuseServerName(context, role, nodeName, nodeIp);
   const holder = await context.addresses.otherHolder(nodeName, address, source);
-  if (holder !== undefined)
-    throw new Refusal(status.ALREADY_EXISTS, `the address ${nodeIp} is that of the node ${holder}`);
+  if (holder !== undefined) throw takenBy(holder, `the address ${nodeIp} is that of the node ${holder}`);
   await context.addresses.forget(nodeName);
   const fields = { node: nodeName, address: nodeIp, role, token: token.id };
   logger.info(fields, 'a node joins');
@@ -89,7 +85,7 @@ export async function agentAddress(context: JoinContext, nodeIp: string): Promis
   const address = unlessOwn(context, nodeIp);
   for (const { name, peerUrls } of await context.store.store.members())
     if (peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
-      throw new Refusal(status.ALREADY_EXISTS, `the address ${address} is that of the server ${name}`);
+      throw takenBy(name, `the address ${address} is that of the server ${name}`);
   return address;
 }
 
@@ -138,8 +134,5 @@ async function refuseServerName(context: JoinContext, role: TokenRole, name: str
   if (server === undefined) return;
   const isAtAddress = server.peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(nodeIp));
   if (role === 'server' && (isAtAddress || isExternal(context.store))) return;
-  throw new Refusal(
-    status.ALREADY_EXISTS,
-    `the name ${name} is a server's: choose another with --node-name, or if that server is gone for good, \`balsactl node remove ${name}\` first`,
-  );
+  throw takenBy(name, `the name ${name} is a server's: choose another with --node-name`);
 }

@@ -1,4 +1,4 @@
-import type { status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 
 /** A refusal that the node's user is to read. */
 export class Refusal extends Error {
@@ -8,3 +8,10 @@ export class Refusal extends Error {
     this.code = code;
   }
 }
+
+/** Refuses a name or address that `holder` has. Deleting its Node or its store member alone would not free them. */
+export const takenBy = (holder: string, problem: string): Refusal =>
+  new Refusal(
+    status.ALREADY_EXISTS,
+    `${problem}. If ${holder} is gone for good or was reinstalled, run \`balsactl node remove ${holder}\` on a server first`,
+  );
