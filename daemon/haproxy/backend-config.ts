@@ -1,5 +1,6 @@
 import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, word } from './encoding.ts';
 import type { Action, BasicAuth, Cors, ExternalAuth, HeaderChange, Protocol, RateLimit, Upstream } from './routing.ts';
+import { type Step, stepRules } from './script.ts';
 
 /** A `backend` section without its servers. */
 export interface Backend {
@@ -120,11 +121,19 @@ export class Backends {
       const limit = integer(maxBodyBytes, 1, Number.MAX_SAFE_INTEGER);
       lines.push(`${answer(413)} if { req.hdr_val(content-length) gt ${limit} }`);
     }
+    lines.push(...this.#steps('http-request', action.script?.beforeAuth));
     if (basicAuth) lines.push(...this.#basicAuth(basicAuth));
     if (externalAuth) lines.push(...this.#externalAuth(externalAuth));
+    // The password is for the proxy. A backend with users of its own would refuse it.
+    if (basicAuth && !externalAuth?.headers.some((name) => /^authorization$/i.test(name)))
+      lines.push('http-request del-header authorization');
     if (redirect)
       lines.push(`http-request redirect location ${format(redirect.location)} code ${integer(redirect.status)}`);
-    if (rewrite?.from) lines.push(`${answer(400)} unless { path -m reg ${word(rewrite.from.source)} }`);
+    if (rewrite?.from)
+      lines.push(
+        'http-request set-path %[path,regsub(/+,/,g)] if { path -m sub // }',
+        `${answer(400)} unless { path -m reg ${word(rewrite.from.source)} }`,
+      );
     if (rewrite)
       lines.push(
         `http-request set-var-fmt(txn.target) ${format(rewrite.pathAndQuery)}`,
@@ -133,6 +142,8 @@ export class Backends {
       );
     for (const change of action.requestHeaders ?? []) lines.push(headerRule('http-request', change));
     for (const change of action.responseHeaders ?? []) lines.push(headerRule('http-after-response', change));
+    lines.push(...this.#steps('http-request', action.script?.afterAuth));
+    lines.push(...this.#steps('http-after-response', action.script?.response));
     if (affinity) {
       const attributes = affinity.attributes.map(
         (text) => ` attr ${word(checked(text, /^\w[!-:<-~]*$/, 'attribute'))}`,
@@ -141,6 +152,7 @@ export class Backends {
       lines.push(
         `cookie ${fieldName(affinity.cookie)} insert indirect nocache dynamic httponly${attributes.join('')}`,
         'dynamic-cookie-key balsa',
+        `http-after-response replace-header set-cookie ${word(`^(${affinity.cookie}(?:-backend)?=(?!.*; Secure).*)`)} ${word('\\1; Secure')} if { ssl_fc }`,
       );
     }
     if (connectTimeoutMs !== undefined) lines.push(`timeout connect ${integer(connectTimeoutMs, 1)}ms`);
@@ -149,6 +161,10 @@ export class Backends {
       lines.push(`timeout server ${timeoutMs}ms`, `timeout tunnel ${Math.max(timeoutMs, defaultTunnelMs)}ms`);
     }
     return lines;
+  }
+
+  #steps(phase: string, steps: readonly Step[] | undefined): string[] {
+    return stepRules(phase, steps, (ranges) => this.#clientIn(ranges));
   }
 
   #file(extension: string, lines: readonly string[]): string {
@@ -215,22 +231,25 @@ export class Backends {
     ];
   }
 
-  #externalAuth({ upstream, method, hostHeader, pathAndQuery, headers, signIn }: ExternalAuth): string[] {
+  #externalAuth({ upstream, method, hostHeader, pathAndQuery, headers, signIn, ...more }: ExternalAuth): string[] {
     this.usesLua = true;
     const id = digest(`${upstream.id} ${upstream.protocol}`);
     this.backends.set(`auth.${id}`, { lines: ['http-request del-header x-balsa-upstream'], upstream });
     const choose = 'use_backend auth.%[req.hdr(x-balsa-upstream)]';
     this.sections.set('auth', `frontend auth\n  bind ${this.#authSocket}\n  ${choose}`);
     const names = headers.map((name) => changeableHeader(name).toLowerCase());
-    // CGI reads an underscore as a dash.
-    const spellings = names.map((name) => `^${name.replaceAll('.', '[.]').replace(/[-_]/g, '[-_]')}$`);
+    const { kept = [], requestHeaders = [] } = more;
     const url = format([{ variable: 'scheme' }, '://', { variable: 'hostAndPort' }, { variable: 'pathAndQuery' }]);
     const status = (values: string): string => `{ var(txn.auth_status) -m int ${values} }`;
     const cookies = [1, 2, 3, 4].map((index) => `var(txn.auth_cookie${index})`);
     return [
       // The service's URL may lead back to this route.
       `${answer(500)} if { req.hdr(x-sent-from) -m str balsa-ingress }`,
-      ...spellings.map((regex) => `http-request del-header ${word(regex)} -m reg`),
+      ...requestHeaders.map(
+        ({ name, value }, index) =>
+          `http-request set-var-fmt(txn.auth_header${index + 1}) ${format([`${changeableHeader(name)}:`, ...value])}`,
+      ),
+      ...(kept.length > 0 ? [`http-request set-var(txn.auth_keep) str(:${kept.map(fieldName).join(':')}:)`] : []),
       `http-request set-var-fmt(txn.auth_line) ${format([`${fieldName(method)} `, ...pathAndQuery, ' HTTP/1.1'])}`,
       `http-request set-var-fmt(txn.auth_host) ${format([hostHeader])}`,
       `http-request set-var-fmt(txn.auth_url) ${url}`,
@@ -252,7 +271,7 @@ function corsRules({ origins, headers }: Cors): string[] {
       ? 'http-request set-var(txn.origin) str(*)'
       : `http-request set-var(txn.origin) req.fhdr(origin) if { req.fhdr(origin) -m reg ${word(origins.source)} }`,
     // Browsers send no credentials with a preflight, so it is answered before authentication.
-    'http-request return status 204 if { method OPTIONS }',
+    `http-request return status 204${allowed} { method OPTIONS }`,
     `http-after-response set-header access-control-allow-origin %[var(txn.origin)]${allowed}`,
     ...(origins === undefined ? [] : ['http-after-response add-header vary Origin']),
     ...headers.map((change) => headerRule('http-after-response', change) + allowed),

@@ -57,21 +57,37 @@ const variables: Readonly<Record<Variable, string>> = {
   scheme: 'var(txn.scheme)',
   method: 'method',
   client: 'var(txn.client)',
-  host: `req.fhdr(host),${regsub(':\\d*$', '')}`,
+  host: `req.fhdr(host),${regsub(':\\d*$', '')},lower,rtrim(.)`,
   hostAndPort: 'req.fhdr(host)',
   path: 'path',
   pathAndQuery: 'pathq',
   escapedPathAndQuery: 'pathq,url_enc',
   query: 'query',
+  port: 'dst_port',
+  requestId: 'uuid,regsub(-,,g)',
+  user: `http_auth_user,${regsub('[^!-~][\\s\\S]*', '?')}`,
+  '?': `query,${regsub('.+', '?')}`,
   '?query': `query,${regsub('^', '?')}`,
   '&query': `query,${regsub('^', '&')}`,
 };
 
+const fieldSamples = { header: 'req.fhdr', cookie: 'req.cook', query: 'urlp' };
+
+export const localVariable = (local: string): string => `txn.l_${hex(local)}`;
+
+/** Any text, in HAProxy's log format. */
+export const literal = (text: string): string =>
+  /^[\w./:=?&-]*$/.test(text) ? text : `%[str(${Buffer.from(text).toString('base64')}),b64dec]`;
+
 function formatPart(part: TemplatePart): string {
-  if (typeof part === 'string')
-    return /^[\w./:=?&-]*$/.test(part) ? part : `%[str(${Buffer.from(headerValue(part)).toString('base64')}),b64dec]`;
+  if (typeof part === 'string') return literal(/^[\w./:=?&-]*$/.test(part) ? part : headerValue(part));
   if ('variable' in part) return `%[${variables[part.variable]}]`;
-  if ('group' in part) return `%[path,${regsub(`${part.regex.source}.*`, `\\${integer(part.group, 1, 9)}`)}]`;
+  if ('local' in part) return `%[var(${localVariable(part.local)})]`;
+  if ('field' in part) return `%[${fieldSamples[part.field]}(${fieldName(part.name)})]`;
+  if ('group' in part) {
+    const subject = part.of === undefined ? 'path' : `var(${localVariable(part.of)})`;
+    return `%[${subject},${regsub(`${part.regex.source}.*`, `\\${integer(part.group, 1, 9)}`)}]`;
+  }
   // Segments are counted as the path was matched: decoded, and without empty ones.
   const segments = `^(?:(?:/|%2[fF])++(?:(?!%2[fF])[^/])++){${integer(part.afterSegments)}}`;
   return `%[path,${regsub(segments, '')}${part.orSlash ? `,${regsub('^/?', '/')}` : ''}]`;

@@ -48,6 +48,12 @@ const accessLogRules = [
   `log-format '%[var(txn.client)] - - [%trg] "%HM %[var(txn.uri)] %HV" %ST %B "%[var(txn.referer)]" "%[var(txn.agent)]" "%[var(txn.host)]" %Ta %b %si:%sp %ts'`,
 ];
 
+/** All connections have buffers of one size, so what one route may ask for is limited. 1 KiB is for HAProxy's index of the headers. */
+function headerRoom({ routes }: Routing): number {
+  const wanted = routes.reduce((most, { action }) => Math.max(most, action.maxHeaderBytes ?? 0), 0);
+  return 1024 * Math.max(16, Math.min(128, Math.ceil(wanted / 1024)) + 1);
+}
+
 const section = (title: string, lines: readonly string[]): string => `${[title, ...lines].join('\n  ')}\n\n`;
 const mapText = (entries: ReadonlyMap<string, string>): string =>
   [...entries].map(([key, value]) => `${key} ${value}\n`).join('');
@@ -100,8 +106,8 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
       'hard-stop-after 30m',
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'tune.ssl.default-dh-param 2048',
-      // Room for the headers that routes add, beside 15 kB of the client's.
-      'tune.bufsize 24576',
+      // Room for the headers that routes add, beside the client's.
+      `tune.bufsize ${headerRoom(routing) + 8192}`,
       'tune.maxrewrite 8192',
       ...(user === undefined ? [] : [`uid ${user.uid}`, `gid ${user.gid}`]),
       ...(backends.usesLua ? ['lua-load-per-thread balsa.lua'] : []),

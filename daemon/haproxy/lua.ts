@@ -1,3 +1,6 @@
+import { localVariable } from './encoding.ts';
+import { authHeaderLocal } from './routing.ts';
+
 /** What HAProxy's own rules cannot do. It is loaded only while a route needs it, and gets users' text through variables alone. */
 export const luaSource = String.raw`
 local function md5(txn, text) return txn.c:digest(text, "md5") end
@@ -37,20 +40,30 @@ local not_forwarded = {
 -- Asks the authentication service through the frontend "auth". Any failure leaves txn.auth_status unset.
 core.register_action("auth", { "http-req" }, function(txn, address, upstream)
   local own = {
-    ["x-balsa-upstream"] = upstream,
-    ["x-sent-from"] = "balsa-ingress",
+    ["host"] = txn:get_var("txn.auth_host"),
     ["x-original-url"] = txn:get_var("txn.auth_url"),
     ["x-original-method"] = txn.f:method(),
     ["x-forwarded-method"] = txn.f:method(),
     ["x-forwarded-uri"] = txn.f:pathq(),
     ["x-auth-request-redirect"] = txn.f:pathq(),
   }
-  local lines = { txn:get_var("txn.auth_line"), "host: " .. txn:get_var("txn.auth_host"), "connection: close", "content-length: 0" }
-  for name, value in pairs(own) do lines[#lines + 1] = name .. ": " .. value end
+  for index = 1, math.huge do
+    local name, value = (txn:get_var("txn.auth_header" .. index) or ""):match("^([^:]+):(.*)")
+    if name == nil then break end
+    own[name:lower()] = value
+  end
+  own["x-balsa-upstream"], own["x-sent-from"], own["connection"], own["content-length"] = upstream, "balsa-ingress", "close", "0"
+  local lines = { (txn:get_var("txn.auth_line")) }
+  for name, value in pairs(own) do
+    if value ~= "" then lines[#lines + 1] = name .. ": " .. value end
+  end
+  local copied, kept = txn:get_var("txn.auth_copy") or "", txn:get_var("txn.auth_keep") or ""
   for name, values in pairs(txn.http:req_get_headers()) do
     if not not_forwarded[name] and not own[name] then
       for index = 0, #values do lines[#lines + 1] = name .. ": " .. values[index] end
     end
+    -- The service sees the client's header, and the backend only the service's. CGI reads an underscore as a dash.
+    if copied:gsub("_", "-"):find(":" .. name:gsub("_", "-") .. ":", 1, true) then txn.http:req_del_header(name) end
   end
   local socket = core.tcp()
   socket:settimeout(30)
@@ -66,12 +79,13 @@ core.register_action("auth", { "http-req" }, function(txn, address, upstream)
   until status == nil or status >= 200
   socket:close()
   if status == nil then return end
-  local copied, cookies = txn:get_var("txn.auth_copy") or "", {}
+  local cookies = {}
   for _, header in ipairs(headers) do
     local name, value = header[1]:lower(), header[2]
     if name == "www-authenticate" then txn:set_var("txn.auth_challenge", value) end
     if name == "set-cookie" then cookies[#cookies + 1] = value end
     if copied:find(":" .. name .. ":", 1, true) then txn.http:req_add_header(name, value) end
+    if kept:find(":" .. name .. ":", 1, true) then txn:set_var("${localVariable(authHeaderLocal(''))}" .. txn.c:hex(name), value) end
   end
   for index = 1, math.min(#cookies, 4) do txn:set_var("txn.auth_cookie" .. index, cookies[index]) end
   txn:set_var("txn.auth_status", status)

@@ -7,6 +7,7 @@ export interface SafeRegex {
 }
 
 const maxLength = 2048;
+const anchors = { start: '^', whole: '^', search: '^.*?', none: '' };
 
 /** Writes text as a regular expression that matches only it. */
 export const regexLiteral = (text: string): string =>
@@ -23,8 +24,9 @@ const literal = /\\[^A-Za-z0-9]|[^\\(]/uy;
 /**
  * Parses what RE2, PCRE and JavaScript agree on, plus lookarounds, and writes it again token by token. Throws InvalidValue for
  * anything else, such as back references, recursion and PCRE's verbs. `start` matches at the start of the text, `whole` all of it.
+ * `search` finds the same as `none`, and also consumes the text before it.
  */
-export function safeRegex(pattern: string, anchor: 'start' | 'whole' | 'none', ignoreCase = false): SafeRegex {
+export function safeRegex(pattern: string, anchor: keyof typeof anchors, ignoreCase = false): SafeRegex {
   const refuse = (why: string): never => {
     throw new InvalidValue(`regular expression ${JSON.stringify(pattern.slice(0, 200))} ${why}`);
   };
@@ -68,7 +70,7 @@ export function safeRegex(pattern: string, anchor: 'start' | 'whole' | 'none', i
   // PCRE backtracks. The limit keeps a pattern such as (a+)+$ from holding up other requests.
   const options = `(*LIMIT_MATCH=100000)${hasFlag || ignoreCase ? '(?i)' : ''}`;
   return {
-    source: `${options}${anchor === 'none' ? '' : '^'}(?:${body})${anchor === 'whole' ? '\\z' : ''}`,
+    source: `${options}${anchors[anchor]}(?:${body})${anchor === 'whole' ? '\\z' : ''}`,
     groups: tokens.filter((token) => token === '(').length,
   };
 }

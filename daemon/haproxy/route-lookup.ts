@@ -14,6 +14,7 @@ import {
   type Routing,
   type Site,
 } from './routing.ts';
+import { toBarePath } from './script.ts';
 
 export interface RouteLookup {
   readonly rules: readonly string[];
@@ -21,7 +22,7 @@ export interface RouteLookup {
   readonly hosts: ReadonlyMap<string, string>;
   /** The same for `*.` hosts, from the longest: the order matters, so a change needs a reload. */
   readonly suffixes: ReadonlyMap<string, string>;
-  /** Site and path to rank and backend. */
+  /** Site and path to rank and backend. The rank of a guarded route starts with `+`. */
   readonly paths: ReadonlyMap<string, string>;
 }
 
@@ -42,14 +43,18 @@ export const segmentsOf = (prefix: string): number =>
 
 /** Equal for paths that match the same requests. A request's key ends in `2F.`, so the longest match is the exact one if there is one. */
 export const pathKey = (path: PathMatch): string =>
-  path.type === 'regex' ? path.regex.source : `${hex(normalized(path))}2F${path.type === 'exact' ? '.' : ''}`;
+  path.type === 'regex'
+    ? path.regex.source
+    : `${hex(normalized(path))}${path.partial ? '' : '2F'}${path.type === 'exact' ? '.' : ''}`;
 
 /** The higher rank wins. */
-function rankOf({ host, path }: Route): number {
-  const ofHost = host.startsWith(anyHost) ? host.length : 300;
-  if (path.type === 'regex') return ofHost * 10_000 + 2 * integer(path.length, 0, maxPathLength + 1) + 1;
-  return ofHost * 10_000 + (path.type === 'exact' ? 9999 : 2 * integer(normalized(path).length, 0, maxPathLength));
+export function pathRank(path: PathMatch): number {
+  if (path.type === 'regex') return 2 * integer(path.length, 0, maxPathLength + 1) + 1;
+  return path.type === 'exact' ? 9999 : 2 * integer(normalized(path).length, 0, maxPathLength);
 }
+
+const rankOf = ({ host, path }: Route): number =>
+  (host.startsWith(anyHost) ? host.length : 300) * 10_000 + pathRank(path);
 
 function conditionAcl(condition: Condition): string {
   if (condition.type === 'chance')
@@ -64,10 +69,10 @@ function conditionAcl(condition: Condition): string {
   return value === '' ? `{ ${sample} -m len 0 }` : `{ ${sample},hex -m str ${hex(value)} }`;
 }
 
-const pathAcl = (path: PathMatch): string =>
+const pathAcl = (path: PathMatch, reading: string): string =>
   path.type === 'regex'
-    ? `{ var(txn.path) -m reg ${word(path.regex.source)} }`
-    : `{ var(txn.key) -m beg ${pathKey(path)} }`;
+    ? `{ var(txn.${reading}path) -m reg ${word(path.regex.source)} }`
+    : `{ var(txn.${reading}key) -m beg ${pathKey(path)} }`;
 
 /** `a.b.c`, `*.b.c`, `*.c`, `*` */
 function withLessSpecific(host: string): string[] {
@@ -76,8 +81,26 @@ function withLessSpecific(host: string): string[] {
   return [...new Set([host, ...suffixes, anyHost])];
 }
 
-const isGuarded = ({ action: { allow, deny, basicAuth, externalAuth, to } }: Route): boolean =>
-  (allow ?? deny ?? basicAuth ?? externalAuth) !== undefined || to === 403;
+const isGuarded = ({ action: { allow, deny, basicAuth, externalAuth, script, to } }: Route): boolean =>
+  (allow ?? deny ?? basicAuth ?? externalAuth) !== undefined || to === 403 || script?.guardsPaths === true;
+
+const hasGuard = '{ var(txn.sites) -m sub |G }';
+
+/** Some backends read `/admin;a=b/x` as `/admin/x`. A guarded route also gets the requests that match it when read so. */
+function barePathRules(rounds: number): string[] {
+  const ifBare = 'if { var(txn.bare_path) -m found }';
+  return [
+    `http-request set-var(txn.bare_path) var(txn.path),${toBarePath} if ${hasGuard} { var(txn.path) -m sub ; \\x5c }`,
+    `http-request set-var(txn.bare_key) var(txn.bare_path),bytes(0,${maxPathLength + 2}),hex,concat(2F.)`,
+    ...Array.from(
+      { length: rounds },
+      (_, round) =>
+        `http-request set-var(txn.bare_found) var(txn.sites),word(${rounds - round},|),concat(:,txn.bare_key),map_beg(paths.map) ${ifBare}`,
+    ),
+    'http-request set-var(txn.bare_rank) var(txn.bare_found),field(1,|) if { var(txn.bare_found) -m beg + }',
+    `http-request set-var(txn.found) var(txn.bare_found) ${ifBare} { var(txn.found),field(1,|),sub(txn.bare_rank) -m int lt 0 }`,
+  ];
+}
 
 export function routeLookup({ routes, boundaries }: Routing, backends: Backends): RouteLookup {
   const sites = new Map<string, Site>(boundaries.map((site) => [siteId(site), site]));
@@ -93,19 +116,20 @@ export function routeLookup({ routes, boundaries }: Routing, backends: Backends)
     const rank = rankOf(route);
     if (route.path.type !== 'regex' && route.conditions.length === 0) {
       const key = `${id}:${pathKey(route.path)}`;
-      if (!paths.has(key)) paths.set(key, `${rank}|${backends.nameOf(route.action)}`);
+      if (!paths.has(key)) paths.set(key, `${isGuarded(route) ? '+' : ''}${rank}|${backends.nameOf(route.action)}`);
       continue;
     }
     withRules.add(id);
     const name = backends.nameOf(route.action);
-    const acls = [
+    const acls = (reading: string): string[] => [
       `{ var(txn.sites) -m sub |${id}| }`,
-      pathAcl(route.path),
+      pathAcl(route.path, reading),
       `{ var(txn.rank) -m int le ${rank} }`,
       ...route.conditions.map(conditionAcl),
     ];
     const twin = name.endsWith(limitedSuffix) ? '%[var(txn.twin)]' : '';
-    conditional.push({ rank, rule: `use_backend ${name}${twin} if ${acls.join(' ')}` });
+    for (const reading of isGuarded(route) ? ['', 'bare_'] : [''])
+      conditional.push({ rank, rule: `use_backend ${name}${twin} if ${acls(reading).join(' ')}` });
   }
 
   const hosts = new Map<string, string>();
@@ -124,7 +148,6 @@ export function routeLookup({ routes, boundaries }: Routing, backends: Backends)
   }
 
   const unlessFound = (name: string): string => `unless { var(txn.${name}) -m found }`;
-  const hasGuard = '{ var(txn.sites) -m sub |G }';
   const rules = [
     'http-request set-var(txn.port) so_name',
     'http-request set-var(txn.name) req.fhdr(host),field(1,:),lower,rtrim(.),concat(@,txn.port)',
@@ -143,6 +166,7 @@ export function routeLookup({ routes, boundaries }: Routing, backends: Backends)
         `http-request set-var(txn.found) var(txn.sites),word(${round + 1},|),concat(:,txn.key),map_beg(paths.map) ${unlessFound('found')}`,
     ),
     `http-request set-var(txn.found) str(0|not.found) ${unlessFound('found')}`,
+    ...(guarded.size > 0 ? barePathRules(rounds) : []),
   ];
   if ([...backends.backends.keys()].some((name) => name.endsWith(limitedSuffix)))
     rules.push(

@@ -1,6 +1,7 @@
 /** What HAProxy is to do. Ingresses and Gateway API objects are both translated to this. */
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { SafeRegex } from './regex.ts';
+import type { Script } from './script.ts';
 
 export interface Routing {
   readonly listeners: readonly Listener[];
@@ -75,7 +76,8 @@ export const maxPathLength = 2000;
  * longest: a regular expression counts as a prefix of `length` characters.
  */
 export type PathMatch =
-  | { readonly type: 'exact' | 'prefix'; readonly value: string }
+  /** `partial`: a prefix that may end within a segment. */
+  | { readonly type: 'exact' | 'prefix'; readonly value: string; readonly partial?: boolean }
   | { readonly type: 'regex'; readonly regex: SafeRegex; readonly length: number };
 
 export type Condition =
@@ -90,8 +92,11 @@ export type Template = readonly TemplatePart[];
 export type TemplatePart =
   | string
   | { readonly variable: Variable }
-  /** What a group of `regex` captures of the path. */
-  | { readonly group: number; readonly regex: SafeRegex }
+  /** What a group of `regex` captures of the path, or of a local. */
+  | { readonly group: number; readonly regex: SafeRegex; readonly of?: string }
+  | { readonly field: 'header' | 'cookie' | 'query'; readonly name: string }
+  /** What a step of a script has set. */
+  | { readonly local: string }
   /** The path without its first segments. */
   | { readonly afterSegments: number; readonly orSlash: boolean };
 
@@ -105,6 +110,10 @@ export type Variable =
   | 'pathAndQuery'
   | 'escapedPathAndQuery'
   | 'query'
+  | 'port'
+  | 'requestId'
+  | 'user'
+  | '?'
   | '?query'
   | '&query';
 
@@ -120,6 +129,9 @@ export interface Action extends Guards {
   readonly rateLimit?: RateLimit;
   readonly cors?: Cors;
   readonly maxBodyBytes?: number;
+  readonly script?: Script;
+  /** Room for headers, if more than the default. The largest holds for all routes. */
+  readonly maxHeaderBytes?: number;
   readonly redirect?: { readonly status: number; readonly location: Template };
   /** `from`: the path must match as the client spelled it. */
   readonly rewrite?: { readonly from?: SafeRegex; readonly pathAndQuery: Template };
@@ -154,9 +166,15 @@ export interface ExternalAuth {
   readonly pathAndQuery: Template;
   /** Copied from its response to the request. */
   readonly headers: readonly string[];
+  /** Copied from its response to the locals that `authHeaderLocal` names. */
+  readonly kept?: readonly string[];
+  /** Set in the request to it. An empty value removes the header. */
+  readonly requestHeaders?: readonly { readonly name: string; readonly value: Template }[];
   /** Where a 401 redirects to. */
   readonly signIn?: Template;
 }
+
+export const authHeaderLocal = (header: string): string => `auth ${header}`;
 
 /** For each client address. */
 export interface RateLimit {

@@ -1,13 +1,13 @@
 /** From the annotations of an Ingress to what HAProxy does with the requests of one of its paths. */
 import type { SafeRegex } from '../haproxy/regex.ts';
-import type { Action, Affinity, Condition, Cors, ExternalAuth, HeaderChange, RateLimit } from '../haproxy/routing.ts';
+import type { Action, Affinity, Cors, ExternalAuth, HeaderChange, RateLimit } from '../haproxy/routing.ts';
 import type { Settings } from './annotations.ts';
 import { parseAuthUrl, template } from './nginx-variables.ts';
 
 export type Filters = Omit<Action, 'to'>;
 
-const set = (name: string, value: string | undefined): HeaderChange[] =>
-  value === undefined ? [] : [{ operation: 'set', name, value }];
+const set = (name: string, value: unknown): HeaderChange[] =>
+  typeof value === 'string' ? [{ operation: 'set', name, value }] : [];
 
 export function sourceRanges(settings: Settings): Filters {
   const allow = settings['allowlist-source-range'] ?? settings['whitelist-source-range'];
@@ -23,10 +23,15 @@ export function externalAuth(settings: Settings, host: string): ExternalAuth | u
   if (url === undefined) return undefined;
   const back = `${signIn?.includes('?') ? '&' : '?'}${parameter}=$scheme://$http_host$escaped_request_uri`;
   const hasBack = signIn?.split(/[?&]/).some((part) => part.startsWith(`${parameter}=`));
+  const own = Object.entries({
+    ...(settings['auth-method'] && { 'x-original-uri': '$request_uri', 'x-scheme': '$scheme' }),
+    'x-auth-request-redirect': settings['auth-request-redirect'],
+  }).flatMap(([name, value]) => (value === undefined ? [] : { name, value: template(value) }));
   return {
     ...parseAuthUrl(url, host),
     method: settings['auth-method'] ?? 'GET',
     headers: settings['auth-response-headers'] ?? [],
+    requestHeaders: [...own, ...(settings['auth-snippet']?.headers ?? [])],
     ...(signIn !== undefined && { signIn: template(hasBack ? signIn : signIn + back) }),
   };
 }
@@ -75,8 +80,8 @@ function affinity(settings: Settings, path: string): Affinity {
 }
 
 /** The redirect or the rewrite. `regex` is the path's. */
-export function destination(settings: Settings, regex: SafeRegex | undefined): Filters {
-  const { 'temporal-redirect': temporal, 'permanent-redirect': permanent, 'rewrite-target': target } = settings;
+export function destination(settings: Settings, target: string | undefined, regex: SafeRegex | undefined): Filters {
+  const { 'temporal-redirect': temporal, 'permanent-redirect': permanent } = settings;
   const redirect = (status: number, url: string): Filters => ({ redirect: { status, location: template(url, regex) } });
   if (temporal !== undefined) return redirect(settings['temporal-redirect-code'] ?? 302, temporal);
   if (permanent !== undefined) return redirect(settings['permanent-redirect-code'] ?? 301, permanent);
@@ -99,6 +104,7 @@ export function proxyFilters(settings: Settings, scope: string, path: string): F
     ...(limit && { rateLimit: limit }),
     ...(settings['enable-cors'] && { cors: cors(settings) }),
     ...(maxBodyBytes > 0 && { maxBodyBytes }),
+    ...(settings['proxy-buffer-size'] && { maxHeaderBytes: settings['proxy-buffer-size'] }),
     ...(settings.affinity && { affinity: affinity(settings, path) }),
     ...(connect !== undefined && { connectTimeoutMs: connect * 1000 }),
     ...(silence > 0 && { responseTimeoutMs: response * 1000 }),
@@ -107,22 +113,4 @@ export function proxyFilters(settings: Settings, scope: string, path: string): F
       ...set('x-forwarded-prefix', settings['x-forwarded-prefix']),
     ],
   };
-}
-
-/** Which requests go to a canary and which never do, in the order in which ingress-nginx decides. */
-export function canaryChoices(settings: Settings): { readonly condition: Condition; readonly canary: boolean }[] {
-  const { 'canary-by-header': header, 'canary-by-cookie': cookie, 'canary-weight': weight = 0 } = settings;
-  const value = settings['canary-by-header-value'] ?? settings['canary-by-header-pattern'];
-  const alwaysOrNever = (type: 'header' | 'cookie', name: string | undefined) =>
-    name === undefined
-      ? []
-      : ['always', 'never'].map((word) => ({ condition: { type, name, value: word }, canary: word === 'always' }));
-  const total = settings['canary-weight-total'] ?? 100;
-  return [
-    ...(header !== undefined && value !== undefined
-      ? [{ condition: { type: 'header', name: header, value } as const, canary: true }]
-      : alwaysOrNever('header', header)),
-    ...alwaysOrNever('cookie', cookie),
-    ...(weight > 0 ? [{ condition: { type: 'chance', weight, total } as const, canary: true }] : []),
-  ];
 }

@@ -6,6 +6,9 @@ import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
 import { InvalidValue, type Protocol } from '../haproxy/routing.ts';
 import { own } from '../lib/own-keys.ts';
 import { checkVariables, parseAuthUrl } from './nginx-variables.ts';
+import type { Refusal, Snippet } from './snippets/snippet.ts';
+import { parseDirectives, parseSize } from './snippets/syntax.ts';
+import { translateAuthSnippet, translateDirectives } from './snippets/translate.ts';
 
 const oneOf =
   <T>(values: Readonly<Record<string, T>>) =>
@@ -27,22 +30,27 @@ const url = (text: string): string => checkVariables(urlText(checked(text, /^(ht
 const attribute = (text: string): string => checked(text, /^[\w./~%-]{1,256}$/, 'cookie attribute');
 const redirectCode = oneOf({ 301: 301, 302: 302, 303: 303, 307: 307, 308: 308 });
 
-function size(text: string): number {
-  const unit = /[kmg]$/i.exec(checked(text, /^\d{1,12}[kmg]?$/i, 'size'))?.[0].toLowerCase() ?? ' ';
-  return integer(Number.parseInt(text, 10) * 1024 ** ' kmg'.indexOf(unit), 0, Number.MAX_SAFE_INTEGER);
+/** `*` stands for any origin, and in a host for one label. An entry that is no origin spoils only itself. */
+function origins(text: string): (SafeRegex & { readonly refusals: readonly Refusal[] }) | 'any' {
+  if (list(text).includes('*')) return 'any';
+  const isOrigin = (entry: string): boolean => /^(null|[a-z][a-z\d+.-]*:\/\/(\*\.)?[\w.-]+(:\d+)?\/?)$/i.test(entry);
+  const patterns = list(text)
+    .filter(isOrigin)
+    .map((origin) => origin.replace(/\/$/, '').split('*').map(regexLiteral).join('[a-z0-9-]+'));
+  if (patterns.length === 0) throw new InvalidValue('it has no origin such as https://a.example');
+  const refusals = list(text)
+    .filter((entry) => !isOrigin(entry))
+    .map((entry) => ({ why: `has ${JSON.stringify(entry.slice(0, 80))}, which is no origin`, isGuard: false }));
+  return { ...safeRegex(patterns.join('|'), 'whole', true), refusals };
 }
 
-/** `*` stands for any origin, and in a host for one label. */
-function origins(text: string): SafeRegex | 'any' {
-  if (list(text).includes('*')) return 'any';
-  const patterns = list(text).map((origin) =>
-    checked(origin.replace(/\/$/, ''), /^[a-z][a-z\d+.-]*:\/\/(\*\.)?[\w.-]+(:\d+)?$/i, 'origin')
-      .split('*')
-      .map(regexLiteral)
-      .join('[a-z0-9-]+'),
-  );
-  return safeRegex(patterns.join('|'), 'whole', true);
-}
+/** The value of a request header. With variables, it is the snippet that sets the header. */
+const requestHeader =
+  (name: string, syntax: RegExp) =>
+  (text: string): string | Snippet =>
+    checked(text, syntax, name).includes('$')
+      ? translateDirectives([{ name: 'proxy_set_header', args: [name, text] }], 'path')
+      : text;
 
 /** Each annotation's parser, by its name without the prefix. A parser throws InvalidValue. */
 const parsers = {
@@ -53,15 +61,20 @@ const parsers = {
   'temporal-redirect': url,
   'temporal-redirect-code': redirectCode,
   'from-to-www-redirect': boolean,
-  'app-root': (text: string) => urlText(checked(text, /^\/.{1,2000}$/, 'path')),
+  'app-root': (text: string) => checkVariables(urlText(checked(text, /^\/.{1,2000}$/, 'path'))),
 
   'use-regex': boolean,
   'rewrite-target': (text: string) => checkVariables(urlText(checked(text, /^.{1,2000}$/, 'target'))),
-  'upstream-vhost': (text: string) => checked(text, /^[\w.-]{1,253}(:\d{1,5})?$/, 'host'),
-  'x-forwarded-prefix': (text: string) => checked(text, /^[!-#%-~]{1,2000}$/, 'prefix'),
+  'upstream-vhost': requestHeader('Host', /^[\w.:${}-]{1,260}$/),
+  'x-forwarded-prefix': requestHeader('X-Forwarded-Prefix', /^[!-~]{1,2000}$/),
+
+  'server-snippet': (text: string) => translateDirectives(parseDirectives(text), 'server'),
+  'configuration-snippet': (text: string) => translateDirectives(parseDirectives(text), 'path'),
+  'auth-snippet': translateAuthSnippet,
 
   'backend-protocol': oneOf<Protocol>({ http: 'http', https: 'https', grpc: 'h2c', grpcs: 'h2' }),
-  'proxy-body-size': size,
+  'proxy-body-size': parseSize,
+  'proxy-buffer-size': parseSize,
   'proxy-connect-timeout': seconds,
   'proxy-read-timeout': seconds,
   'proxy-send-timeout': seconds,
@@ -69,6 +82,14 @@ const parsers = {
   'proxy-buffering': oneOf({ off: false }),
   'proxy-request-buffering': oneOf({ off: false }),
   'proxy-http-version': oneOf({ '1.1': true }),
+  'preserve-trailing-slash': oneOf({ true: true }),
+  'auth-always-set-cookie': oneOf({ true: true }),
+  'session-cookie-change-on-failure': oneOf({ true: true }),
+  // Buffers for bodies, which HAProxy streams.
+  'proxy-buffers-number': number(1, 1_000_000),
+  'proxy-busy-buffers-size': parseSize,
+  'proxy-max-temp-file-size': parseSize,
+  'client-body-buffer-size': parseSize,
 
   'whitelist-source-range': ranges,
   'allowlist-source-range': ranges,
@@ -84,6 +105,7 @@ const parsers = {
   },
   'auth-method': (text: string) => checked(text, /^[A-Z]{3,10}$/, 'method'),
   'auth-signin': url,
+  'auth-request-redirect': url,
   'auth-signin-redirect-param': fieldName,
   'auth-response-headers': (text: string) => list(text).map(changeableHeader),
 
@@ -97,6 +119,7 @@ const parsers = {
 
   affinity: oneOf({ cookie: 'cookie' }),
   'affinity-mode': oneOf({ persistent: 'persistent' }),
+  'affinity-canary-behavior': oneOf({ sticky: 'sticky', legacy: 'legacy' }),
   'session-cookie-name': fieldName,
   'session-cookie-path': attribute,
   'session-cookie-domain': attribute,
@@ -125,6 +148,9 @@ export const honouredAnnotations: readonly string[] = Object.keys(parsers);
 
 export type Settings = { readonly [Name in keyof typeof parsers]?: ReturnType<(typeof parsers)[Name]> };
 
+/** Throws InvalidValue. */
+export const parseSetting = (name: keyof Settings, text: string): unknown => parsers[name](text);
+
 /** The prefixes of Ingress controllers' annotations. Others, such as cert-manager's and Helm's, are not addressed to us. */
 const ofController =
   /^([\w.-]*ingress\.kubernetes\.io|nginx\.(org|com)|haproxy\.(org|com)|haproxy-ingress\.github\.io|konghq\.com|projectcontour\.io|ingress\.cilium\.io|k8s\.apisix\.apache\.org|ingress\.pomerium\.io)\//;
@@ -134,7 +160,10 @@ const guardName =
   /auth|(white|black|allow|deny|block)-?list|source-range|inbound-cidrs|middlewares|plugins|jwt|waf|modsecurity|owasp|polic(y|ies)$|tls\.options/;
 /** Without these, access is no wider. */
 const harmlessName =
-  /^(limit-|auth-(cache-|keepalive|always-set-cookie|realm|signin|request-redirect)|enable-global-auth)/;
+  /^(limit-|auth-(cache-|keepalive|always-set-cookie|realm|signin|request-redirect)|enable-global-auth|ssl-policy|referrer-policy|content-security-policy)/;
+/** Guards that hold for every path of their host. */
+const hostGuardName = /^(server-snippet$|auth-tls-)/;
+/** In another controller's snippet. */
 const guardDirective =
   /\b(allow|deny|auth_\w+|limit_except|internal|satisfy|ssl_verify_client|secure_link|valid_referers|access_by_lua\w*|return\s+[45]\d\d|reject|tarpit|silent-drop)(?![\w-])(?<!-\w+)/;
 
@@ -148,6 +177,8 @@ export interface Annotations {
   readonly warnings: readonly { readonly reason: string; readonly message: string }[];
   /** An annotation that guards access is not understood, so nobody gets in. */
   readonly closed: boolean;
+  /** That annotation holds for the whole host. */
+  readonly closesHost: boolean;
 }
 
 const known = new WeakMap<Ingress, Annotations>();
@@ -158,15 +189,23 @@ export function annotationsOf(ingress: Ingress): Annotations {
   return annotations;
 }
 
+/** The first few parts of a value that its parser has left out, guards first. */
+function worstRefusals(value: unknown): Refusal[] {
+  const { refusals = [] } = value as { refusals?: readonly Refusal[] };
+  return [...refusals].sort((a, b) => Number(b.isGuard) - Number(a.isGuard)).slice(0, 5);
+}
+
 function parse({ metadata }: Ingress): Annotations {
   const settings: Record<string, unknown> = {};
   const warnings: { reason: string; message: string }[] = [];
   let closed = false;
-  const refuse = (key: string, isGuard: boolean, reason: string, why: string): void => {
+  let closesHost = false;
+  const refuse = (key: string, isGuard: boolean, reason: string, why: string, what = 'It'): void => {
     closed ||= isGuard;
+    closesHost ||= isGuard && key.startsWith(nginxPrefix) && hostGuardName.test(key.slice(nginxPrefix.length));
     const consequence = isGuard
       ? 'It may guard access, so the Ingress answers 403 until it is corrected or removed'
-      : 'It is ignored';
+      : `${what} is ignored`;
     warnings.push({ reason: isGuard ? 'RouteClosed' : reason, message: `annotation ${key} ${why}. ${consequence}` });
   };
   for (const [key, text] of Object.entries(metadata.annotations ?? {})) {
@@ -174,13 +213,19 @@ function parse({ metadata }: Ingress): Annotations {
     // Charts leave annotations empty to turn them off.
     if (!ofController.test(key) || value === '') continue;
     const name = key.slice(key.indexOf('/') + 1);
+    // Charts repeat annotations under the prefix that ingress-nginx once had.
+    if (key === `ingress.kubernetes.io/${name}` && metadata.annotations?.[nginxPrefix + name] === text) continue;
     const parser = key.startsWith(nginxPrefix) ? own<(text: string) => unknown>(parsers, name) : undefined;
     try {
       if (parser === undefined) refuse(key, guardsAccess(name, value), 'UnsupportedAnnotation', 'is not supported');
-      else settings[name] = parser(value);
+      else {
+        settings[name] = parser(value);
+        for (const { why, isGuard } of worstRefusals(settings[name]))
+          refuse(key, isGuard, 'UnsupportedAnnotation', why, 'That part');
+      }
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
-      const isGuard = guardName.test(name) && !harmlessName.test(name);
+      const isGuard = name.endsWith('snippet') || (guardName.test(name) && !harmlessName.test(name));
       refuse(key, isGuard, 'InvalidAnnotation', `is invalid: ${error.message.slice(0, 400)}`);
     }
   }
@@ -192,5 +237,5 @@ function parse({ metadata }: Ingress): Annotations {
   // Ignoring a list of origins must not allow them all.
   if (metadata.annotations?.[`${nginxPrefix}cors-allow-origin`]?.trim() && !settings['cors-allow-origin'])
     settings['enable-cors'] = false;
-  return { settings, warnings, closed };
+  return { settings, warnings, closed, closesHost };
 }

@@ -1,7 +1,6 @@
 import { basicAuthSecretOf, classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
 import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
-import { regexLiteral, safeRegex } from '../haproxy/regex.ts';
 import { pathKey } from '../haproxy/route-lookup.ts';
 import {
   type Action,
@@ -10,7 +9,6 @@ import {
   type Condition,
   type Guards,
   InvalidValue,
-  maxPathLength,
   ownerKey,
   type PathMatch,
   type Problem,
@@ -18,11 +16,17 @@ import {
   type Upstream,
 } from '../haproxy/routing.ts';
 import { externalUpstream, portOf, protocolOf, serviceUpstream } from '../haproxy/upstreams.ts';
-import { canaryChoices, destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
+import { destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
 import { annotationsOf, type Settings } from './annotations.ts';
+import { canaryRoutes } from './canaries.ts';
 import { ingressCertificates } from './certificates.ts';
 import { type HostOwners, hostOwners, wildcardOf } from './host-owners.ts';
+import { template } from './nginx-variables.ts';
 import { readPasswords } from './passwords.ts';
+import { challengePath, looksLikeRegex, rewriteTargetOf, type WrittenPath } from './paths.ts';
+import { withSnippets } from './snippets/rule-snippets.ts';
+import { traefikAnnotations } from './traefik.ts';
+import { hostKey, pathsOf, VirtualHosts } from './virtual-hosts.ts';
 
 export interface IngressInput {
   /** All are ours. */
@@ -44,33 +48,37 @@ interface Rule {
   /** As the Ingress writes it, or `*`. */
   readonly host: string;
   readonly path: PathMatch;
+  readonly written?: WrittenPath;
   readonly conditions: readonly Condition[];
   readonly action: Action;
 }
 
-/** Where an ACME server fetches HTTP-01 challenges, over HTTP and without credentials. */
-const challengePath = /^\/\.well-known\/acme-challenge(\/[\w-]*)?$/;
 const everyPath: PathMatch = { type: 'prefix', value: '/' };
 const closed: Action = { to: 403 };
 
-const hostKey = (host: string | undefined): string => host?.toLowerCase() || anyHost;
 const keyOf = (host: string, path: PathMatch): string => `${host} ${pathKey(path)}`;
 const settingsOf = (ingress: Ingress): Settings => annotationsOf(ingress).settings;
 const upstreamId = ({ to }: Action): string | number => (typeof to === 'number' ? to : to.id);
 
-/** Throws InvalidValue. As in ingress-nginx, `rewrite-target` implies `use-regex`. */
-function pathMatch(path: string, pathType: string | undefined, settings: Settings): PathMatch {
-  if (/[\s\0]/.test(path)) throw new InvalidValue(`path ${JSON.stringify(path)} holds white space and cannot match`);
-  if (Buffer.byteLength(path) > maxPathLength) throw new InvalidValue(`a path is longer than ${maxPathLength} bytes`);
-  if (pathType === 'Exact') return { type: 'exact', value: path };
-  const isRegex = (settings['use-regex'] || settings['rewrite-target'] !== undefined) && !challengePath.test(path);
-  if (!isRegex || path === '/') return { type: 'prefix', value: path };
-  return { type: 'regex', regex: safeRegex(path, 'start', true), length: path.length };
+/** Equal for a canary's path and its main one's, whatever their annotations make of them. */
+const writtenKey = (host: string, { text, pathType }: Pick<WrittenPath, 'text' | 'pathType'>): string =>
+  keyOf(host, { type: pathType === 'Exact' ? 'exact' : 'prefix', value: text });
+
+/** Of one namespace's expressions of the same length, ingress-nginx tries the last in the alphabet first: `/v1` before `/.*`. */
+function inMatchOrder(rules: readonly Rule[]): Rule[] {
+  const groups = new Map<string, Rule[]>();
+  for (const rule of rules) {
+    const key = rule.path.type === 'regex' ? `${rule.owner.metadata.namespace} ${rule.host} ${rule.path.length}` : '';
+    if (groups.get(key)?.push(rule) === undefined) groups.set(key, [rule]);
+  }
+  const byText = ({ written: a }: Rule, { written: b }: Rule): number =>
+    Number((a?.text ?? '') < (b?.text ?? '')) - Number((a?.text ?? '') > (b?.text ?? ''));
+  return [...groups].flatMap(([key, group]) => (key === '' ? group : group.sort(byText)));
 }
 
 /**
- * A host name wins over a wildcard of one label, which wins over no host, and only the winner's paths are tried. An
- * ImplementationSpecific path is a Prefix. Of two Ingresses that want the same, the older wins.
+ * A host name wins over a wildcard of one label, which wins over no host, and only the winner's paths are tried.
+ * Of two Ingresses that want the same, the older wins.
  */
 export function ingressRouting(input: IngressInput): IngressRouting {
   return new RoutingBuilder(input).build();
@@ -80,6 +88,7 @@ class RoutingBuilder {
   readonly #input: IngressInput;
   readonly #ingresses: readonly Ingress[];
   readonly #owners: HostOwners;
+  readonly #virtualHosts: VirtualHosts;
   readonly #tlsHosts: ReadonlySet<string>;
   readonly #rules = new Map<string, Rule>();
   readonly #canaries: Rule[] = [];
@@ -92,6 +101,7 @@ class RoutingBuilder {
       .sort(byAge)
       .map((ingress) => (ingress.kind ? ingress : { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', ...ingress }));
     this.#owners = hostOwners(input.ingresses, input.recorded);
+    this.#virtualHosts = new VirtualHosts(this.#ingresses);
     this.#tlsHosts = new Set(
       input.ingresses.flatMap(({ metadata, spec }) =>
         (spec.tls ?? []).flatMap(({ hosts = [] }) => hosts.map((host) => `${metadata.namespace} ${hostKey(host)}`)),
@@ -106,13 +116,13 @@ class RoutingBuilder {
     for (const owner of this.#ingresses)
       for (const warning of annotationsOf(owner).warnings) this.#problems.push({ owner, ...warning });
     for (const ingress of main) for (const rule of this.#rulesOf(ingress)) this.#add(rule);
-    for (const ingress of this.#ingresses.filter(isCanary))
-      for (const rule of this.#rulesOf(ingress)) this.#addCanary(rule);
     // Last: the paths that rules name come first, whoever asks for them.
     for (const ingress of main) this.#addRedirects(ingress);
     this.#addDefaults(main);
+    this.#addCanaries(this.#ingresses.filter(isCanary));
+    for (const ingress of main) this.#addServerSnippet(ingress);
 
-    const rules = [...this.#canaries, ...this.#rules.values()];
+    const rules = inMatchOrder([...this.#canaries, ...this.#rules.values()]);
     const ports = [httpPort, httpsPort].filter((port) => port > 0);
     const routes = ports.flatMap((port) =>
       rules.map((rule) => ({ ...rule, port, host: rule.host.replace(/^\*\./, '+.') })),
@@ -150,18 +160,26 @@ class RoutingBuilder {
         this.#problem(owner, 'HostConflict', `host ${host} belongs to namespace ${this.#owners.hosts.get(host)}`);
         continue;
       }
-      for (const { path: written, pathType, backend } of rule.http?.paths ?? []) {
-        const text = written || '/';
-        try {
-          const path = pathMatch(text, pathType, settingsOf(owner));
-          const action = this.#action(owner, host, text, path, backend);
-          if (action !== undefined) yield { owner, host, path, conditions: [], action };
-        } catch (error) {
-          if (!(error instanceof InvalidValue)) throw error;
-          this.#problem(owner, 'InvalidPath', error.message);
+      for (const written of pathsOf(owner, rule))
+        for (const path of this.#matchesOf(host, written)) {
+          const action = this.#action(owner, host, written.text, path, written.backend);
+          if (action !== undefined) yield { owner, host, path, written, conditions: [], action };
         }
-      }
     }
+  }
+
+  #matchesOf(host: string, written: WrittenPath): PathMatch[] {
+    const { owner, text } = written;
+    const matches = this.#virtualHosts.of(owner, host).matchesOf(written);
+    if (matches instanceof InvalidValue) {
+      this.#problem(owner, 'InvalidPath', matches.message);
+      return [];
+    }
+    if (looksLikeRegex(text) && matches[0]?.type !== 'regex' && !settingsOf(owner).canary) {
+      const advice = 'If it is meant as a regular expression, set the annotation nginx.ingress.kubernetes.io/use-regex';
+      this.#problem(owner, 'LiteralPath', `path ${JSON.stringify(text.slice(0, 200))} is matched as text. ${advice}`);
+    }
+    return matches;
   }
 
   #add(rule: Rule): void {
@@ -172,7 +190,7 @@ class RoutingBuilder {
       return;
     }
     if (taken.owner === owner && upstreamId(taken.action) === upstreamId(action)) return;
-    const what = path.type === 'regex' ? 'one of its regular expressions' : path.value;
+    const what = rule.written?.text ?? '/';
     const { namespace, name } = taken.owner.metadata;
     this.#problem(owner, 'PathConflict', `Ingress ${namespace}/${name} already serves ${what} of host ${host}`);
   }
@@ -184,36 +202,54 @@ class RoutingBuilder {
     if (rule.action !== closed) this.#served.add(ownerKey(rule.owner));
   }
 
-  /** A canary gets some of the requests of another Ingress's path, under that one's annotations. */
-  #addCanary({ owner, host, path, action: own }: Rule): void {
-    // It need not repeat the annotations that make its path a regular expression.
-    const asRegex = (): Rule | undefined => {
-      try {
-        return path.type === 'prefix'
-          ? this.#rules.get(keyOf(host, pathMatch(path.value, '', { 'use-regex': true })))
-          : undefined;
-      } catch {
-        return undefined; // Not a regular expression, so no rule has it.
-      }
-    };
-    const main = this.#rules.get(keyOf(host, path)) ?? asRegex();
-    if (main === undefined) {
-      this.#problem(owner, 'CanaryWithoutMain', `no other Ingress has the same path of host ${host}`);
-      return;
+  #addCanaries(canaries: readonly Ingress[]): void {
+    if (canaries.length === 0) return;
+    const root = { text: '/', pathType: 'Prefix' };
+    const mains = new Map<string, string[]>();
+    for (const [key, { host, path, written }] of this.#rules) {
+      const shared = written ? writtenKey(host, written) : keyOf(host, path);
+      mains.set(shared, [...(mains.get(shared) ?? []), key]);
     }
+    for (const owner of canaries) {
+      const { rules = [], defaultBackend: backend } = owner.spec;
+      const own = new Map([...this.#rulesOf(owner)].map((rule) => [writtenKey(rule.host, rule.written ?? root), rule]));
+      const action = backend && rules.length === 0 && this.#action(owner, anyHost, '/', everyPath, backend);
+      if (action) own.set(writtenKey(anyHost, root), { owner, host: anyHost, path: everyPath, conditions: [], action });
+      for (const [shared, rule] of own) {
+        if (!mains.has(shared))
+          this.#problem(owner, 'CanaryWithoutMain', `no other Ingress has the same path of host ${rule.host}`);
+        for (const key of mains.get(shared) ?? []) this.#addCanary(rule, key);
+      }
+    }
+  }
+
+  #addCanary({ owner, action: own }: Rule, mainKey: string): void {
+    const main = this.#rules.get(mainKey)!;
     if (own === closed || typeof main.action.to === 'number') return;
-    const { allow, deny, basicAuth, externalAuth: external, to } = own;
-    const guards = {
-      ...(allow && { allow }),
-      ...(deny && { deny }),
-      ...(basicAuth && { basicAuth }),
-      ...(external && { externalAuth: external }),
-    };
-    const protocol = settingsOf(main.owner)['backend-protocol'];
-    const action = { ...guards, ...main.action, to: typeof to === 'number' || !protocol ? to : { ...to, protocol } };
-    for (const { condition, canary } of canaryChoices(settingsOf(owner)))
-      this.#canaries.push({ ...main, owner, conditions: [condition], action: canary ? action : main.action });
+    const { routes, otherwise } = canaryRoutes(
+      { settings: settingsOf(main.owner), action: main.action },
+      { settings: settingsOf(owner), action: own },
+    );
+    for (const { condition, action } of routes)
+      this.#canaries.push({ ...main, owner, conditions: [condition], action });
+    this.#rules.set(mainKey, { ...main, action: otherwise });
     this.#served.add(ownerKey(owner));
+  }
+
+  /** A server-snippet also answers for the paths that no rule has. */
+  #addServerSnippet(owner: Ingress): void {
+    const snippet = settingsOf(owner)['server-snippet'];
+    if (snippet === undefined || annotationsOf(owner).closed) return;
+    for (const host of this.#hostsOf(owner)) {
+      const virtualHost = this.#virtualHosts.of(owner, host);
+      const first = virtualHost.firstWith('server-snippet') ?? owner;
+      const message = `host ${host} has the server-snippet of Ingress ${first.metadata.name}: this one holds only for its own paths`;
+      if (settingsOf(first)['server-snippet']?.id !== snippet.id) this.#problem(owner, 'HostConflict', message);
+      if (first !== owner || this.#rules.has(keyOf(host, everyPath))) continue;
+      const written = { owner, text: '/', pathType: 'Prefix', backend: {} };
+      const action = this.#orClosed(owner, host, () => withSnippets({ to: 404 }, virtualHost, written, everyPath));
+      this.#addIfFree({ owner, host, path: everyPath, conditions: [], action });
+    }
   }
 
   #addRedirects(owner: Ingress): void {
@@ -223,9 +259,16 @@ class RoutingBuilder {
     for (const host of this.#hostsOf(owner)) {
       const add = (from: string, path: PathMatch, redirect: NonNullable<Action['redirect']>): void =>
         this.#addIfFree({ owner, host: from, path, conditions: [], action: { redirect, to: redirect.status } });
-      if (root !== undefined) add(host, { type: 'exact', value: '/' }, { status: 302, location: [root] });
+      if (root !== undefined) {
+        const path: PathMatch = { type: 'exact', value: '/' };
+        // It comes before the rules of its namespace.
+        const rule = this.#rules.get(keyOf(host, path));
+        if (rule?.written?.owner.metadata.namespace === owner.metadata.namespace) this.#rules.delete(keyOf(host, path));
+        add(host, path, { status: 302, location: template(`$scheme://$http_host${root}`) });
+      }
       const other = host.startsWith('www.') ? host.slice(4) : `www.${host}`;
       if (!www || host.startsWith(anyHost) || this.#isTaken(owner, other)) continue;
+      if (this.#virtualHosts.of(owner, other).paths.length > 0) continue;
       add(other, everyPath, {
         status: 308,
         location: [{ variable: 'scheme' }, `://${host}`, { variable: 'pathAndQuery' }],
@@ -254,35 +297,46 @@ class RoutingBuilder {
   }
 
   #action(ingress: Ingress, host: string, text: string, path: PathMatch, backend: IngressBackend): Action | undefined {
-    const { settings, closed: isClosed } = annotationsOf(ingress);
+    if (annotationsOf(ingress).closed) return closed;
     // cert-manager may add this path to any Ingress.
     const isChallenge = challengePath.test(text);
-    if (isClosed) return closed;
+    const written = { owner: ingress, text, pathType: undefined, backend };
     const regex = path.type === 'regex' ? path.regex : undefined;
-    const whole = path.type === 'exact' && settings['rewrite-target'] ? safeRegex(regexLiteral(text), 'start') : regex;
-    const where = isChallenge ? {} : destination(settings, whole);
+    const where = isChallenge ? {} : destination(settingsOf(ingress), rewriteTargetOf(written), regex);
     const to = where.redirect?.status ?? this.#upstream(ingress, backend);
     if (to === undefined) return undefined;
     if (isChallenge) return { to };
-    let guards: Guards | undefined;
+    const ofService = traefikAnnotations(
+      this.#input.references.service(`${ingress.metadata.namespace}/${backend.service?.name}`),
+    );
+    for (const warning of ofService.warnings) this.#problems.push({ owner: ingress, ...warning });
+    if (ofService.closed) return closed;
+    return this.#orClosed(ingress, host, () => {
+      const guards = this.#guards(ingress, host);
+      // A redirect takes one hop, unless it asks for a password first.
+      const needsTls = (!where.redirect || guards.basicAuth !== undefined) && this.#redirectsToHttps(ingress, host);
+      const action = {
+        ...guards,
+        ...(needsTls && { httpsRedirect: { port: this.#input.httpsPort || 443 } }),
+        ...proxyFilters({ ...ofService.settings, ...settingsOf(ingress) }, ownerKey(ingress), text),
+        ...where,
+        to,
+      };
+      return withSnippets(action, this.#virtualHosts.of(ingress, host), written, path);
+    });
+  }
+
+  /** Closes the route if `build` throws InvalidValue, or the whole host is closed. */
+  #orClosed(ingress: Ingress, host: string, build: () => Action): Action {
     try {
-      guards = this.#guards(ingress, host);
+      const { closedBy } = this.#virtualHosts.of(ingress, host);
+      if (closedBy === undefined) return build();
+      throw new InvalidValue(`Ingress ${closedBy.metadata.name} has a guard for the whole host that is not understood`);
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
-      this.#problem(
-        ingress,
-        'RouteClosed',
-        `auth-url is invalid for host ${host}, which answers 403: ${error.message}`,
-      );
+      this.#problem(ingress, 'RouteClosed', `host ${host} answers 403: ${error.message}`);
       return closed;
     }
-    return {
-      ...guards,
-      ...(this.#redirectsToHttps(ingress, host) && { httpsRedirect: { port: this.#input.httpsPort || 443 } }),
-      ...proxyFilters(settings, ownerKey(ingress), text),
-      ...where,
-      to,
-    };
   }
 
   #redirectsToHttps(ingress: Ingress, host: string): boolean {
@@ -331,7 +385,10 @@ class RoutingBuilder {
       return 503;
     }
     const port = portOf(service, wanted);
-    const protocol = settingsOf(ingress)['backend-protocol'] ?? protocolOf(port);
+    const protocol =
+      settingsOf(ingress)['backend-protocol'] ??
+      traefikAnnotations(service).settings['backend-protocol'] ??
+      protocolOf(port);
     if (service.spec.type === 'ExternalName') {
       // Such a Service need not list its ports.
       const number = [port?.targetPort, port?.port, wanted].find((value) => typeof value === 'number' && value > 0);

@@ -177,7 +177,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal(await redirect('forced.test:80/'), '308 https://forced.test/');
     t.equal(await redirect('moved.test/x?y'), '301 https://new.test/a%20b/x?y');
     t.equal(await redirect('away.test/x'), '302 https://new.test/');
-    t.equal(await redirect('root.test/'), '302 /app');
+    t.equal(await redirect('root.test/'), '302 http://root.test/app');
     t.equal(await redirect('www.root.test/x?y'), '308 http://root.test/x?y');
     for (const [url, wanted] of Object.entries({
       'strip.test/api': 'a /',
@@ -207,6 +207,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal(await by('site.test/admin', { headers: { 'x-forwarded-for': '10.9.0.8' } }), 403);
     for (const url of ['site.test//admin', 'site.test/%61dmin/', 'site.test/admin%2fx', 'SITE.test./admin'])
       t.equal(await by(url), 403, url);
+    for (const path of ['/admin;a=b/x', '/;a/admin', '/admin%3b', '/admin\\x'])
+      t.equal(await by(`site.test${path}`), 403, path);
+    t.equal((await ask('site.test/open;a=b/admin')).seen.url, '/open;a=b/admin');
     for (const path of ['/x/../admin', '/./admin', '/x/%2e%2e/admin', '/x/..;/admin', '/%61dmin/%zz', '/admin%00'])
       t.equal(await by(`site.test${path}`), 400, path);
     t.equal((await ask('plain.test/x/../%zz')).seen.url, '/x/../%zz', 'a host without guards gets any path');
@@ -402,8 +405,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('an object that cannot be served harms only itself, and is told', async (t) => {
-    await create('unknown', { 'proxy-buffer-size': '8k' });
-    await create('mtls', { 'auth-tls-secret': 'default/ca' }, { host: 'plain.test', path: '/mtls' });
+    await create('unknown', { 'http2-push-preload': true });
+    await create('firewall', { 'enable-modsecurity': true }, { host: 'plain.test', path: '/firewall' });
     await create('bad-regex', { 'use-regex': true }, { path: '/(' });
     // Valid, but PCRE takes no lookbehind without a bound.
     await create('refused', { 'use-regex': true }, { path: '/(?<=a+)b' });
@@ -422,15 +425,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('weak', {}, { tls: [{ hosts: ['weak.test'], secretName: 'weak' }] });
     await applied();
     t.equal(await by('unknown.test'), 'a');
-    t.match(await lab.event('unknown', 'UnsupportedAnnotation'), /proxy-buffer-size is not supported/);
-    t.equal(await by('plain.test/mtls'), 403);
-    t.match(await lab.event('mtls', 'RouteClosed'), /auth-tls-secret/);
+    t.match(await lab.event('unknown', 'UnsupportedAnnotation'), /http2-push-preload is not supported/);
+    t.equal(await by('plain.test/firewall'), 403);
+    t.match(await lab.event('firewall', 'RouteClosed'), /enable-modsecurity/);
     t.match(await lab.event('bad-regex', 'InvalidPath'), /regular expression "\/\(" is invalid/);
     t.match(await lab.event('refused', 'RejectedByHAProxy'), /routes are not served: .*lookbehind/);
     t.match(await lab.event('weak', 'RejectedByHAProxy'), /certificates are not served/);
     t.equal(await by('weak.test'), 'a');
     await until('the addresses', async () => {
-      const addresses = await Promise.all(['unknown', 'mtls', 'bad-regex', 'refused'].map((name) => addressesOf(name)));
+      const addresses = await Promise.all(
+        ['unknown', 'firewall', 'bad-regex', 'refused'].map((name) => addressesOf(name)),
+      );
       return addresses.join() === `${nodeAddress},,,`;
     });
     await admin.patch(

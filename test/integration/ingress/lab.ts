@@ -69,6 +69,7 @@ export async function ask(url: string, { body, tls, ...options }: Request = {}) 
   return {
     status: response.statusCode,
     headers: response.headers,
+    body: answer,
     certificate,
     seen,
     by: seen?.by ?? response.statusCode,

@@ -1,0 +1,67 @@
+/** A canary gets some of the requests of another Ingress's path, under that one's annotations. */
+import { digest } from '../haproxy/encoding.ts';
+import type { Action, Condition } from '../haproxy/routing.ts';
+import type { Settings } from './annotations.ts';
+
+interface Side {
+  readonly settings: Settings;
+  readonly action: Action;
+}
+
+/** Which requests go to a canary and which never do, in the order in which ingress-nginx decides. */
+function choices(settings: Settings): { readonly condition: Condition; readonly isCanary: boolean }[] {
+  const { 'canary-by-header': header, 'canary-by-cookie': cookie, 'canary-weight': weight = 0 } = settings;
+  const value = settings['canary-by-header-value'] ?? settings['canary-by-header-pattern'];
+  const alwaysOrNever = (type: 'header' | 'cookie', name: string | undefined) =>
+    name === undefined
+      ? []
+      : ['always', 'never'].map((word) => ({ condition: { type, name, value: word }, isCanary: word === 'always' }));
+  const total = Math.max(100, settings['canary-weight-total'] ?? 0);
+  return [
+    ...(header !== undefined && value !== undefined
+      ? [{ condition: { type: 'header', name: header, value } as const, isCanary: true }]
+      : alwaysOrNever('header', header)),
+    ...alwaysOrNever('cookie', cookie),
+    ...(weight > 0 ? [{ condition: { type: 'chance', weight, total } as const, isCanary: true }] : []),
+  ];
+}
+
+function canaryAction(main: Side, { allow, deny, basicAuth, externalAuth, script, to }: Action): Action {
+  const protocol = main.settings['backend-protocol'];
+  return {
+    ...(allow && { allow }),
+    ...(deny && { deny }),
+    ...(basicAuth && { basicAuth }),
+    ...(externalAuth && { externalAuth }),
+    ...(script && { script }),
+    ...main.action,
+    to: typeof to === 'number' || !protocol ? to : { ...to, protocol },
+  };
+}
+
+/** The routes to try before the main one, and the main one's action. With affinity, a second cookie keeps a client on its side. */
+export function canaryRoutes(
+  main: Side,
+  canary: Side,
+): { readonly routes: { condition: Condition; action: Action }[]; readonly otherwise: Action } {
+  const { affinity } = main.action;
+  const isSticky = affinity !== undefined && canary.settings['affinity-canary-behavior'] !== 'legacy';
+  const name = `${affinity?.cookie.slice(0, 240)}-backend`;
+  const sideOf = ({ to }: Action): string => digest(typeof to === 'number' ? '' : to.id);
+  const remembered = (action: Action): Action => {
+    if (!isSticky || typeof action.to === 'number') return action;
+    const value = [`${name}=${sideOf(action)}`, 'Path=/', ...affinity.attributes, 'HttpOnly'].join('; ');
+    return { ...action, responseHeaders: [{ operation: 'add', name: 'set-cookie', value }] };
+  };
+  const own = canaryAction(main, canary.action);
+  const [chosen, otherwise] = [remembered(own), remembered(main.action)];
+  const returning = (isSticky ? [main.action, own] : []).map((action) => ({
+    condition: { type: 'cookie', name, value: sideOf(action) } as const,
+    action: { ...action, responseHeaders: [] },
+  }));
+  const fresh = choices(canary.settings).map(({ condition, isCanary }) => ({
+    condition,
+    action: isCanary ? chosen : otherwise,
+  }));
+  return { routes: [...returning, ...fresh], otherwise };
+}

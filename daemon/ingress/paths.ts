@@ -1,0 +1,71 @@
+/** What the path of a rule matches. As in ingress-nginx, that depends on the other Ingresses of its host. */
+import { classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
+import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
+import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
+import { InvalidValue, maxPathLength, type PathMatch } from '../haproxy/routing.ts';
+import { annotationsOf } from './annotations.ts';
+
+export interface WrittenPath {
+  readonly owner: Ingress;
+  readonly text: string;
+  readonly pathType: string | undefined;
+  readonly backend: IngressBackend;
+}
+
+/** Where an ACME server fetches HTTP-01 challenges, over HTTP and without credentials. */
+export const challengePath = /^\/\.well-known\/acme-challenge(\/[\w-]*)?$/;
+
+export const looksLikeRegex = (text: string): boolean => /[(|*[?\\]|\.\+|\$$/.test(text);
+
+/** A target that equals the path rewrites nothing. */
+export function rewriteTargetOf({ owner, text }: Pick<WrittenPath, 'owner' | 'text'>): string | undefined {
+  const target = annotationsOf(owner).settings['rewrite-target'];
+  return target === text ? undefined : target;
+}
+
+export const asksForRegex = (path: WrittenPath): boolean =>
+  !challengePath.test(path.text) &&
+  (annotationsOf(path.owner).settings['use-regex'] === true || rewriteTargetOf(path) !== undefined);
+
+const regexMatch = (text: string): PathMatch => ({
+  type: 'regex',
+  regex: safeRegex(text, 'start', true),
+  length: text.length,
+});
+
+/** Throws InvalidValue. `siblings`: the paths of the host. `isRegex`: one of them asks for regular expressions. */
+export function pathMatches(path: WrittenPath, siblings: readonly WrittenPath[], isRegex: boolean): PathMatch[] {
+  const { owner, text, pathType } = path;
+  if (/[\s\0]/.test(text)) throw new InvalidValue(`path ${JSON.stringify(text)} holds white space and cannot match`);
+  if (Buffer.byteLength(text) > maxPathLength) throw new InvalidValue(`a path is longer than ${maxPathLength} bytes`);
+  const isNginx = classNameOf(owner) === nginxClassName;
+  const isExact = pathType === 'Exact';
+  const literal: PathMatch = { type: isExact ? 'exact' : 'prefix', value: text };
+  if (text === '/' || challengePath.test(text)) return [literal];
+  if (!isRegex) {
+    const isPartial = isNginx && !isExact && pathType !== 'Prefix' && !text.endsWith('/');
+    return [isPartial ? { ...literal, partial: true } : literal];
+  }
+  if (isExact) {
+    const hasPrefix = (): boolean => siblings.some((other) => other.text === text && other.pathType !== 'Exact');
+    return [(isNginx || looksLikeRegex(text)) && !hasPrefix() ? regexMatch(text) : literal];
+  }
+  if (asksForRegex(path)) return [regexMatch(text)];
+  // A sibling's annotation takes nothing from a path, even if it is no valid expression.
+  const kept = /[^\w/.~-]|\/$/.test(text) && !looksLikeRegex(text) ? [literal] : [];
+  // ingress-nginx splits a Prefix in two, and the half with the slash ranks higher.
+  const halves = pathType === 'Prefix' && !text.endsWith('/') ? [`${text}/`, text] : [text];
+  try {
+    return [...halves.map(regexMatch), ...kept];
+  } catch (error) {
+    if (!(error instanceof InvalidValue)) throw error;
+    return [literal];
+  }
+}
+
+/** Throws InvalidValue. */
+export function asRegex(path: PathMatch): SafeRegex {
+  if (path.type === 'regex') return path.regex;
+  if (path.type === 'exact') return safeRegex(regexLiteral(path.value), 'whole');
+  return safeRegex(regexLiteral(path.value.replace(/\/$/, '')) + (path.partial ? '' : '(?:/|$)'), 'start');
+}

@@ -1,0 +1,71 @@
+/** Which snippets hold for a rule, and what they add to its action. */
+import { isDeepStrictEqual } from 'node:util';
+import { pathRank } from '../../haproxy/route-lookup.ts';
+import { type Action, InvalidValue, type PathMatch } from '../../haproxy/routing.ts';
+import { annotationsOf } from '../annotations.ts';
+import { asRegex, rewriteTargetOf, type WrittenPath } from '../paths.ts';
+import type { VirtualHost } from '../virtual-hosts.ts';
+import { rewritesPath, type ScriptInput, scriptOf } from './script.ts';
+import type { Snippet } from './snippet.ts';
+import { translateDirectives } from './translate.ts';
+
+/** Each rule of a host whose snippet rewrites compares the new path with all the others. */
+const maxPaths = 100;
+
+function rankedPaths(host: VirtualHost, own: WrittenPath, match: PathMatch): ReturnType<ScriptInput['paths']> {
+  if (host.paths.length > maxPaths) throw new InvalidValue(`a snippet rewrites among more than ${maxPaths} paths`);
+  const others = host.paths.flatMap((other) => {
+    const matches = host.matchesOf(other);
+    const isSame = other.owner === own.owner && isDeepStrictEqual(other.backend, own.backend);
+    return matches instanceof InvalidValue ? [] : matches.map((path) => ({ path, isSame }));
+  });
+  return [{ path: match, isSame: true }, ...others.reverse()]
+    .sort((a, b) => pathRank(a.path) - pathRank(b.path))
+    .map(({ path, isSame }) => ({ matches: asRegex(path), isSame }));
+}
+
+/** Throws InvalidValue. */
+export function withSnippets(action: Action, host: VirtualHost, path: WrittenPath, match: PathMatch): Action {
+  const { owner, backend } = path;
+  const { settings } = annotationsOf(owner);
+  const first = annotationsOf(host.firstWith('server-snippet') ?? owner).settings['server-snippet'];
+  const own = settings['server-snippet'];
+  const isSnippet = (value: unknown): value is Snippet => typeof value === 'object';
+  const ofHost = [first, own?.id === first?.id ? undefined : own].filter(isSnippet);
+  // A rule without a backend exists only for the host's snippet.
+  const ofPath = backend.service
+    ? [settings['upstream-vhost'], settings['x-forwarded-prefix'], settings['configuration-snippet']].filter(isSnippet)
+    : [];
+  const all = [...ofHost, ...ofPath];
+  if (all.length === 0) return action;
+
+  // rewrite-target is the last rewrite of its location, and sees what the others have made of the path.
+  const { rewrite, externalAuth, ...rest } = action;
+  const target = rewrite && all.some(rewritesPath) ? rewriteTargetOf(path) : undefined;
+  if (target !== undefined) {
+    const last = translateDirectives([{ name: 'rewrite', args: [`(?i)${path.text}`, target, 'break'] }], 'path');
+    if (last.refusals[0]) throw new InvalidValue(`rewrite-target ${last.refusals[0].why}`);
+    ofPath.push(last);
+  }
+  const script = scriptOf({
+    ofHost,
+    ofPath,
+    variables: {
+      namespace: owner.metadata.namespace ?? '',
+      ingress_name: owner.metadata.name ?? '',
+      service_name: backend.service?.name ?? '',
+      service_port: String(backend.service?.port?.name || (backend.service?.port?.number ?? '')),
+      server_name: host.name,
+    },
+    regex: match.type === 'regex' ? match.regex : undefined,
+    hasAllowList: (settings['allowlist-source-range'] ?? settings['whitelist-source-range']) !== undefined,
+    paths: () => rankedPaths(host, path, match),
+  });
+  return {
+    ...rest,
+    ...(rewrite && target === undefined && { rewrite }),
+    ...(externalAuth && { externalAuth: { ...externalAuth, kept: all.flatMap(({ authHeaders }) => authHeaders) } }),
+    maxHeaderBytes: Math.max(...[action, ...all].map(({ maxHeaderBytes = 0 }) => maxHeaderBytes)),
+    script,
+  };
+}

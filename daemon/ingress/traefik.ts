@@ -1,0 +1,52 @@
+/** Traefik reads how to reach a backend from the annotations of its Service. */
+import { keyOf } from '../apimachinery/object-key.ts';
+import type { Service } from '../apimachinery/types/core-v1.ts';
+import { InvalidValue } from '../haproxy/routing.ts';
+import { own } from '../lib/own-keys.ts';
+import { type Annotations, parseSetting, type Settings } from './annotations.ts';
+
+const prefix = 'traefik.ingress.kubernetes.io/';
+
+/** The annotation of ingress-nginx that means the same, and its values where they differ. An empty value is the default. */
+const equivalents: Readonly<Record<string, { name?: keyof Settings; values?: Readonly<Record<string, string>> }>> = {
+  'service.serversscheme': { name: 'backend-protocol', values: { http: 'HTTP', https: 'HTTPS', h2c: 'GRPC' } },
+  'service.sticky.cookie': { name: 'affinity', values: { true: 'cookie', false: '' } },
+  'service.sticky.cookie.name': { name: 'session-cookie-name' },
+  'service.sticky.cookie.path': { name: 'session-cookie-path' },
+  'service.sticky.cookie.domain': { name: 'session-cookie-domain' },
+  'service.sticky.cookie.maxage': { name: 'session-cookie-max-age' },
+  'service.sticky.cookie.secure': { name: 'session-cookie-secure' },
+  'service.sticky.cookie.samesite': { name: 'session-cookie-samesite' },
+  'service.sticky.cookie.httponly': { values: { true: '' } },
+  'service.passhostheader': { values: { true: '' } },
+  'service.nativelb': { values: { false: '' } },
+};
+
+export function traefikAnnotations(
+  service: Service | undefined,
+): Pick<Annotations, 'settings' | 'warnings' | 'closed'> {
+  const settings: Record<string, unknown> = {};
+  const warnings: { reason: string; message: string }[] = [];
+  let closed = false;
+  for (const [key, text] of Object.entries(service?.metadata.annotations ?? {})) {
+    if (service === undefined || !key.startsWith(prefix) || text === '') continue;
+    const warn = (reason: string, why: string): number =>
+      warnings.push({ reason, message: `annotation ${key} of service ${keyOf(service)} ${why}` });
+    const written = key.slice(prefix.length).toLowerCase();
+    const { name, values } = own(equivalents, written) ?? { values: {} };
+    const value = values === undefined ? text : own<string>(values, text.toLowerCase());
+    if (written === 'service.middlewares') {
+      closed = true;
+      warn('RouteClosed', 'is not supported. It may guard access, so the path answers 403 until it is removed');
+    } else if (value === undefined) warn('UnsupportedAnnotation', 'is not supported. It is ignored');
+    // A maximum age of 0 means none.
+    else if (name !== undefined && value !== '' && value !== '0')
+      try {
+        settings[name] = parseSetting(name, value);
+      } catch (error) {
+        if (!(error instanceof InvalidValue)) throw error;
+        warn('InvalidAnnotation', `is invalid: ${error.message.slice(0, 400)}. It is ignored`);
+      }
+  }
+  return { settings, warnings, closed };
+}
