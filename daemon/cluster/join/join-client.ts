@@ -17,7 +17,7 @@ import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
 import { hasMarker, hasServed, writeMarker } from '../external-etcd/store-choice.ts';
-import { rejoinAdvice } from '../left-cluster.ts';
+import { rejoinAdvice, replaceAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { addToKeyFile } from '../secrets-encryption/key-file.ts';
@@ -199,6 +199,11 @@ export async function joinedCluster(
     if (known.nodeName !== config.nodeName)
       throw new Error(
         `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}. To rename it, ${rejoinAdvice}`,
+      );
+    // Without --join, the server role may only be the default.
+    if (config.join !== '' && config.role.includes('server') && !known.role.includes('server'))
+      logger.warn(
+        `--role is ignored: this node joined as an agent. To make it a server, ${replaceAdvice(known.nodeName)}`,
       );
     const current = { ...atCurrentAddress(known, config), settings: withDualStackAddress(known.settings, config) };
     if (known.nodeIp !== config.nodeIp)

@@ -164,6 +164,12 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     if (file.isFile()) t.equal(statSync(join(file.parentPath, file.name)).mode & 0o777, 0o600, file.name);
   t.notOk(readdirSync(join(dataDir, 'pki')).includes('ca.key'), 'the authority’s key stays with the servers');
   t.same(await joinedCluster(configFromArguments(named), logger), joined, 'a restart needs no token');
+  const roleWarnings: string[] = [];
+  const recording = Object.assign(createLogger('test', 'silent'), { warn: (line: string) => roleWarnings.push(line) });
+  for (const flags of [[], ['--join=n1'], ['--join=n1', '--role=server,agent']])
+    t.same(await joinedCluster(configFromArguments([...named, ...flags]), recording), joined);
+  t.equal(roleWarnings.length, 1);
+  t.match(roleWarnings[0], /--role is ignored.*balsactl node remove n2/);
   const renamed = configFromArguments([...named, '--node-name', 'n7']);
   await t.rejects(joinedCluster(renamed, logger), /joined its cluster with the nodeName n2/);
   const moved = configFromArguments([...named.slice(0, 4), '--node-ip', '10.9.8.77']);
