@@ -1,4 +1,5 @@
-import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, word } from './encoding.ts';
+import { clientAuthRules } from './client-auth.ts';
+import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, pemFile, word } from './encoding.ts';
 import type { Action, BasicAuth, Cors, ExternalAuth, HeaderChange, Protocol, RateLimit, Upstream } from './routing.ts';
 import { type Step, stepRules } from './script.ts';
 
@@ -18,14 +19,23 @@ export const ambiguousPath = word(String.raw`(^|[/\\])\.\.?([/\\;]|$)|[\x00-\x1f
 const protocolOptions: Readonly<Record<Protocol, string>> = {
   http: '',
   h2c: ' proto h2',
-  https: ' ssl verify none alpn http/1.1',
-  h2: ' ssl verify none alpn h2 proto h2',
+  https: ' alpn http/1.1',
+  h2: ' alpn h2 proto h2',
 };
 
-export function serverOptions({ protocol, external }: Upstream): string {
-  const options = protocolOptions[protocol];
-  const hasSni = options.includes('ssl') && external !== undefined && /^[a-z\d.-]*[a-z]$/.test(external.name);
-  return hasSni ? `${options} sni str(${external.name})` : options;
+/** Adds the files that the options name to `files`. */
+export function serverOptions({ protocol, external, tls = {} }: Upstream, files?: Map<string, string>): string {
+  if (protocol !== 'https' && protocol !== 'h2') return protocolOptions[protocol];
+  const { ca, verifyName, clientPem } = tls;
+  const serverName = tls.serverName ?? (verifyName ? undefined : external?.name.match(/^[a-z\d.-]*[a-z]$/)?.[0]);
+  const host = (name: string): string => checked(name, /^\w[\w.-]{0,252}$/, 'server name');
+  return [
+    ` ssl verify ${ca === undefined ? 'none' : `required ca-file ${ca === 'system' ? '@system-ca' : pemFile(ca, files)}`}`,
+    protocolOptions[protocol],
+    serverName ? ` sni str(${host(serverName)})` : '',
+    verifyName ? ` verifyhost ${host(verifyName)}` : '',
+    clientPem ? ` crt ${pemFile(clientPem, files)}` : '',
+  ].join('');
 }
 
 const statusTexts: Readonly<Record<number, string>> = {
@@ -34,6 +44,7 @@ const statusTexts: Readonly<Record<number, string>> = {
   403: 'forbidden',
   404: 'page not found',
   413: 'request entity too large',
+  421: 'misdirected request',
   429: 'too many requests',
   500: 'internal server error',
   503: 'service unavailable',
@@ -77,6 +88,13 @@ export class Backends {
     return name;
   }
 
+  /** The backend that passes a connection's bytes on as they are, whatever the upstream's protocol. */
+  streamNameOf(to: Upstream): string {
+    const name = `${checked(to.id, /^[\w.:-]{1,400}$/, 'Service')}.stream`;
+    this.backends.set(name, { lines: ['mode tcp', 'retry-on conn-failure'], upstream: { ...to, protocol: 'http' } });
+    return name;
+  }
+
   #add(action: Action): string {
     const { to, maxBodyBytes } = action;
     const lines = this.#rules(action);
@@ -86,7 +104,7 @@ export class Backends {
       return name;
     }
     const id = checked(to.id, /^[\w.:-]{1,400}$/, 'Service');
-    const variant = `${lines.join('\n')}${serverOptions(to)}`;
+    const variant = `${lines.join('\n')}${serverOptions(to, this.files)}`;
     const name = `${id}${variant === '' ? '' : `.${digest(variant)}`}${maxBodyBytes === undefined ? '' : limitedSuffix}`;
     // A request that the upstream may have acted on is sent again only if its method is safe.
     lines.push('http-request disable-l7-retry unless { method GET HEAD OPTIONS }');
@@ -115,6 +133,7 @@ export class Backends {
       const location = format(['https://', { variable: 'host' }, port, { variable: 'pathAndQuery' }]);
       lines.push(`http-request redirect location ${location} code 308 if { var(txn.scheme) -m str http }`);
     }
+    if (action.clientAuth) lines.push(...clientAuthRules(action.clientAuth, answer));
     if (rateLimit) lines.push(...this.#rateLimit(rateLimit));
     if (cors) lines.push(...corsRules(cors));
     if (maxBodyBytes !== undefined) {
@@ -264,14 +283,23 @@ export class Backends {
   }
 }
 
-function corsRules({ origins, headers }: Cors): string[] {
+function corsRules({ origins, headers, preflight }: Cors): string[] {
+  const isPreflight =
+    '{ method OPTIONS } { req.fhdr(origin) -m found } { req.fhdr(access-control-request-method) -m found }';
+  const added = preflight?.map(({ name, value }) => ` hdr ${fieldName(name)} ${format(value)}`).join('');
   const allowed = ' if { var(txn.origin) -m found }';
   return [
     origins === undefined
       ? 'http-request set-var(txn.origin) str(*)'
       : `http-request set-var(txn.origin) req.fhdr(origin) if { req.fhdr(origin) -m reg ${word(origins.source)} }`,
     // Browsers send no credentials with a preflight, so it is answered before authentication.
-    `http-request return status 204${allowed} { method OPTIONS }`,
+    ...(preflight
+      ? [
+          `http-request return status 204${added}${allowed} ${isPreflight}`,
+          `http-request return status 204 if ${isPreflight}`,
+          'http-response del-header access-control- -m beg',
+        ]
+      : [`http-request return status 204${allowed} { method OPTIONS }`]),
     `http-after-response set-header access-control-allow-origin %[var(txn.origin)]${allowed}`,
     ...(origins === undefined ? [] : ['http-after-response add-header vary Origin']),
     ...headers.map((change) => headerRule('http-after-response', change) + allowed),

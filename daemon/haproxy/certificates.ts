@@ -10,6 +10,11 @@ export interface TlsSecret {
   readonly names: readonly string[];
 }
 
+const certificatesIn = (text: string): X509Certificate[] =>
+  (text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []).map(
+    (block) => new X509Certificate(block),
+  );
+
 const parsed = new WeakMap<Secret, TlsSecret | string>();
 
 /** Returns a Secret's certificate, or the end of a sentence that says why it has none. */
@@ -23,8 +28,7 @@ export function readTlsSecret(secret: Secret | undefined): TlsSecret | string {
 function parse({ data }: Secret): TlsSecret | string {
   const text = (name: string): string => Buffer.from(data?.[name] ?? '', 'base64').toString();
   try {
-    const blocks = text('tls.crt').match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
-    const chain = blocks.map((block) => new X509Certificate(block));
+    const chain = certificatesIn(text('tls.crt'));
     const [leaf] = chain;
     if (leaf === undefined) return 'has no PEM certificate in tls.crt';
     const key = createPrivateKey(text('tls.key'));
@@ -36,5 +40,14 @@ function parse({ data }: Secret): TlsSecret | string {
     };
   } catch (error) {
     return `has no valid tls.crt and tls.key: ${errorMessage(error)}`;
+  }
+}
+
+/** Returns the certificates of a CA bundle, or undefined if it has none, or one that is damaged. */
+export function readCaBundle(text: string | undefined): string | undefined {
+  try {
+    return certificatesIn(text ?? '').join('') || undefined;
+  } catch {
+    return undefined; // The caller reports it.
   }
 }

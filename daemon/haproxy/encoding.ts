@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { bytesToNumber, formatIp, parsePrefix } from '../lib/ip.ts';
-import { InvalidValue, type Template, type TemplatePart, type Variable } from './routing.ts';
+import { InvalidValue, type Socket, type Template, type TemplatePart, type Variable } from './routing.ts';
 
 /** One word of a configuration line, whatever it holds. */
 export const word = (text: string): string =>
@@ -16,6 +16,18 @@ export const word = (text: string): string =>
 export const hex = (text: string | Buffer): string => Buffer.from(text).toString('hex').toUpperCase();
 
 export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 20);
+
+/** Returns the name of the file with this content, and adds it to `files`. */
+export function pemFile(pem: string, files?: Map<string, string>): string {
+  const name = `${digest(pem)}.pem`;
+  files?.set(name, pem);
+  return name;
+}
+
+export const socketName = ({ port, address }: Socket): string =>
+  `${integer(port, 1, 65_535)}${address ? `_${checked(address, /^[\da-f:.]+$/, 'address').replace(/[:.]/g, '-')}` : ''}`;
+
+export const hostPattern = (host: string): string => checked(host, /^(\*|([*+]\.)?[a-z\d][a-z\d.-]{0,252})$/, 'host');
 
 export function checked(text: string, syntax: RegExp, what: string): string {
   if (typeof text === 'string' && syntax.test(text)) return text;

@@ -7,6 +7,10 @@ const forwardingHeader = word(
 
 /** How many trusted proxies may stand in a row. */
 const maxHops = 4;
+const peer = '{ src -f trusted.acl }';
+
+export const proxyProtocolRules = (trustedProxies: readonly string[], proxyProtocol: boolean): string[] =>
+  proxyProtocol ? [`tcp-request connection expect-proxy layer4${trustedProxies.length > 0 ? ` if ${peer}` : ''}`] : [];
 
 /**
  * The frontend's rules that find the client's address and scheme, `txn.client` and `txn.scheme`, and tell them to the upstream.
@@ -14,7 +18,6 @@ const maxHops = 4;
  */
 export function forwardingRules(trustedProxies: readonly string[], proxyProtocol: boolean): string[] {
   const trusts = trustedProxies.length > 0;
-  const peer = '{ src -f trusted.acl }';
   const hop = (place: number): string => `req.hdr_ip(x-forwarded-for,-${place})`;
   // From the right, the first address that is not a trusted proxy's.
   const hops = Array.from({ length: maxHops }, (_, passed) => {
@@ -24,7 +27,7 @@ export function forwardingRules(trustedProxies: readonly string[], proxyProtocol
   const saidScheme = 'req.hdr(x-forwarded-proto,-1),lower';
   const unlessSet = (name: string): string => (trusts ? ` unless { req.hdr(${name}) -m found }` : '');
   return [
-    ...(proxyProtocol ? [`tcp-request connection expect-proxy layer4${trusts ? ` if ${peer}` : ''}`] : []),
+    ...proxyProtocolRules(trustedProxies, proxyProtocol),
     // The mask turns an IPv4-mapped address into IPv4.
     'http-request set-var(txn.client) src,ipmask(32,128)',
     'http-request set-var(txn.scheme) ssl_fc,iif(https,http)',

@@ -1,11 +1,12 @@
 import type { UserIds } from '../lib/supervisor/unprivileged-user.ts';
 import { answer, type Backend, Backends, serverOptions } from './backend-config.ts';
-import { checked, digest, integer, word } from './encoding.ts';
+import { digest, word } from './encoding.ts';
 import { forwardingRules, trustedFile } from './forwarding-headers.ts';
 import { luaSource } from './lua.ts';
 import { routeLookup } from './route-lookup.ts';
-import { anyHost, type Certificate, ownerKey, type Routing } from './routing.ts';
+import type { Routing } from './routing.ts';
 import { type Slots, slotName, socketAddress } from './slots.ts';
+import { Sockets } from './sockets.ts';
 
 export interface HaproxySettings {
   readonly socket: string;
@@ -58,45 +59,18 @@ const section = (title: string, lines: readonly string[]): string => `${[title, 
 const mapText = (entries: ReadonlyMap<string, string>): string =>
   [...entries].map(([key, value]) => `${key} ${value}\n`).join('');
 
-/** Adds the certificates of one port to `files`, and returns their list. */
-function certificateList(certificates: readonly Certificate[], fallback: string, files: Map<string, string>): string {
-  const fileOf = (pem = fallback): string => {
-    const name = `${digest(pem)}.pem`;
-    files.set(name, pem);
-    return name;
-  };
-  // The first line answers clients that ask for no known name.
-  const lines = [`${fileOf(certificates.find(({ names }) => names.includes(anyHost))?.pem)} !*`];
-  const owners = new Map<string, string>();
-  for (const { owner, pem, names } of certificates)
-    for (const name of names) {
-      const key = ownerKey(owner);
-      if (name === anyHost || (owners.get(name) ?? key) !== key) continue;
-      owners.set(name, key);
-      lines.push(`${fileOf(pem)} ${checked(name, /^(\*\.)?[a-z\d][a-z\d.-]*$/, 'server name')}`);
-    }
-  return `${[...new Set(lines)].join('\n')}\n`;
-}
-
 /** Throws InvalidValue for a value that cannot be written safely. */
 export function haproxyConfig(routing: Routing, settings: HaproxySettings): HaproxyConfig {
-  const { socket, metricsPort, ipv6, user, trustedProxies } = settings;
+  const { socket, metricsPort, user, trustedProxies } = settings;
   const backends = new Backends(`balsa-${digest(socket)}`);
-  const { rules, hosts, suffixes, paths } = routeLookup(routing, backends);
+  const { rules, hosts, suffixes, paths } = routeLookup(
+    { ...routing, routes: routing.routes.filter(({ stream }) => !stream) },
+    backends,
+  );
+  const { httpBinds } = new Sockets(routing, settings, backends);
   const files = new Map([...backends.files, ['suffixes.map', mapText(suffixes)]]);
   if (trustedProxies.length > 0) files.set('trusted.acl', trustedFile(trustedProxies));
   if (backends.usesLua) files.set('balsa.lua', luaSource);
-
-  const ports = new Map(routing.listeners.map(({ port, tls }) => [integer(port, 1, 65_535), tls]));
-  const binds = [...ports]
-    .sort(([a], [b]) => a - b)
-    .map(([port, tls]) => {
-      const bind = `bind ${ipv6 ? `:::${port} v4v6` : `*:${port}`} name ${port}`;
-      if (!tls) return bind;
-      const certificates = routing.certificates.filter((certificate) => certificate.port === port);
-      files.set(`certificates-${port}.list`, certificateList(certificates, settings.defaultCertificate, files));
-      return `${bind} ssl crt-list certificates-${port}.list alpn h2,http/1.1`;
-    });
 
   const sections = [
     section('# Written by balsad; changes are lost.\nglobal', [
@@ -106,6 +80,8 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
       'hard-stop-after 30m',
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'tune.ssl.default-dh-param 2048',
+      // All sockets share the cache, so a session that one CA verified could be resumed under another. Tickets are by socket.
+      ...(routing.routes.some(({ action }) => action.clientAuth) ? ['tune.ssl.cachesize 0'] : []),
       // Room for the headers that routes add, beside the client's.
       `tune.bufsize ${headerRoom(routing) + 8192}`,
       'tune.maxrewrite 8192',
@@ -134,12 +110,14 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
           'http-request use-service prometheus-exporter if { path /metrics }',
           'http-request return status 404',
         ]),
-    section('frontend ingress', [
-      ...binds,
-      ...forwardingRules(trustedProxies, settings.proxyProtocol),
-      ...(settings.accessLog ? accessLogRules : []),
-      ...rules,
-    ]),
+    httpBinds.size === 0
+      ? ''
+      : section('frontend ingress', [
+          ...httpBinds,
+          ...forwardingRules(trustedProxies, settings.proxyProtocol),
+          ...(settings.accessLog ? accessLogRules : []),
+          ...rules,
+        ]),
     section('backend not.found', [answer(404)]),
     ...[...backends.sections.values()].sort().map((text) => section(text, [])),
   ];

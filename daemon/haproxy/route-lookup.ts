@@ -3,8 +3,9 @@
  * its host and then the best route that has only a path. Routes with conditions or a regular expression are rules, tried in turn,
  * and only for hosts that have any.
  */
+
 import { ambiguousPath, answer, type Backends, countingSuffix, limitedSuffix } from './backend-config.ts';
-import { checked, fieldName, hex, integer, word } from './encoding.ts';
+import { fieldName, hex, hostPattern, integer, socketName, word } from './encoding.ts';
 import {
   anyHost,
   type Condition,
@@ -15,6 +16,7 @@ import {
   type Site,
 } from './routing.ts';
 import { toBarePath } from './script.ts';
+import { misdirectionRules } from './server-names.ts';
 
 export interface RouteLookup {
   readonly rules: readonly string[];
@@ -26,8 +28,7 @@ export interface RouteLookup {
   readonly paths: ReadonlyMap<string, string>;
 }
 
-const siteId = ({ host, port }: Site): string =>
-  `${checked(host, /^(\*|([*+]\.)?[a-z\d][a-z\d.-]{0,252})$/, 'host')}@${integer(port)}`;
+const siteId = (site: Site): string => `${hostPattern(site.host)}@${socketName(site)}`;
 
 /** The bytes of a path, as the frontend has them in `txn.path`. A prefix loses its last slash. */
 function normalized({ type, value }: { readonly type: string; readonly value: string }): Buffer {
@@ -56,7 +57,7 @@ export function pathRank(path: PathMatch): number {
 const rankOf = ({ host, path }: Route): number =>
   (host.startsWith(anyHost) ? host.length : 300) * 10_000 + pathRank(path);
 
-function conditionAcl(condition: Condition): string {
+export function conditionAcl(condition: Condition): string {
   if (condition.type === 'chance')
     return `{ rand(${integer(condition.total, 1)}) -m int lt ${integer(condition.weight)} }`;
   if (condition.type === 'method') return `{ method,hex -m str ${hex(fieldName(condition.value))} }`;
@@ -81,8 +82,10 @@ function withLessSpecific(host: string): string[] {
   return [...new Set([host, ...suffixes, anyHost])];
 }
 
-const isGuarded = ({ action: { allow, deny, basicAuth, externalAuth, script, to } }: Route): boolean =>
-  (allow ?? deny ?? basicAuth ?? externalAuth) !== undefined || to === 403 || script?.guardsPaths === true;
+const isGuarded = ({ action: { allow, deny, basicAuth, externalAuth, clientAuth, script, to } }: Route): boolean =>
+  (allow ?? deny ?? basicAuth ?? externalAuth ?? clientAuth) !== undefined ||
+  to === 403 ||
+  script?.guardsPaths === true;
 
 const hasGuard = '{ var(txn.sites) -m sub |G }';
 
@@ -102,7 +105,7 @@ function barePathRules(rounds: number): string[] {
   ];
 }
 
-export function routeLookup({ routes, boundaries }: Routing, backends: Backends): RouteLookup {
+export function routeLookup({ listeners, routes, boundaries }: Routing, backends: Backends): RouteLookup {
   const sites = new Map<string, Site>(boundaries.map((site) => [siteId(site), site]));
   const ends = new Set(sites.keys());
   const guarded = new Set<string>();
@@ -135,9 +138,10 @@ export function routeLookup({ routes, boundaries }: Routing, backends: Backends)
   const hosts = new Map<string, string>();
   const suffixes: [string, string][] = [];
   let rounds = 2;
-  for (const [id, { host, port }] of sites) {
+  for (const [id, site] of sites) {
+    const { host } = site;
     const all = withLessSpecific(host)
-      .map((other) => `${other}@${port}`)
+      .map((other) => `${other}@${socketName(site)}`)
       .filter((other) => sites.has(other));
     const chain = all.slice(0, all.findIndex((other) => ends.has(other)) + 1 || undefined);
     rounds = Math.max(rounds, chain.length);
@@ -149,8 +153,9 @@ export function routeLookup({ routes, boundaries }: Routing, backends: Backends)
 
   const unlessFound = (name: string): string => `unless { var(txn.${name}) -m found }`;
   const rules = [
-    'http-request set-var(txn.port) so_name',
+    'http-request set-var(txn.port) so_name,field(1,.)',
     'http-request set-var(txn.name) req.fhdr(host),field(1,:),lower,rtrim(.),concat(@,txn.port)',
+    ...misdirectionRules(listeners, backends.files),
     'http-request set-var(txn.sites) var(txn.name),map_str(hosts.map)',
     `http-request set-var(txn.sites) var(txn.name),regsub(^[^.]+,+),map_str(hosts.map) ${unlessFound('sites')}`,
     `http-request set-var(txn.sites) var(txn.name),map_end(suffixes.map) ${unlessFound('sites')}`,

@@ -44,16 +44,24 @@ export interface Problem {
 /** Thrown for a value that cannot be served. The message is for the object's owner. */
 export class InvalidValue extends Error {}
 
-export interface Listener {
-  readonly owner: Owner;
+export interface Socket {
   readonly port: number;
+  /** Absent: all addresses of the node, but for those that have a socket of their own on this port. */
+  readonly address?: string | undefined;
+}
+
+export interface Listener extends Socket {
+  readonly owner: Owner;
   readonly tls: boolean;
+  /** It serves no HTTP, only routes with `stream`. */
+  readonly streams?: boolean;
+  /** Requests for these hosts must come on a connection for one of them. */
+  readonly host?: string;
 }
 
 export const anyHost = '*';
 
-export interface Site {
-  readonly port: number;
+export interface Site extends Socket {
   /** From the most specific: `a.example`; `+.example` for one more label; `*.example` for any number of them; `*`. */
   readonly host: string;
 }
@@ -67,6 +75,11 @@ export interface Route extends Site {
   /** All must hold. */
   readonly conditions: readonly Condition[];
   readonly action: Action;
+  /**
+   * The route takes whole connections, on a TLS socket by their server name, before any HTTP route of its host. Only `action.to` and
+   * conditions of type `chance` count. A status closes the connection.
+   */
+  readonly stream?: 'passthrough' | 'terminate';
 }
 
 export const maxPathLength = 2000;
@@ -145,7 +158,26 @@ export interface Action extends Guards {
   readonly to: Upstream | number;
 }
 
+export interface ClientAuth {
+  /** PEM. */
+  readonly ca: string;
+  readonly crl?: string;
+  /**
+   * Without a valid certificate, `handshake` fails the handshake, and `required` answers 400. `optional` also lets in a client that has
+   * none, and `unverified` any client.
+   */
+  readonly mode: 'handshake' | 'required' | 'optional' | 'unverified';
+  /** 403 unless the subject, as in RFC 2253, matches. */
+  readonly subject?: SafeRegex;
+  /** A URL to redirect to, instead of 400. */
+  readonly errorPage?: string;
+  /** Whether the upstream gets `ssl-client-cert`. */
+  readonly passCertificate?: boolean;
+}
+
 export interface Guards {
+  /** A host has the CA of its oldest route with one. Its routes with another answer 421. */
+  readonly clientAuth?: ClientAuth;
   /** CIDRs. */
   readonly allow?: readonly string[];
   readonly deny?: readonly string[];
@@ -187,6 +219,8 @@ export interface RateLimit {
 }
 
 export interface Cors {
+  /** Added to the answer to a preflight. With these, any other OPTIONS request goes to the upstream. */
+  readonly preflight?: readonly { readonly name: string; readonly value: Template }[];
   /** Absent: any. */
   readonly origins?: SafeRegex;
   readonly headers: readonly HeaderChange[];
@@ -205,7 +239,20 @@ export interface Endpoint {
   readonly port: number;
 }
 
+export interface UpstreamTls {
+  /** PEM, or `system` for the node's CAs. Absent: the upstream is not verified. */
+  readonly ca?: string;
+  /** Sent as SNI. With `ca`, the certificate must be for it. */
+  readonly serverName?: string;
+  /** The name that the certificate must be for, if no SNI is sent. */
+  readonly verifyName?: string;
+  /** The client's certificates, then its key. */
+  readonly clientPem?: string;
+}
+
 export interface Upstream {
+  /** For the protocols `https` and `h2`. */
+  readonly tls?: UpstreamTls;
   /** Names it in logs and metrics. Upstreams with the same id have the same endpoints. */
   readonly id: string;
   readonly protocol: Protocol;
@@ -214,9 +261,8 @@ export interface Upstream {
   readonly external?: { readonly name: string; readonly port: number };
 }
 
-export interface Certificate {
+export interface Certificate extends Socket {
   readonly owner: Owner;
-  readonly port: number;
   /** Certificates, then the key. Absent: the node's self-signed certificate. */
   readonly pem?: string;
   /** Server names; `*` for clients that ask for no known name. */
