@@ -119,6 +119,36 @@ t.test('HAProxy accepts any annotation and path, and none is read as its configu
   );
 });
 
+t.test('HAProxy accepts any snippet', async (t) => {
+  const forms = [
+    'add_header X-A @;',
+    'more_set_headers @;',
+    'proxy_set_header X-A @;',
+    'set $a @; return 302 $a;',
+    'default_type @; return 200 @;',
+    'rewrite (.*) @ last;',
+    'rewrite @ /$1 break;',
+  ];
+  const blocks = ['%', 'location @ { % }', 'location ~ @ { deny all; % }', 'if ($uri = @) { % }', 'if ($args ~ @) { % }'];
+  const snippet = fc
+    .tuple(fc.constantFrom(...blocks), fc.constantFrom(...forms), after('', '/', 'a:'))
+    .map(([block, form, text]) => block.replace('%', () => form).replaceAll('@', () => `"${text.replace(/["\\]/g, '\\$&')}"`));
+  const paths = [{ backend: { service: { name: 's', port: { number: 80 } } } }];
+  const ingresses = fc.sample(snippet, { seed, numRuns: 300 }).map((text, index) => ({
+    metadata: {
+      namespace: 'n',
+      name: `h${index}`,
+      annotations: { [`nginx.ingress.kubernetes.io/${index % 2 ? 'server' : 'configuration'}-snippet`]: text },
+    },
+    spec: { rules: [{ host: `h${index}`, http: { paths } }] },
+  }));
+  assertSafe(
+    t,
+    ingressRouting({ ingresses, recorded: readHostRecord(undefined), references, httpPort: 80, httpsPort: 0 }),
+    100,
+  );
+});
+
 t.test('HAProxy accepts any route, also one that no schema has checked', async (t) => {
   const rarely = (usual, odd) => fc.oneof({ weight: 12, arbitrary: usual }, odd);
   const junk = fc.jsonValue({ maxDepth: 1 });

@@ -1,8 +1,8 @@
 /** Joins the snippets that hold for a rule into one script, in the order of nginx's phases. */
 import { type SafeRegex, safeRegex } from '../../haproxy/regex.ts';
 import type { Template } from '../../haproxy/routing.ts';
-import type { Script, Step, Test } from '../../haproxy/script.ts';
-import { assign, isEmpty, isSet, not, type ruleVariables, type Snippet, state } from './snippet.ts';
+import type { Script, Step } from '../../haproxy/script.ts';
+import { assign, isEmpty, isSet, not, only, type ruleVariables, type Snippet, state } from './snippet.ts';
 
 export interface ScriptInput {
   readonly ofHost: readonly Snippet[];
@@ -23,8 +23,6 @@ const otherHost = safeRegex(String.raw`/[/\\]`, 'start');
 
 const sets = (steps: readonly Step[], local: string): boolean =>
   steps.some((step) => 'set' in step && step.set === local && step.value[0] !== '');
-const only = (test: Test, steps: readonly Step[]): Step[] =>
-  steps.map((step) => ({ ...step, when: [test, ...step.when] }));
 
 export const rewritesPath = ({ server, location }: Snippet): boolean => sets([...server, ...location], state.rewritten);
 

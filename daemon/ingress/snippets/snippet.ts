@@ -49,6 +49,8 @@ export const assign = (set: string, value: string | Template, when: readonly Tes
   value: typeof value === 'string' ? [value] : value,
   when,
 });
+export const only = (test: Test, steps: readonly Step[]): Step[] =>
+  steps.map((step) => ({ ...step, when: [test, ...step.when] }));
 export const running = (scope: Scope): Test[] => [...scope.when, isEmpty(state.stopped)];
 
 export class Snippet {

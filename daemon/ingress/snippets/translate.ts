@@ -6,7 +6,7 @@ import type { Test } from '../../haproxy/script.ts';
 import { own } from '../../lib/own-keys.ts';
 import { template } from '../nginx-variables.ts';
 import { directives, isHopHeader, withoutEffect } from './directives.ts';
-import { assign, isEmpty, isSet, type Refusal, running, type Scope, Snippet, state } from './snippet.ts';
+import { assign, isEmpty, isSet, only, type Refusal, running, type Scope, Snippet, state } from './snippet.ts';
 import { contains, type Directive, parseDirectives } from './syntax.ts';
 
 /** Directives that are known to keep nobody out. Any other that is not understood closes the route. */
@@ -15,7 +15,7 @@ const harmless = new RegExp(
     '(proxy|grpc|fastcgi)_(?!pass$|ssl_(verify|trusted|crl))\\w+',
     '(gzip|brotli|subs?_filter|client|keepalive|http2|open|otel|lingering|send|tcp|charset|mirror|resolver)\\w*',
     'limit_(rate|req|conn)\\w*|\\w+_log|\\w+_(in_)?redirect|ssl_(session|stapling|prefer|buffer|ecdh|early)\\w*',
-    'add_(header|trailer)|more_(set|clear)_headers|set|auth_request_set|(header_filter|body_filter|log)_by_lua\\w*',
+    'add_(header|trailer)|more_(set|clear)_headers|set|auth_request_set',
     'expires|etag|if_modified_since|error_page|default_type|server_(tokens|name)|ssl_(protocols|ciphers)|merge_slashes',
     'underscores_in_headers|ignore_invalid_headers|chunked_transfer_encoding|large_client_header_buffers',
   ].join('|')})$`,
@@ -29,12 +29,21 @@ const maxSteps = 1000;
 
 const textOf = ({ name, args }: Directive): string => [name, ...args].join(' ');
 
+/** After a forgotten semicolon, a guard stands among the arguments of the directive before it. */
+const swallowsGuard = ({ args }: Directive): boolean =>
+  args.some((word, index) => /^(deny|allow|return)$/.test(word) && /^(all$|[\da-f]*[\d:])/.test(args[index + 1] ?? ''));
+
 function mayGuard({ name, block }: Directive): boolean {
-  if (block === undefined || !/^(if|location)$/.test(name)) return !harmless.test(name);
-  return block.length === 0 || block.some((inner) => inner.name === 'set' || mayGuard(inner));
+  if (block === undefined) return !harmless.test(name);
+  if (!/^(if|location)$/.test(name)) return true;
+  return block.length === 0 || block.some((inner) => inner.name === 'set' || swallowsGuard(inner) || mayGuard(inner));
 }
 
 function attempt(refusals: Refusal[], directive: Directive, isGuard: boolean, translate: () => void): void {
+  if (swallowsGuard(directive)) {
+    refusals.push({ why: `lacks a semicolon in ${JSON.stringify(textOf(directive).slice(0, 80))}`, isGuard: true });
+    return;
+  }
   if (directive.block === undefined && withoutEffect.test(textOf(directive))) return;
   try {
     translate();
@@ -140,9 +149,12 @@ function translateLocations(scope: Scope, all: readonly Directive[]): void {
 function translateLocation(scope: Scope, entered: Test, { block = [] }: Directive): void {
   const { snippet, id, steps } = scope;
   const when = [entered];
+  const before = snippet.access.length;
   if (block.length === 0) snippet.access.push({ status: 404, when });
   if (block.some(({ name }) => name === 'allow' || name === 'deny')) steps.push(assign(snippet.accessScope, id, when));
   translateBlock({ ...scope, kind: 'location', when }, block);
+  // It refuses at once, before a rewrite around it takes the request elsewhere.
+  steps.push(...only(isEmpty(state.moved), snippet.access.slice(before)));
   // The request goes on to the backend, so a `break` must not skip the guards around the location.
   steps.push(assign(state.stopped, '', [entered, isEmpty(state.moved)]));
 }
