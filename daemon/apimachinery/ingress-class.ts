@@ -25,10 +25,22 @@ export function isOurs(ingress: Ingress, classes: readonly IngressClass[]): bool
   );
 }
 
-/** The name of the Secret with an Ingress's passwords, if it asks for basic authentication with one of its own namespace. */
-export function basicAuthSecretOf({ metadata: { namespace, annotations } }: Ingress): string | undefined {
-  if (annotations?.[`${nginxPrefix}auth-type`]?.trim().toLowerCase() !== 'basic') return undefined;
-  const given = annotations[`${nginxPrefix}auth-secret`]?.trim();
+/** The annotations that name a Secret with a `ca.crt`. */
+export const caAnnotations = ['auth-tls-secret', 'proxy-ssl-secret'] as const;
+export type CaAnnotation = (typeof caAnnotations)[number];
+
+/** The name of the Secret with an Ingress's passwords, if it asks for basic authentication. */
+export function basicAuthSecretOf(ingress: Ingress): string | undefined {
+  const type = ingress.metadata.annotations?.[`${nginxPrefix}auth-type`];
+  return type?.trim().toLowerCase() === 'basic' ? secretNamedBy(ingress, 'auth-secret') : undefined;
+}
+
+/** The name of an annotation's Secret, if that is of the Ingress's own namespace. */
+export function secretNamedBy(
+  { metadata: { namespace, annotations } }: Ingress,
+  annotation: string,
+): string | undefined {
+  const given = annotations?.[nginxPrefix + annotation]?.trim() || undefined;
   const name = given?.startsWith(`${namespace}/`) ? given.slice(`${namespace}/`.length) : given;
   return name?.includes('/') ? undefined : name;
 }

@@ -129,10 +129,18 @@ t.test('HAProxy accepts any snippet', async (t) => {
     'rewrite (.*) @ last;',
     'rewrite @ /$1 break;',
   ];
-  const blocks = ['%', 'location @ { % }', 'location ~ @ { deny all; % }', 'if ($uri = @) { % }', 'if ($args ~ @) { % }'];
+  const blocks = [
+    '%',
+    'location @ { % }',
+    'location ~ @ { deny all; % }',
+    'if ($uri = @) { % }',
+    'if ($args ~ @) { % }',
+  ];
   const snippet = fc
     .tuple(fc.constantFrom(...blocks), fc.constantFrom(...forms), after('', '/', 'a:'))
-    .map(([block, form, text]) => block.replace('%', () => form).replaceAll('@', () => `"${text.replace(/["\\]/g, '\\$&')}"`));
+    .map(([block, form, text]) =>
+      block.replace('%', () => form).replaceAll('@', () => `"${text.replace(/["\\]/g, '\\$&')}"`),
+    );
   const paths = [{ backend: { service: { name: 's', port: { number: 80 } } } }];
   const ingresses = fc.sample(snippet, { seed, numRuns: 300 }).map((text, index) => ({
     metadata: {

@@ -6,6 +6,8 @@ import type { HeaderChange, Template } from './routing.ts';
 export interface Script {
   /** Whether it keeps clients from some paths. */
   readonly guardsPaths: boolean;
+  /** Whether it answers any request by itself. */
+  readonly refuses: boolean;
   readonly beforeAuth: readonly Step[];
   readonly afterAuth: readonly Step[];
   /** These can read nothing of the request but locals. */

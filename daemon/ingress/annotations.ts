@@ -1,5 +1,5 @@
 /** The annotations of ingress-nginx that are honoured, and what becomes of all others. */
-import { nginxPrefix } from '../apimachinery/ingress-class.ts';
+import { caAnnotations, nginxPrefix } from '../apimachinery/ingress-class.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { changeableHeader, checked, cidr, fieldName, headerValue, integer, urlText } from '../haproxy/encoding.ts';
 import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
@@ -28,6 +28,8 @@ const list = (text: string): string[] => text.split(/[\s,]/).filter((item) => it
 const ranges = (text: string): string[] => list(text).map(cidr);
 const url = (text: string): string => checkVariables(urlText(checked(text, /^(https?:\/\/|\/|\$).{0,2000}$/, 'URL')));
 const attribute = (text: string): string => checked(text, /^[\w./~%-]{1,256}$/, 'cookie attribute');
+const secretName = (text: string): string => checked(text, /^([a-z\d-]+\/)?[a-z\d.-]+$/, 'name of a Secret');
+const onOrOff = oneOf({ on: true, off: false });
 const redirectCode = oneOf({ 301: 301, 302: 302, 303: 303, 307: 307, 308: 308 });
 
 /** `*` stands for any origin, and in a host for one label. An entry that is no origin spoils only itself. */
@@ -96,7 +98,7 @@ const parsers = {
   'denylist-source-range': ranges,
 
   'auth-type': oneOf({ basic: 'basic' }),
-  'auth-secret': (text: string) => checked(text, /^([a-z\d-]+\/)?[a-z\d.-]+$/, 'name of a Secret'),
+  'auth-secret': secretName,
   'auth-secret-type': oneOf({ 'auth-file': 'auth-file', 'auth-map': 'auth-map' }),
   'auth-realm': headerValue,
   'auth-url': (text: string) => {
@@ -108,6 +110,22 @@ const parsers = {
   'auth-request-redirect': url,
   'auth-signin-redirect-param': fieldName,
   'auth-response-headers': (text: string) => list(text).map(changeableHeader),
+
+  'ssl-passthrough': boolean,
+  'auth-tls-secret': secretName,
+  'auth-tls-verify-client': oneOf({
+    on: 'required',
+    optional: 'optional',
+    optional_no_ca: 'unverified',
+    off: 'off',
+  } as const),
+  'auth-tls-match-cn': (text: string) => safeRegex(text, 'none'),
+  'auth-tls-error-page': (text: string) => urlText(checked(text, /^https?:\/\/[^$]{1,2000}$/, 'URL')),
+  'auth-tls-pass-certificate-to-upstream': boolean,
+  'proxy-ssl-secret': secretName,
+  'proxy-ssl-verify': onOrOff,
+  'proxy-ssl-name': (text: string) => checked(text, /^\w[\w.-]{0,252}$/, 'host'),
+  'proxy-ssl-server-name': onOrOff,
 
   'enable-cors': boolean,
   'cors-allow-origin': origins,
@@ -157,12 +175,10 @@ const ofController =
 
 /** Names that restrict who gets in. A Traefik middleware or a Kong plug-in may do so. */
 const guardName =
-  /auth|(white|black|allow|deny|block)-?list|source-range|inbound-cidrs|middlewares|plugins|jwt|waf|modsecurity|owasp|polic(y|ies)$|tls\.options/;
+  /auth|^proxy-ssl-(secret|verify)$|(white|black|allow|deny|block)-?list|source-range|inbound-cidrs|middlewares|plugins|jwt|waf|modsecurity|owasp|polic(y|ies)$|tls\.options/;
 /** Without these, access is no wider. */
 const harmlessName =
-  /^(limit-|auth-(cache-|keepalive|always-set-cookie|realm|signin|request-redirect)|enable-global-auth|ssl-policy|referrer-policy|content-security-policy)/;
-/** Guards that hold for every path of their host. */
-const hostGuardName = /^(server-snippet$|auth-tls-)/;
+  /^(limit-|auth-(cache-|keepalive|always-set-cookie|realm|signin|request-redirect|tls-(error-page|verify-depth))|enable-global-auth|ssl-policy|referrer-policy|content-security-policy)/;
 /** In another controller's snippet. */
 const guardDirective =
   /\b(allow|deny|auth_\w+|limit_except|internal|satisfy|ssl_verify_client|secure_link|valid_referers|access_by_lua\w*|return\s+[45]\d\d|reject|tarpit|silent-drop)(?![\w-])(?<!-\w+)/;
@@ -195,9 +211,32 @@ function worstRefusals(value: unknown): Refusal[] {
   return [...refusals].sort((a, b) => Number(b.isGuard) - Number(a.isGuard)).slice(0, 5);
 }
 
+/** Annotations that are valid alone but cannot be used: the name, why, and whether it guards access. */
+function* conflicts(
+  settings: Settings,
+  namespace: string | undefined,
+  isClosed: boolean,
+): Generator<[string, string, boolean]> {
+  for (const name of ['auth-secret', ...caAnnotations] as const)
+    if (settings[name]?.includes('/') && !settings[name].startsWith(`${namespace}/`))
+      yield [name, 'names a Secret of another namespace', true];
+  // The annotation that is missing may be the invalid one.
+  if (isClosed) return;
+  if (!settings['auth-type'] !== !settings['auth-secret']) yield ['auth-secret', 'and auth-type need each other', true];
+  for (const name of ['auth-tls-verify-client', 'auth-tls-match-cn', 'auth-tls-pass-certificate-to-upstream'] as const)
+    if (settings[name] && settings[name] !== 'off' && !settings['auth-tls-secret'])
+      yield [name, 'needs auth-tls-secret', true];
+  if (settings['proxy-ssl-verify'] && !settings['proxy-ssl-secret'])
+    yield ['proxy-ssl-verify', 'needs proxy-ssl-secret', false];
+}
+
 function parse({ metadata }: Ingress): Annotations {
   const settings: Record<string, unknown> = {};
   const warnings: { reason: string; message: string }[] = [];
+  // Without a CA, the other `auth-tls-` annotations say nothing of the host.
+  const hostGuardName = metadata.annotations?.[`${nginxPrefix}auth-tls-secret`]
+    ? /^(server-snippet$|auth-tls-)/
+    : /^server-snippet$/;
   let closed = false;
   let closesHost = false;
   const refuse = (key: string, isGuard: boolean, reason: string, why: string, what = 'It'): void => {
@@ -229,11 +268,8 @@ function parse({ metadata }: Ingress): Annotations {
       refuse(key, isGuard, 'InvalidAnnotation', `is invalid: ${error.message.slice(0, 400)}`);
     }
   }
-  const { 'auth-type': type, 'auth-secret': secret } = settings as Settings;
-  const refuseSecret = (why: string): void => refuse(`${nginxPrefix}auth-secret`, true, '', why);
-  if (!closed && (type === undefined) !== (secret === undefined)) refuseSecret('and auth-type need each other');
-  if (secret?.includes('/') && !secret.startsWith(`${metadata.namespace}/`))
-    refuseSecret('names a Secret of another namespace');
+  for (const [name, why, isGuard] of conflicts(settings, metadata.namespace, closed))
+    refuse(nginxPrefix + name, isGuard, 'InvalidAnnotation', why);
   // Ignoring a list of origins must not allow them all.
   if (metadata.annotations?.[`${nginxPrefix}cors-allow-origin`]?.trim() && !settings['cors-allow-origin'])
     settings['enable-cors'] = false;

@@ -26,16 +26,18 @@ function choices(settings: Settings): { readonly condition: Condition; readonly 
   ];
 }
 
-function canaryAction(main: Side, { allow, deny, basicAuth, externalAuth, script, to }: Action): Action {
+function canaryAction(main: Side, { allow, deny, clientAuth, basicAuth, externalAuth, script, to }: Action): Action {
   const protocol = main.settings['backend-protocol'];
+  const tls = typeof main.action.to === 'number' ? undefined : main.action.to.tls;
   return {
     ...(allow && { allow }),
     ...(deny && { deny }),
+    ...(clientAuth && { clientAuth }),
     ...(basicAuth && { basicAuth }),
     ...(externalAuth && { externalAuth }),
     ...(script && { script }),
     ...main.action,
-    to: typeof to === 'number' || !protocol ? to : { ...to, protocol },
+    to: typeof to === 'number' ? to : { ...to, ...(protocol && { protocol }), ...(tls && { tls }) },
   };
 }
 

@@ -2,7 +2,10 @@ import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { readTlsSecret } from '../haproxy/certificates.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
 import type { Certificate, Problem } from '../haproxy/routing.ts';
+import { annotationsOf } from './annotations.ts';
 import { type HostOwners, wildcardOf } from './host-owners.ts';
+
+export const wwwTwin = (host: string): string => (host.startsWith('www.') ? host.slice(4) : `www.${host}`);
 
 /** A host's certificate comes from the namespace that had the host first, and there from the first of `ingresses` that has one. */
 export function ingressCertificates(
@@ -29,7 +32,12 @@ export function ingressCertificates(
         if (first !== namespace) problems.push({ owner, reason: 'HostConflict', message });
         return first === namespace;
       });
-      certificates.push({ owner, port, pem: secret.pem, names });
+      const redirected = (annotationsOf(owner).settings['from-to-www-redirect'] ? names.map(wwwTwin) : []).filter(
+        (twin) =>
+          [twin, wildcardOf(twin)].some((name) => secret.names.includes(name)) &&
+          [twin, wildcardOf(twin)].every((name) => !owners.has(name)),
+      );
+      certificates.push({ owner, port, pem: secret.pem, names: [...names, ...redirected] });
     }
   }
   if (!exclusive) return { certificates, problems };

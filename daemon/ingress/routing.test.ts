@@ -7,6 +7,7 @@ import type { HTTPIngressPath, Ingress, IngressSpec } from '../apimachinery/type
 import type { Routing } from '../haproxy/routing.ts';
 import { createCa } from '../transport/tls/certificate.ts';
 import { honouredAnnotations } from './annotations.ts';
+import { backendProtocol } from './backend-protocol.ts';
 import { hostOwners, readHostRecord } from './host-owners.ts';
 import { ingressRouting } from './routing.ts';
 
@@ -177,6 +178,11 @@ t.test('what may guard access and is not understood closes the route, and all el
   const nginx = 'nginx.ingress.kubernetes.io';
   for (const [key, value, reason] of [
     [`${nginx}/auth-tls-verify-client`, 'on', 'RouteClosed'],
+    [`${nginx}/auth-tls-secret`, 'other/ca', 'RouteClosed'],
+    [`${nginx}/auth-tls-secret`, 'shop/missing', 'RouteClosed'],
+    [`${nginx}/proxy-ssl-secret`, 'other/ca', 'RouteClosed'],
+    [`${nginx}/proxy-ssl-verify`, 'on', 'InvalidAnnotation'],
+    [`${nginx}/auth-tls-verify-depth`, '1', 'UnsupportedAnnotation'],
     [`${nginx}/auth-type`, 'digest', 'RouteClosed'],
     [`${nginx}/auth-type`, 'basic', 'RouteClosed'],
     [`${nginx}/auth-url`, 'ftp://x', 'RouteClosed'],
@@ -205,6 +211,13 @@ t.test('what may guard access and is not understood closes the route, and all el
     );
     t.same(tableOf(routing), { 'prefix x/': reason === 'RouteClosed' ? 403 : 'shop_a_80' });
   }
+});
+
+t.test('a port that looks like TLS and gets none is reported', async (t) => {
+  const doubt = (port: object, settings = {}) => backendProtocol(settings, service('a'), port, '/').doubt;
+  t.match(doubt({ port: 8443, name: 'https' }), /port 8443 of service shop\/a gets requests without TLS/);
+  t.notOk(doubt({ port: 443, appProtocol: 'http' }));
+  t.notOk(doubt({ port: 443 }, { 'backend-protocol': 'http' }));
 });
 
 t.test('an invalid list of origins allows none', async (t) => {

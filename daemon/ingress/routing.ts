@@ -15,13 +15,16 @@ import {
   type Routing,
   type Upstream,
 } from '../haproxy/routing.ts';
-import { externalUpstream, portOf, protocolOf, serviceUpstream } from '../haproxy/upstreams.ts';
+import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.ts';
 import { destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
 import { annotationsOf, type Settings } from './annotations.ts';
+import { backendProtocol } from './backend-protocol.ts';
 import { canaryRoutes } from './canaries.ts';
-import { ingressCertificates } from './certificates.ts';
+import { ingressCertificates, wwwTwin } from './certificates.ts';
 import { type HostOwners, hostOwners, wildcardOf } from './host-owners.ts';
+import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
 import { template } from './nginx-variables.ts';
+import { passthroughRoutes } from './passthrough.ts';
 import { readPasswords } from './passwords.ts';
 import { challengePath, looksLikeRegex, rewriteTargetOf, type WrittenPath } from './paths.ts';
 import { withSnippets } from './snippets/rule-snippets.ts';
@@ -128,12 +131,16 @@ class RoutingBuilder {
       rules.map((rule) => ({ ...rule, port, host: rule.host.replace(/^\*\./, '+.') })),
     );
     const tls = httpsPort > 0 ? ingressCertificates(this.#ingresses, this.#owners, references, httpsPort) : undefined;
+    const passed = passthroughRoutes(
+      routes.filter(({ port }) => port === httpsPort),
+      ({ owner }) => settingsOf(owner)['ssl-passthrough'] === true && !isCanary(owner),
+    );
     return {
       listeners: this.#ingresses.flatMap((owner) => ports.map((port) => ({ owner, port, tls: port === httpsPort }))),
-      routes,
+      routes: [...routes, ...passed.routes],
       boundaries: routes,
       certificates: tls?.certificates ?? [],
-      problems: [...this.#problems, ...(tls?.problems ?? [])],
+      problems: [...this.#problems, ...passed.problems, ...(tls?.problems ?? [])],
       served: this.#served,
     };
   }
@@ -266,7 +273,7 @@ class RoutingBuilder {
         if (rule?.written?.owner.metadata.namespace === owner.metadata.namespace) this.#rules.delete(keyOf(host, path));
         add(host, path, { status: 302, location: template(`$scheme://$http_host${root}`) });
       }
-      const other = host.startsWith('www.') ? host.slice(4) : `www.${host}`;
+      const other = wwwTwin(host);
       if (!www || host.startsWith(anyHost) || this.#isTaken(owner, other)) continue;
       if (this.#virtualHosts.of(owner, other).paths.length > 0) continue;
       add(other, everyPath, {
@@ -303,7 +310,7 @@ class RoutingBuilder {
     const written = { owner: ingress, text, pathType: undefined, backend };
     const regex = path.type === 'regex' ? path.regex : undefined;
     const where = isChallenge ? {} : destination(settingsOf(ingress), rewriteTargetOf(written), regex);
-    const to = where.redirect?.status ?? this.#upstream(ingress, backend);
+    const to = where.redirect?.status ?? this.#upstream(ingress, backend, text);
     if (to === undefined) return undefined;
     if (isChallenge) return { to };
     const ofService = traefikAnnotations(
@@ -313,14 +320,16 @@ class RoutingBuilder {
     if (ofService.closed) return closed;
     return this.#orClosed(ingress, host, () => {
       const guards = this.#guards(ingress, host);
-      // A redirect takes one hop, unless it asks for a password first.
-      const needsTls = (!where.redirect || guards.basicAuth !== undefined) && this.#redirectsToHttps(ingress, host);
+      // A redirect takes one hop, unless it asks for credentials first.
+      const needsTls =
+        (!where.redirect || (guards.basicAuth ?? guards.clientAuth) !== undefined) &&
+        this.#redirectsToHttps(ingress, host);
       const action = {
         ...guards,
         ...(needsTls && { httpsRedirect: { port: this.#input.httpsPort || 443 } }),
         ...proxyFilters({ ...ofService.settings, ...settingsOf(ingress) }, ownerKey(ingress), text),
         ...where,
-        to,
+        to: withBackendTls(to, ingress, this.#input.references),
       };
       return withSnippets(action, this.#virtualHosts.of(ingress, host), written, path);
     });
@@ -335,7 +344,8 @@ class RoutingBuilder {
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
       this.#problem(ingress, 'RouteClosed', `host ${host} answers 403: ${error.message}`);
-      return closed;
+      // The status is written without reading Secrets, so these do not count as closed.
+      return error instanceof UnusableSecret ? { to: 403 } : closed;
     }
   }
 
@@ -352,7 +362,12 @@ class RoutingBuilder {
   #guards(ingress: Ingress, host: string): Guards {
     const settings = settingsOf(ingress);
     const external = externalAuth(settings, host);
-    const guards = { ...sourceRanges(settings), ...(external && { externalAuth: external }) };
+    const clientAuth = clientAuthOf(ingress, this.#virtualHosts.of(ingress, host), this.#input.references);
+    const guards = {
+      ...sourceRanges(settings),
+      ...(clientAuth && { clientAuth }),
+      ...(external && { externalAuth: external }),
+    };
     const name = basicAuthSecretOf(ingress);
     if (name === undefined) return guards;
     const key = `${ingress.metadata.namespace}/${name}`;
@@ -367,7 +382,7 @@ class RoutingBuilder {
   }
 
   /** What cannot be resolved answers 503 until it can: another rule must not get its requests. */
-  #upstream(ingress: Ingress, backend: IngressBackend): Upstream | number | undefined {
+  #upstream(ingress: Ingress, backend: IngressBackend, path = '/'): Upstream | number | undefined {
     if (backend.service === undefined) {
       this.#problem(
         ingress,
@@ -385,10 +400,8 @@ class RoutingBuilder {
       return 503;
     }
     const port = portOf(service, wanted);
-    const protocol =
-      settingsOf(ingress)['backend-protocol'] ??
-      traefikAnnotations(service).settings['backend-protocol'] ??
-      protocolOf(port);
+    const { protocol, doubt } = backendProtocol(settingsOf(ingress), service, port, path);
+    if (doubt) this.#problem(ingress, 'PlainHTTP', doubt);
     if (service.spec.type === 'ExternalName') {
       // Such a Service need not list its ports.
       const number = [port?.targetPort, port?.port, wanted].find((value) => typeof value === 'number' && value > 0);

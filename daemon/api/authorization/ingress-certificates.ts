@@ -8,7 +8,7 @@ import {
   isSecretReference,
   mayRefer,
 } from '../../apimachinery/gateway-api.ts';
-import { basicAuthSecretOf, isOurs } from '../../apimachinery/ingress-class.ts';
+import { basicAuthSecretOf, caAnnotations, isOurs, secretNamedBy } from '../../apimachinery/ingress-class.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { Authorizer } from './authorizer.ts';
@@ -18,7 +18,7 @@ const users = ['balsa-ingress', 'balsa-ingress-status'].map((name) => `system:se
 
 /**
  * What RBAC cannot say: the nodes that serve routes may list and watch, by name and type, the certificates of served Ingresses and
- * Gateways, and the passwords of served Ingresses.
+ * Gateways, and the passwords and CAs of served Ingresses.
  */
 export function ingressCertificates(registry: Registry): Authorizer {
   const objects = <T>(group: string, resource: string, namespace = ''): T[] => {
@@ -41,6 +41,8 @@ export function ingressCertificates(registry: Registry): Authorizer {
       );
     });
   const isServed = (namespace: string, name: string, type: string | undefined): boolean => {
+    const isCa = (ingress: Ingress): boolean => caAnnotations.some((key) => secretNamedBy(ingress, key) === name);
+    if ((type === 'Opaque' || type === 'kubernetes.io/tls') && ofIngress(namespace, isCa)) return true;
     if (type === 'Opaque') return ofIngress(namespace, (ingress) => basicAuthSecretOf(ingress) === name);
     if (type !== 'kubernetes.io/tls') return false;
     const names = ({ spec }: Ingress): boolean => spec?.tls?.some(({ secretName }) => secretName === name) === true;

@@ -24,6 +24,26 @@ function rankedPaths(host: VirtualHost, own: WrittenPath, match: PathMatch): Ret
     .map(({ path, isSame }) => ({ matches: asRegex(path), isSame }));
 }
 
+function variablesOf(
+  { clientAuth }: Action,
+  host: VirtualHost,
+  { owner, backend }: WrittenPath,
+): ScriptInput['variables'] {
+  // Only a route that verifies clients replaces these headers.
+  const ofClient = (name: string) => clientAuth && ({ field: 'header', name: `ssl-client-${name}` } as const);
+  return {
+    namespace: owner.metadata.namespace ?? '',
+    ingress_name: owner.metadata.name ?? '',
+    service_name: backend.service?.name ?? '',
+    service_port: String(backend.service?.port?.name || (backend.service?.port?.number ?? '')),
+    server_name: host.name,
+    ssl_client_verify: ofClient('verify') ?? 'NONE',
+    ssl_client_s_dn: ofClient('subject-dn') ?? '',
+    ssl_client_i_dn: ofClient('issuer-dn') ?? '',
+    ssl_client_escaped_cert: ofClient('cert') ?? '',
+  };
+}
+
 /** Throws InvalidValue. */
 export function withSnippets(action: Action, host: VirtualHost, path: WrittenPath, match: PathMatch): Action {
   const { owner, backend } = path;
@@ -50,19 +70,15 @@ export function withSnippets(action: Action, host: VirtualHost, path: WrittenPat
   const script = scriptOf({
     ofHost,
     ofPath,
-    variables: {
-      namespace: owner.metadata.namespace ?? '',
-      ingress_name: owner.metadata.name ?? '',
-      service_name: backend.service?.name ?? '',
-      service_port: String(backend.service?.port?.name || (backend.service?.port?.number ?? '')),
-      server_name: host.name,
-    },
+    variables: variablesOf(action, host, path),
     regex: match.type === 'regex' ? match.regex : undefined,
     hasAllowList: (settings['allowlist-source-range'] ?? settings['whitelist-source-range']) !== undefined,
     paths: () => rankedPaths(host, path, match),
   });
+  const passCertificate = all.some(({ reads }) => reads.has('ssl_client_escaped_cert'));
   return {
     ...rest,
+    ...(rest.clientAuth && passCertificate && { clientAuth: { ...rest.clientAuth, passCertificate } }),
     ...(rewrite && target === undefined && { rewrite }),
     ...(externalAuth && { externalAuth: { ...externalAuth, kept: all.flatMap(({ authHeaders }) => authHeaders) } }),
     maxHeaderBytes: Math.max(...[action, ...all].map(({ maxHeaderBytes = 0 }) => maxHeaderBytes)),

@@ -1,13 +1,13 @@
 /** Joins the snippets that hold for a rule into one script, in the order of nginx's phases. */
 import { type SafeRegex, safeRegex } from '../../haproxy/regex.ts';
-import type { Template } from '../../haproxy/routing.ts';
+import type { Template, TemplatePart } from '../../haproxy/routing.ts';
 import type { Script, Step } from '../../haproxy/script.ts';
 import { assign, isEmpty, isSet, not, only, type ruleVariables, type Snippet, state } from './snippet.ts';
 
 export interface ScriptInput {
   readonly ofHost: readonly Snippet[];
   readonly ofPath: readonly Snippet[];
-  readonly variables: Readonly<Record<(typeof ruleVariables)[number], string>>;
+  readonly variables: Readonly<Record<(typeof ruleVariables)[number], TemplatePart>>;
   /** The rule's path, if it is a regular expression. */
   readonly regex: SafeRegex | undefined;
   readonly hasAllowList: boolean;
@@ -78,9 +78,11 @@ export function scriptOf(input: ScriptInput): Script {
   if (input.hasAllowList || ofPath.some(({ hasSourceRanges }) => hasSourceRanges))
     steps.push(...ofHost.map(({ accessScope }) => assign(accessScope, 'allowed', [isEmpty(accessScope)])));
   const rewrites = snippets.some(rewritesPath);
+  steps.push(...(rewrites ? checkTarget : []), ...snippets.flatMap(({ access }) => access));
   return {
     guardsPaths: snippets.some(({ guardsPaths }) => guardsPaths),
-    beforeAuth: [...steps, ...(rewrites ? checkTarget : []), ...snippets.flatMap(({ access }) => access)],
+    refuses: steps.some((step) => !('set' in step)),
+    beforeAuth: steps,
     afterAuth: [
       ...(rewrites ? [{ pathAndQuery: target, when: [isSet(state.rewritten)] }] : []),
       ...snippets.flatMap(({ request }) => request),

@@ -34,8 +34,18 @@ export const state = {
   headerScope: 'header scope',
 } as const;
 
-/** Variables that depend on the rule alone. */
-export const ruleVariables = ['namespace', 'ingress_name', 'service_name', 'service_port', 'server_name'] as const;
+/** Variables that depend on the rule. */
+export const ruleVariables = [
+  'namespace',
+  'ingress_name',
+  'service_name',
+  'service_port',
+  'server_name',
+  'ssl_client_verify',
+  'ssl_client_s_dn',
+  'ssl_client_i_dn',
+  'ssl_client_escaped_cert',
+] as const;
 const aliases: ReadonlyMap<string, string> = new Map([
   ['query_string', 'args'],
   ['document_uri', 'uri'],

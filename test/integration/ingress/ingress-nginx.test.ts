@@ -1,6 +1,7 @@
 import t from 'tap';
 import { nginxPrefix } from '../../../daemon/apimachinery/ingress-class.ts';
 import { ingresses, secrets, services } from '../../../daemon/apimachinery/types/resources.ts';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { ask, base64, type Request, startLab, until, upstreamAddress } from './lab.ts';
 import { snippetCases } from './snippet-cases.ts';
@@ -160,6 +161,59 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.same([asked.cookie, seen.headers['x-country']], [undefined, undefined]);
     t.equal((await ask('basic', { auth: 'ann:x' })).seen.headers.authorization, undefined);
     t.match((await ask('basic/kept', { auth: 'ann:x' })).seen.headers, { authorization: /^Basic/, 'x-user': /^ann$/ });
+  });
+
+  await t.test('passthrough, client certificates and verified backends', async (t) => {
+    const ca = await createCa('ca', new Date());
+    const pair = (name: string) =>
+      issue(ca, { commonName: name, names: [name], usages: ['server', 'client'], days: 1 }, new Date());
+    const [ann, bob, own] = await Promise.all(['ann', 'bob', 'own.test'].map(pair));
+    const { upstream } = await lab.service('own', {
+      speaks: 'https',
+      handler: ({ socket }, response) =>
+        response.end(`for ${socket.getPeerCertificate().subject?.CN} at ${socket.servername}`),
+    });
+    Object.assign(upstream, { requestCert: true, rejectUnauthorized: false }).setSecureContext(own);
+    const data = { 'ca.crt': base64(ca.cert) };
+    await admin.create(secrets, { metadata: { namespace: 'default', name: 'ca' }, data });
+    await admin.create(secrets, {
+      metadata: { namespace: 'default', name: 'bob' },
+      type: 'kubernetes.io/tls',
+      data: { ...data, 'tls.crt': base64(bob.cert), 'tls.key': base64(bob.key) },
+    });
+    const toOwn = { service: 'own' };
+    await create('pass', { 'ssl-passthrough': true }, toOwn);
+    const kept = await create('kept', { 'ssl-passthrough': true, ...guarded }, toOwn);
+    const subject = { 'configuration-snippet': 'proxy_set_header X-Who $ssl_client_s_dn;' };
+    await create('clients/sibling', subject);
+    await create('clients', { 'auth-tls-secret': 'default/ca', 'auth-tls-match-cn': 'CN=(ann|eve)' });
+    await create('anybody', subject);
+    const verify = { 'backend-protocol': 'HTTPS', 'proxy-ssl-verify': 'on', 'proxy-ssl-secret': 'default/bob' };
+    await create('verified', { ...verify, 'proxy-ssl-name': 'own.test', 'proxy-ssl-server-name': 'on' }, toOwn);
+    await create('verified/name', { ...verify, 'proxy-ssl-name': 'other.test' }, toOwn);
+    await lab.tlsSecret('default', 'twin', 'twin.test', 'www.twin.test');
+    await create(
+      'twin.test',
+      { 'from-to-www-redirect': true },
+      { tls: [{ hosts: ['twin.test'], secretName: 'twin' }] },
+    );
+    await applied();
+    const tls = true;
+    t.has(await ask('pass', { tls, ...ann }), { certificate: 'own.test', body: 'for ann at pass' });
+    t.equal(await outcome('pass'), '200');
+    t.equal(await outcome('kept', { tls }), '403');
+    t.equal(await outcome('kept', { tls, localAddress: '10.9.0.8' }), '200');
+    t.match(await lab.event(kept, 'UnsupportedAnnotation'), /ssl-passthrough is ignored.*access controls/);
+    for (const url of ['clients/', 'clients/sibling']) {
+      const clients = [{}, { tls }, { tls, ...bob }, { tls, ...ann, servername: 'anybody' }, { tls, ...ann }];
+      t.same(await Promise.all(clients.map(async (one) => (await ask(url, one)).status)), [400, 400, 403, 421, 200]);
+    }
+    const forged = { tls, ...ann, headers: { 'ssl-client-subject-dn': 'CN=root' } };
+    t.equal((await ask('clients/sibling', forged)).seen.headers['x-who'], 'CN=ann');
+    t.equal((await ask('anybody', forged)).seen.headers['x-who'], undefined);
+    t.equal((await ask('verified')).body, 'for bob at own.test');
+    t.equal(await outcome('verified/name'), '503');
+    t.has(await ask('www.twin.test', { tls }), { status: 308, certificate: 'twin.test' });
   });
 
   await t.test('large headers, CORS, sticky canaries and the Services of Traefik', async (t) => {

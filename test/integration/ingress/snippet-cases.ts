@@ -77,7 +77,8 @@ export const snippetCases: Readonly<Record<string, SnippetCase>> = {
   },
   nested: {
     server: 'deny all; location /server { deny all; }',
-    configuration: 'allow all; rewrite ^/server /x last; rewrite ^/v1(/.*) $1 break; location ~* /v1/admin { deny all; }',
+    configuration:
+      'allow all; rewrite ^/server /x last; rewrite ^/v1(/.*) $1 break; location ~* /v1/admin { deny all; }',
     rows: [
       ['/v1/x', '/x'],
       ['/v1/Admin', '403'],
