@@ -18,6 +18,7 @@ export const regexLiteral = (text: string): string =>
 const outsideClass =
   /\\[dDwWsSbB]|\\x[\da-fA-F]{2}|\((?:\?[:=!]|\?<[=!]|\?i:|(?![?*]))|\{\d{1,3}(?:,\d{0,3})?\}|[)|^$.*+?]|\[\^?/y;
 const insideClass = /\\[dDwWsS]|\\x[\da-fA-F]{2}|[-\]]/y;
+const caseFlag = /\(\?i\)/y;
 const namedGroup = /\(\?P?<[A-Za-z_]\w{0,31}>/y;
 const literal = /\\[^A-Za-z0-9]|[^\\(]/uy;
 
@@ -42,6 +43,7 @@ export function safeRegex(pattern: string, anchor: keyof typeof anchors, ignoreC
   const tokens: string[] = [];
   let inClass = false;
   while (at < pattern.length) {
+    if (!inClass && (hasFlag || ignoreCase) && take(caseFlag) !== undefined) continue;
     if (inClass && /^\[[:.=]/.test(pattern.slice(at, at + 2))) refuse('has a POSIX class, which is not supported');
     // A bracket that comes first in a class is a member of it.
     const isMember: boolean = inClass && pattern[at] === ']' && tokens.at(-1)?.startsWith('[') === true;

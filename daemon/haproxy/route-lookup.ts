@@ -82,7 +82,9 @@ function withLessSpecific(host: string): string[] {
   return [...new Set([host, ...suffixes, anyHost])];
 }
 
-export const isGuarded = ({ action: { allow, deny, basicAuth, externalAuth, clientAuth, script, to } }: Pick<Route, 'action'>): boolean =>
+export const isGuarded = ({
+  action: { allow, deny, basicAuth, externalAuth, clientAuth, script, to },
+}: Pick<Route, 'action'>): boolean =>
   (allow ?? deny ?? basicAuth ?? externalAuth ?? clientAuth) !== undefined ||
   to === 403 ||
   script?.guardsPaths === true;

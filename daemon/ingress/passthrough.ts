@@ -11,8 +11,8 @@ function rootOf({ owner, host }: Route, ofHost: readonly Route[]): Route | strin
   const own = ofHost.filter(isOwn);
   const guarded = own.find((route) => isGuarded(route) || route.action.script?.refuses);
   if (guarded) return `connections would pass the access controls of ${ownerKey(guarded.owner)}`;
-  const isRoot = ({ path, conditions }: Route): boolean =>
-    path.type === 'prefix' && path.value === '/' && conditions.length === 0;
+  const isRoot = ({ path, conditions, action }: Route): boolean =>
+    path.type === 'prefix' && path.value === '/' && conditions.length === 0 && action.to !== 404;
   return own.find(isRoot) ?? 'it needs a rule for the path /';
 }
 

@@ -58,10 +58,20 @@ export function pathMatches(path: WrittenPath, siblings: readonly WrittenPath[],
   try {
     return [...halves.map(regexMatch), ...kept];
   } catch (error) {
-    if (!(error instanceof InvalidValue)) throw error;
+    if (!(error instanceof InvalidValue) || looksLikeRegex(text)) throw error;
     return [literal];
   }
 }
+
+/** The text that all matches of an expression start with, as far as can be told without understanding it. */
+export const literalStart = (text: string): string => /^\/[\w/-]{0,200}(?![*?{])/.exec(text)?.[0] ?? '/';
+
+/** Ranks as the expression does. The empty group keeps it apart from a rule for that text. */
+export const matchOfStart = (text: string): PathMatch => ({
+  type: 'regex',
+  regex: safeRegex(`${literalStart(text)}(?:)`, 'start', true),
+  length: Math.min(text.length, maxPathLength),
+});
 
 /** Throws InvalidValue. */
 export function asRegex(path: PathMatch): SafeRegex {

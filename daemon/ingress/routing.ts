@@ -1,7 +1,7 @@
 import { basicAuthSecretOf, classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
 import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
-import { pathKey } from '../haproxy/route-lookup.ts';
+import { isGuarded, pathKey } from '../haproxy/route-lookup.ts';
 import {
   type Action,
   anyHost,
@@ -26,7 +26,14 @@ import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
 import { template } from './nginx-variables.ts';
 import { passthroughRoutes } from './passthrough.ts';
 import { readPasswords } from './passwords.ts';
-import { challengePath, looksLikeRegex, rewriteTargetOf, type WrittenPath } from './paths.ts';
+import {
+  challengePath,
+  literalStart,
+  looksLikeRegex,
+  matchOfStart,
+  rewriteTargetOf,
+  type WrittenPath,
+} from './paths.ts';
 import { withSnippets } from './snippets/rule-snippets.ts';
 import { traefikAnnotations } from './traefik.ts';
 import { hostKey, pathsOf, VirtualHosts } from './virtual-hosts.ts';
@@ -180,6 +187,7 @@ class RoutingBuilder {
     const matches = this.#virtualHosts.of(owner, host).matchesOf(written);
     if (matches instanceof InvalidValue) {
       this.#problem(owner, 'InvalidPath', matches.message);
+      if (looksLikeRegex(text) && !settingsOf(owner).canary) this.#closeIfGuarded(host, written);
       return [];
     }
     if (looksLikeRegex(text) && matches[0]?.type !== 'regex' && !settingsOf(owner).canary) {
@@ -187,6 +195,16 @@ class RoutingBuilder {
       this.#problem(owner, 'LiteralPath', `path ${JSON.stringify(text.slice(0, 200))} is matched as text. ${advice}`);
     }
     return matches;
+  }
+
+  /** The requests of a guarded path that cannot be matched must not fall to an open one. */
+  #closeIfGuarded(host: string, written: WrittenPath): void {
+    const { owner, text, backend } = written;
+    const action = this.#action(owner, host, '/', everyPath, backend);
+    if (action === undefined || !(isGuarded({ action }) || action.script?.refuses)) return;
+    const what = `the paths of host ${host} that start with ${literalStart(text)}`;
+    this.#problem(owner, 'RouteClosed', `a guarded path is invalid, so ${what} answer 403`);
+    this.#add({ owner, host, path: matchOfStart(text), written, conditions: [], action: closed });
   }
 
   #add(rule: Rule): void {

@@ -14,13 +14,12 @@ const references = { service: () => undefined, slicesOf: () => [], secret: () =>
 
 /** Any text gives a route, whose rules have no quote, comment, line break or environment variable. */
 export function fuzz(data: Buffer): void {
-  for (const kind of ['server', 'configuration', 'auth']) {
-    const annotations = { [`${nginxPrefix}${kind}-snippet`]: data.toString(), [`${nginxPrefix}auth-url`]: 'http://a' };
-    const ingresses = [{ metadata: { namespace: 'n', name: 'i', annotations }, spec: { rules } }];
-    const recorded = readHostRecord(undefined);
-    const { routes } = ingressRouting({ ingresses, recorded, references, httpPort: 80, httpsPort: 0 });
-    const backends = new Backends('auth');
-    for (const line of backends.backends.get(backends.nameOf(routes[0]!.action))!.lines)
-      assert.doesNotMatch(line.replace(/ string "\d+ [a-z ]+"/, ''), /["'#$]|[^ -~]/);
-  }
+  const kind = ['server', 'configuration', 'auth'][data.length % 3];
+  const annotations = { [`${nginxPrefix}${kind}-snippet`]: data.toString(), [`${nginxPrefix}auth-url`]: 'http://a' };
+  const ingresses = [{ metadata: { namespace: 'n', name: 'i', annotations }, spec: { rules } }];
+  const recorded = readHostRecord(undefined);
+  const { routes } = ingressRouting({ ingresses, recorded, references, httpPort: 80, httpsPort: 0 });
+  const backends = new Backends('auth');
+  for (const line of backends.backends.get(backends.nameOf(routes[0]!.action))!.lines)
+    assert.doesNotMatch(line.replace(/ string "\d+ [a-z ]+"/, ''), /["'#$]|[^ -~]/);
 }

@@ -55,6 +55,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('regex/(.*)', { 'rewrite-target': '/to/$1', 'x-forwarded-prefix': '/of/$1' });
     await create('regex/(admin|metrics)$', guarded);
     await create('regex/private', guarded, { pathType: 'Prefix' });
+    await create('regex/id/[[:digit:]]+', guarded);
+    await create('regex/(?i)flag', {}, { service: 'b' });
     await create('regex/api', {}, { service: 'b', pathType: 'Prefix' });
     await create('regex/item/[0-9]+', {}, { service: 'b', pathType: 'Exact' });
     await create('root/', { 'app-root': '/app', 'from-to-www-redirect': true }, { pathType: 'Exact' });
@@ -70,6 +72,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       'regex/metrics': '403',
       'regex/metrics;a': '403',
       'regex/PRIVATE/x': '403',
+      'regex/id/7': '403',
+      'regex/FLAG': 'b /FLAG',
       'regex/api/x': 'b /api/x',
       'regex/item/7': 'b /item/7',
       'regex/theirs': 'c /theirs',
