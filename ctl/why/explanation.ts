@@ -19,6 +19,7 @@ export const causeIds = [
   ...['RolloutPaused', 'RolloutStuck', 'RollingOut', 'ScaledToZero', 'NoEligibleNode', 'JobFailed', 'Suspended'],
   ...['SelectorMatchesNothing', 'TargetPort', 'NoEndpoints', 'LoadBalancerPending', 'NetworkPolicy'],
   ...['MissingService', 'MissingServicePort', 'TLSSecret', 'IngressClass', 'RouteRejected', 'MissingGateway'],
+  'Certificate',
   ...['MissingClaim', 'MissingStorageClass', 'WaitForFirstConsumer', 'ClaimUnbound', 'ClaimLost'],
   ...['NodeNotReady', 'NodePressure', 'PodNetworkDegraded', 'MissingNode', 'Cordoned', 'DisruptionBudget'],
   ...['Finalizer', 'Terminating', 'Condition'],

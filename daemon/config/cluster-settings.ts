@@ -46,6 +46,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   auditPolicyFile: { file: 'stored' },
   authenticationConfig: { file: 'stored', reloads: true },
   oidcCaFile: { file: 'stored' },
+  acmeCaFile: { file: 'stored' },
   tokenAuthFile: { file: 'optional' },
   authenticationTokenWebhookConfigFile: { file: 'optional' },
   encryptionProviderConfig: { flagOnly: 'stored objects could become unreadable' },

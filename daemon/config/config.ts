@@ -4,6 +4,7 @@ import { Command, Option } from 'commander';
 import { AddressPool } from '../lib/address-pool.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { nthAddress, parsePrefix } from '../lib/ip.ts';
+import { validateAcmeOptions } from './acme-options.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir } from './host-facts.ts';
 import { explainK3sFlags } from './k3s-options.ts';
@@ -97,6 +98,7 @@ export function validateConfig(config: Config): Config {
   if (config.networkEncryption === 'wireguard' && isDisabled(config, 'network'))
     throw new ConfigError('--network-encryption: with --disable network, encryption is up to your own network');
   validateS3Options(config);
+  validateAcmeOptions(config);
   if (usesS3(config) && config.storeEndpoints.length > 0)
     throw new ConfigError(
       '--etcd-s3-bucket: with --store-endpoints balsad takes no snapshots; back up that etcd instead',

@@ -28,6 +28,7 @@ const dependencies: readonly Dependency[] = [
     isMet: (config) => config.role.includes('server'),
   },
   { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
+  { options: /^acme/, needs: '--acme-email', isMet: (config) => config.acmeEmail !== '' },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
   {
     options: /^(snapshotter|defaultRuntime)$/,

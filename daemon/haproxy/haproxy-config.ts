@@ -1,4 +1,5 @@
 import type { UserIds } from '../lib/supervisor/unprivileged-user.ts';
+import { challengeMap, challengeMapName, challengeRules } from './acme-challenges.ts';
 import { answer, type Backend, Backends, serverOptions } from './backend-config.ts';
 import { digest, word } from './encoding.ts';
 import { forwardingRules, trustedFile } from './forwarding-headers.ts';
@@ -22,6 +23,8 @@ export interface HaproxySettings {
   readonly proxyProtocol: boolean;
   /** Whether requests are logged to standard output. */
   readonly accessLog: boolean;
+  /** The ACME challenges to answer. Absent: nothing asks for certificates. */
+  readonly challenges?: readonly string[] | undefined;
 }
 
 /** A configuration in its parts: what needs a reload to change, and what the stats socket can change. */
@@ -116,6 +119,7 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
           ...httpBinds,
           ...forwardingRules(trustedProxies, settings.proxyProtocol),
           ...(settings.accessLog ? accessLogRules : []),
+          ...(settings.challenges ? challengeRules : []),
           ...rules,
         ]),
     section('backend not.found', [answer(404)]),
@@ -126,6 +130,7 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
     ['paths.map', paths],
     ['hosts.map', hosts],
   ]);
+  if (settings.challenges) maps.set(challengeMapName, challengeMap(settings.challenges));
   return { files, backends: backends.backends, maps };
 }
 

@@ -30,7 +30,7 @@ export interface HaproxyOptions {
 }
 
 /** What a configuration needs besides the routing. */
-export interface Environment extends Pick<HaproxySettings, 'metricsPort' | 'defaultCertificate'> {
+export interface Environment extends Pick<HaproxySettings, 'metricsPort' | 'defaultCertificate' | 'challenges'> {
   endpointsOf(upstream: Upstream): readonly Endpoint[];
 }
 

@@ -10,6 +10,8 @@ import { errorMessage } from '../lib/errors.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { inBackground } from '../lib/uncaught-errors.ts';
 import { createCa, issue } from '../transport/tls/certificate.ts';
+import { ChallengeWatch } from './acme-challenges.ts';
+import { digest } from './encoding.ts';
 import { ExternalNames } from './external-names.ts';
 import { Haproxy, type HaproxyOptions, NotInstalled } from './haproxy.ts';
 import { onChange, ReferencedObjects, type References } from './referenced-objects.ts';
@@ -78,6 +80,7 @@ export class Router {
   readonly #haproxy: Haproxy;
   readonly #references: ReferencedObjects;
   readonly #names: ExternalNames;
+  readonly #challenges: ChallengeWatch;
   readonly #recorder: EventRecorder;
   readonly #informers: SharedInformers;
   readonly #nodes: Informer<Node>;
@@ -106,6 +109,7 @@ export class Router {
     this.#haproxy = new Haproxy({ ...options, onLost: changed });
     this.#references = new ReferencedObjects(client, logger, changed);
     this.#names = new ExternalNames({ ...options, changed });
+    this.#challenges = new ChallengeWatch(client, logger, changed);
     this.#recorder = createEventRecorder(client, { component: 'balsa-ingress', host: nodeName, logger });
     this.#informers = createSharedInformers(client, logger);
     this.#nodes = this.#informers.informer(nodes, { labelSelector: servingLabel });
@@ -132,6 +136,7 @@ export class Router {
   async stop(): Promise<void> {
     await Promise.all([this.#loop.stop(), this.#references.stop(), this.#informers.stop()]);
     await this.#names.follow(new Set());
+    await this.#challenges.stop();
     this.#haproxy.release();
     await this.#recorder.flush();
   }
@@ -158,9 +163,10 @@ export class Router {
       reason: 'PortUnavailable',
       message: `port ${port} is not served: ${why}`,
     }));
+    const challenges = this.#challenges.read(routing.listeners);
     let failure: unknown;
     try {
-      await this.#apply(routing, held);
+      await this.#apply(routing, held, challenges);
     } catch (error) {
       failure = error;
       const message = error instanceof NotInstalled ? error.message : 'HAProxy cannot be updated: see balsactl status';
@@ -182,6 +188,7 @@ export class Router {
       ports: Object.fromEntries([...routings].map(([name, own]) => [name, served(own)])),
       unavailable: portsOf(closed.flatMap(({ source, listener }) => (source === 'gateway' ? listener : []))),
       rejected: this.#haproxy.rejections.owners.slice(0, maxReportedRejections),
+      ...(challenges && failure === undefined && { challenges: challenges.map(digest) }),
     });
     if (failure !== undefined && !(failure instanceof NotInstalled)) throw failure;
   }
@@ -226,7 +233,7 @@ export class Router {
     return { routings, closed, held };
   }
 
-  async #apply(routing: Routing, held: readonly number[]): Promise<void> {
+  async #apply(routing: Routing, held: readonly number[], challenges?: readonly string[]): Promise<void> {
     await this.#names.follow(new Set(routing.routes.flatMap(externalNamesOf)));
     if (routing.listeners.length === 0) {
       this.#haproxy.rejections.without(routing);
@@ -240,6 +247,7 @@ export class Router {
     await this.#haproxy.apply(routing, {
       metricsPort: taken === undefined ? metricsPort : 0,
       defaultCertificate: this.#defaultCertificate,
+      challenges,
       endpointsOf: ({ endpoints, external }: Upstream) =>
         external === undefined
           ? endpoints

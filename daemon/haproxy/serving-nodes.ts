@@ -14,6 +14,8 @@ export interface NodeReport {
   readonly unavailable: readonly number[];
   /** The keys of the objects that HAProxy refuses. */
   readonly rejected: readonly string[];
+  /** The digests of the ACME challenges that are answered. */
+  readonly challenges?: readonly string[];
 }
 
 export interface ServingNode {
@@ -26,11 +28,12 @@ export interface ServingNode {
 function reportOf(text: string): NodeReport {
   const list = <T>(value: readonly T[] | undefined): readonly T[] => (Array.isArray(value) ? value : []);
   try {
-    const { ports, unavailable, rejected } = JSON.parse(text) as NodeReport;
+    const { ports, unavailable, rejected, challenges } = JSON.parse(text) as NodeReport;
     return {
       ports: Object.fromEntries(Object.entries(ports).map(([source, served]) => [source, list(served)])),
       unavailable: list(unavailable),
       rejected: list(rejected),
+      ...(challenges && { challenges: list(challenges) }),
     };
   } catch {
     return { ports: {}, unavailable: [], rejected: [] }; // Somebody has edited it, and the node writes it again.

@@ -24,6 +24,8 @@ export function checkSettings({ config, texts }: Resolved): void {
   parsed('authenticationConfig', (text, file) =>
     parseAuthenticationConfig(text, file, { serviceAccountIssuer, anonymousAuth: config.anonymousAuth }),
   );
+  if (parsed('acmeCaFile', (text) => text.includes('-----BEGIN CERTIFICATE-----')) === false)
+    throw new ConfigError(`--acme-ca-file: ${config.acmeCaFile} holds no PEM certificate`);
   parsed('tokenAuthFile', staticTokens);
   parsed('authorizationConfig', parseAuthorizationConfig);
   parsed('encryptionProviderConfig', parseEncryptionConfiguration);

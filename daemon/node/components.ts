@@ -262,6 +262,12 @@ export const nodeComponents = {
     needs: ['leader'],
     start: leader.startLeaderGatewayStatus,
   }),
+  acme: on('leader', {
+    when: (config) => config.acmeEmail !== '',
+    needs: ['leader'],
+    start: leader.startAcmeController,
+    health: (controller) => controller.problem(),
+  }),
   'load-balancer': on('leader', {
     part: 'load-balancer',
     when: hasPool,

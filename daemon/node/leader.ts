@@ -1,6 +1,8 @@
 import { join } from 'node:path';
+import { AcmeController } from '../acme/acme-controller.ts';
 import { raiseFence } from '../api/registry/fence.ts';
 import type { Identity } from '../apimachinery/identity.ts';
+import { readTextFile } from '../apimachinery/text-file.ts';
 import { leases, nodes } from '../apimachinery/types/resources.ts';
 import { AbortableRequests, abortableClient } from '../client/abortable-client.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -185,6 +187,18 @@ export function startLeaderIngressStatus(
 
 export function startLeaderGatewayStatus({ leader }: NodeNeeds<'leader'>, { logger }: NodeContext): Stoppable {
   return startGatewayStatus({ client: leader.clientFor(serviceAccount('balsa-ingress-status')), logger });
+}
+
+export function startAcmeController({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): AcmeController {
+  return new AcmeController({
+    client: leader.clientFor(serviceAccount('balsa-acme')),
+    email: config.acmeEmail,
+    server: config.acmeServer,
+    ca: config.acmeCaFile === '' ? undefined : readTextFile(config.acmeCaFile),
+    batchMs: 2000,
+    clock: systemClock,
+    logger,
+  });
 }
 
 export function startLoadBalancer(

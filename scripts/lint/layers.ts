@@ -29,6 +29,8 @@ const daemonLayers: Layers = {
   dns: belowComponents,
   ingress: [...belowComponents, 'haproxy'],
   gateway: [...belowComponents, 'haproxy'],
+  // It reads the objects of both, and their rule for who has a host.
+  acme: [...belowComponents, 'haproxy', 'ingress', 'gateway'],
   helm: belowComponents,
   haproxy: belowComponents,
   loadbalancer: belowComponents,

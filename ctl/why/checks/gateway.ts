@@ -1,9 +1,16 @@
-import { entriesOf, type Gateway, type GatewayRoute, gatewayGroup } from '../../../daemon/apimachinery/gateway-api.ts';
+import {
+  certificateRefsOf,
+  entriesOf,
+  type Gateway,
+  type GatewayRoute,
+  gatewayGroup,
+} from '../../../daemon/apimachinery/gateway-api.ts';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { allOf, type Check, findingsOf } from '../walk.ts';
 import { editCommand } from '../words.ts';
+import { checkIssuance } from './acme.ts';
 import { checkConditions, failing } from './conditions.ts';
 import { checkBackend } from './service.ts';
 
@@ -63,9 +70,20 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
       next: 'name a class that exists',
       command: editCommand(gateway),
     };
-  const ofListeners = entriesOf(gateway.status?.listeners).flatMap(({ name: listener, conditions }) =>
-    // A listener's first failing condition is the reason for the others.
-    failing(gateway, conditions, `at listener ${listener}, `).slice(0, 1),
+  const references = entriesOf(gateway.spec?.listeners).flatMap(certificateRefsOf);
+  const issuance = (references.length > 0 ? references : [{}]).flatMap(
+    (to) => checkIssuance(gateway, to.name ?? '', facts, to.namespace) ?? [],
   );
-  return ofListeners.length > 0 ? ofListeners : checkConditions(gateway);
+  const awaitsSecret = issuance.some(({ severity }) => severity !== 'note');
+  const ofListeners = entriesOf(gateway.status?.listeners)
+    .filter(
+      ({ conditions }) =>
+        !awaitsSecret || !entriesOf(conditions).some(({ reason }) => reason === 'InvalidCertificateRef'),
+    )
+    // A listener's first failing condition is the reason for the others.
+    .flatMap(({ name: listener, conditions }) => failing(gateway, conditions, `at listener ${listener}, `).slice(0, 1));
+  return [
+    ...issuance,
+    ...(ofListeners.length > 0 || awaitsSecret ? ofListeners : findingsOf(checkConditions(gateway))),
+  ];
 };

@@ -8,6 +8,7 @@ import type { Finding } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
 import { commandFor, editCommand, patchCommand, some } from '../words.ts';
+import { checkIssuance } from './acme.ts';
 import { checkBackend } from './service.ts';
 
 const addressesOf = ({ status }: Ingress): string[] =>
@@ -47,7 +48,9 @@ const backends: Check<Ingress> = (ingress, walk) => {
 };
 
 const certificates: Check<Ingress> = (ingress, { facts }) =>
-  ingress.spec.tls?.flatMap(({ secretName, hosts = [] }): Finding[] => {
+  (ingress.spec.tls?.length ? ingress.spec.tls : [{}]).flatMap(({ secretName = '', hosts = [] }): Finding[] => {
+    const issuance = checkIssuance(ingress, secretName, facts);
+    if (issuance !== undefined) return [issuance];
     const secret = secretName ? facts.get(secrets, ingress.metadata.namespace, secretName) : undefined;
     if (secret === undefined) return [];
     const read = secret === null ? 'does not exist' : readTlsSecret(secret);

@@ -434,7 +434,20 @@ export const clusterRoles: readonly DefaultRole[] = [
       rule('', ['configmaps'], read, [encryptionSetting.name]),
     ],
   },
-  { name: 'system:balsa-ingress', rules: [...readRoutes, ...events] },
+  {
+    name: 'system:balsa-ingress',
+    rules: [...readRoutes, ...events, rule('', ['configmaps'], read, ['balsa-acme-challenges'])],
+  },
+  {
+    name: 'system:balsa-acme',
+    rules: [
+      ...readRoutes,
+      ...events,
+      rule('', ['secrets'], [...read, 'create', 'delete', 'patch', 'update']),
+      rule('', ['configmaps'], ['create']),
+      rule('', ['configmaps'], ['get', 'patch', 'update'], ['balsa-acme-challenges', 'balsa-acme-hosts']),
+    ],
+  },
   {
     name: 'system:balsa-ingress-status',
     rules: [
@@ -482,6 +495,7 @@ export const clusterRoleBindings: readonly DefaultBinding[] = [
   },
   { name: 'system:coredns', role: 'system:coredns', serviceAccounts: ['kube-system/coredns'] },
   { name: 'system:balsa-network', role: 'system:balsa-network', serviceAccounts: ['kube-system/balsa-network'] },
+  { name: 'system:balsa-acme', role: 'system:balsa-acme', serviceAccounts: ['kube-system/balsa-acme'] },
   { name: 'system:balsa-ingress', role: 'system:balsa-ingress', serviceAccounts: ['kube-system/balsa-ingress'] },
   {
     name: 'system:balsa-ingress-status',

@@ -32,6 +32,27 @@ export const networkOptions = {
       fallback: false,
       help: 'keep each Ingress host to the namespace that had it first',
     },
+    {
+      name: 'acmeEmail',
+      scope: 'cluster',
+      kind: 'string',
+      fallback: '',
+      help: "contact address of the ACME account; turns on automatic certificates, and accepts the CA's terms of service",
+    },
+    {
+      name: 'acmeServer',
+      scope: 'cluster',
+      kind: 'string',
+      fallback: 'https://acme-v02.api.letsencrypt.org/directory',
+      help: 'directory URL of the ACME server',
+    },
+    {
+      name: 'acmeCaFile',
+      scope: 'cluster',
+      kind: 'path',
+      fallback: '',
+      help: 'CA certificate that verifies the ACME server',
+    },
   ],
   Networking: [
     {

@@ -5,6 +5,7 @@ import { isRunning } from '../../../daemon/lib/processes.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { startPebble } from './pebble.ts';
 
 /** Ingresses and LoadBalancer Services of one node, asked with curl from its network namespace. */
 requireRoot();
@@ -254,6 +255,23 @@ await t.test('a node that serves no Ingress any more ends the HAProxy of its las
   t.ok(isRunning(pid));
   await node.start(90_000, ['--ingress-http-port=0', '--ingress-https-port=0']);
   t.notOk(isRunning(pid));
+  await node.stop();
+});
+
+await t.test('the ACME options get an Ingress its certificate', async (t) => {
+  const { address } = namespace;
+  const pebble = await startPebble(t, { directory: node.directory, address, enter: (words) => namespace.enter(words) });
+  await node.start(90_000, [
+    `--acme-server=${pebble.url}`,
+    `--acme-ca-file=${pebble.caFile}`,
+    '--acme-email=admin@shop.example',
+  ]);
+  const rule = '--rule=auto.example/*=one:80,tls=auto';
+  await node.kubectl(['create', 'ingress', 'auto', rule, '--annotation=kubernetes.io/tls-acme=true']);
+  const verified = () =>
+    curl('--cacert', pebble.rootFile, '--resolve', `auto.example:443:${address}`, 'https://auto.example/');
+  await eventuallyMatches(t, verified, /one-[\s\S]*200$/);
+  await node.kubectl(['delete', 'ingress', 'auto']);
   await node.stop();
 });
 

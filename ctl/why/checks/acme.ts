@@ -1,0 +1,84 @@
+import { X509Certificate } from 'node:crypto';
+import {
+  asksForCertificates,
+  type CertificateReason,
+  certificateEvents,
+  certManagerAnnotationOf,
+  retryAnnotation,
+  secretPrefix,
+  serverAnnotation,
+} from '../../../daemon/apimachinery/acme.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { Event, Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
+import type { Finding } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
+import { commandFor, editCommand, shortName } from '../words.ts';
+
+/** By version, since an order and its end may fall into the same second. */
+const newestEvent = (owner: KubernetesObject, name: string, facts: Facts): Event | undefined =>
+  facts
+    .events(owner)
+    .filter(
+      ({ reason = '', message }) => Object.hasOwn(certificateEvents, reason) && message?.includes(secretPrefix(name)),
+    )
+    .sort((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion))[0];
+
+/** The leader batches changes before its first event. */
+const firstEventMs = 10_000;
+
+/** A Secret that is missing or has expired without an event: nothing works on it. */
+function unattended(
+  owner: KubernetesObject,
+  subject: string,
+  secret: Secret | null | undefined,
+  now: number,
+): Finding | undefined {
+  const read = readTlsSecret(secret ?? undefined);
+  const hasExpired = typeof read !== 'string' && Date.parse(new X509Certificate(read.pem).validTo) < now;
+  if ((secret !== null && !hasExpired) || certManagerAnnotationOf(owner)) return undefined;
+  const edits = owner.metadata?.managedFields?.filter(({ subresource }) => !subresource) ?? [];
+  return {
+    id: 'Certificate',
+    severity: edits.some(({ time }) => now - Date.parse(time ?? '') < firstEventMs) ? 'waiting' : 'fault',
+    summary: `${subject} ${hasExpired ? 'has expired, and nothing renews it' : 'has not been ordered'}`,
+    next: 'check that the cluster has the setting acme-email',
+    command: 'balsactl config get acme-email',
+  };
+}
+
+/** What stands in the way of the TLS Secret `name`, if an Ingress or a Gateway asks to have it issued. Empty: it names none. */
+export function checkIssuance(
+  owner: KubernetesObject,
+  name: string,
+  facts: Facts,
+  namespace = owner.metadata?.namespace,
+): Finding | undefined {
+  if (!asksForCertificates(owner)) return undefined;
+  const event = newestEvent(owner, name, facts);
+  const secret = name === '' ? null : facts.get(secrets, namespace, name, { quiet: true });
+  const isUnusable = secret === null || (secret !== undefined && typeof readTlsSecret(secret) === 'string');
+  const subject = `its certificate ${name}`.trim();
+  if (event === undefined) return name === '' ? undefined : unattended(owner, subject, secret, facts.now);
+  const retry = `${retryAnnotation}=${Math.floor(facts.now / 1000)}`;
+  const findings: Partial<Record<CertificateReason, Omit<Finding, 'id'>>> = {
+    CertificateOrdered: { severity: isUnusable ? 'waiting' : 'note', summary: `${subject} is being issued` },
+    CertificateFailed: {
+      severity: 'fault',
+      summary: `${subject} cannot be issued`,
+      next: 'correct what the message names, then wait or try again now',
+      command: commandFor(owner, 'kubectl annotate --overwrite', shortName(owner), retry),
+    },
+    CertificateRefused: {
+      // The user may have provided it, as for a wildcard.
+      severity: secret && !isUnusable && !secret.metadata.annotations?.[serverAnnotation] ? 'note' : 'fault',
+      summary: `${subject} is not issued as asked`,
+      next: 'correct what the message names',
+      command: editCommand(owner),
+    },
+    CertificateNotManaged: { severity: isUnusable ? 'fault' : 'note', summary: `Balsa does not issue ${subject}` },
+  };
+  const finding = findings[event.reason as CertificateReason];
+  return finding && { id: 'Certificate', evidence: [event.message ?? ''], ...finding };
+}

@@ -1,0 +1,171 @@
+import type { CertificateReason } from '../apimachinery/acme.ts';
+import { digest } from '../haproxy/encoding.ts';
+import { errorMessage } from '../lib/errors.ts';
+import { type Account, type AccountOptions, newPrivateKey } from './account.ts';
+import { AcmeError, type FailureDetails } from './acme-error.ts';
+import { publishChallenges, withdrawChallenges } from './challenges.ts';
+import { completeOrder, resumeOrder } from './order.ts';
+import { type OrderRecord, readRecord, writeRecord } from './order-record.ts';
+import type { CertificateRequest } from './requests.ts';
+import { coversHosts, type Wait, waitAfterFailure, waitAfterIssue, withoutExpired } from './schedule.ts';
+import { certificateOf, getSecret, type IssuedCertificate, isForeign, secretData, writeSecret } from './tls-secret.ts';
+
+export interface Outcome {
+  readonly reason: CertificateReason;
+  readonly message: string;
+  /** When there is something to do again. */
+  readonly nextAt?: number;
+}
+
+export interface IssuerOptions extends AccountOptions {
+  readonly account: Account;
+  readonly signal: AbortSignal;
+  /** What is asked for now. An order takes time. */
+  readonly currentRequest: (key: string) => CertificateRequest | undefined;
+  readonly report: (key: string, outcome: Outcome) => void;
+}
+
+/** Only Secrets of the TLS type are watched. */
+const foreignCheckMs = 60_000;
+
+const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '');
+const hostsText = (hosts: readonly string[]): string =>
+  hosts.slice(0, 3).join(', ') + (hosts.length > 3 ? ` and ${hosts.length - 3} more` : '');
+
+/** Brings one TLS Secret to what is asked for, by fresh reads. */
+export class Issuer {
+  readonly #options: IssuerOptions;
+  readonly #key: string;
+  readonly #request: CertificateRequest;
+  #record: OrderRecord;
+  #current: IssuedCertificate | undefined;
+
+  constructor(options: IssuerOptions, key: string, request: CertificateRequest) {
+    this.#options = options;
+    this.#key = key;
+    this.#request = request;
+    this.#record = { server: options.server };
+  }
+
+  /** Returns undefined after an attempt, whose result the next call finds. */
+  async reconcile(): Promise<Outcome | undefined> {
+    const { client, server, clock, report } = this.#options;
+    const { hosts } = this.#request;
+    const secret = await getSecret(client, this.#key);
+    if (isForeign(this.#key, secret)) {
+      const message = 'Balsa did not issue what it holds, and will not renew it: delete it to have one issued';
+      return { reason: 'CertificateNotManaged', message, nextAt: clock.now() + foreignCheckMs };
+    }
+    const current = certificateOf(secret);
+    this.#current = current;
+    this.#record = withoutExpired(await readRecord(client, this.#key, server), clock.now());
+    if (current !== undefined && !this.#needs(hosts)) {
+      if (this.#record.order !== undefined) await this.#save({ order: undefined });
+      const message = `valid for ${hostsText(current.hosts)} until ${timeText(current.notAfter)}`;
+      return { reason: 'CertificateReady', message, nextAt: current.renewAt };
+    }
+    const wait = this.#ifAhead(waitAfterFailure(this.#record, this.#inputs(hosts))) ?? this.#reissueWait(hosts);
+    if (wait !== undefined) {
+      const expiry = current === undefined ? '' : `; the present certificate ends ${timeText(current.notAfter)}`;
+      const message = `${wait.why}; next attempt at ${timeText(wait.until)}${expiry}`;
+      return { reason: 'CertificateFailed', message, nextAt: wait.until };
+    }
+    // A failure stays the newest event while it is retried.
+    if (this.#record.failure?.inputs !== this.#inputs(hosts))
+      report(this.#key, { reason: 'CertificateOrdered', message: `ordering ${hostsText(hosts)} from ${server}` });
+    await this.#attempt(hosts);
+    return undefined;
+  }
+
+  #inputs(hosts: readonly string[]): string {
+    return digest(JSON.stringify([hosts, this.#request.retry, this.#options.email, this.#options.ca]));
+  }
+
+  /** The present certificate, if nothing but its age speaks against it. */
+  #fitting(hosts: readonly string[]): IssuedCertificate | undefined {
+    const current = this.#current;
+    return current?.server === this.#options.server && coversHosts(current, hosts) ? current : undefined;
+  }
+
+  #needs(hosts: readonly string[]): boolean {
+    return (this.#fitting(hosts)?.renewAt ?? 0) <= this.#options.clock.now();
+  }
+
+  #ifAhead(wait: Wait | undefined): Wait | undefined {
+    return wait !== undefined && wait.until > this.#options.clock.now() ? wait : undefined;
+  }
+
+  #reissueWait(hosts: readonly string[]): Wait | undefined {
+    return this.#ifAhead(waitAfterIssue(this.#record, this.#inputs(hosts), this.#fitting(hosts)));
+  }
+
+  async #save(change: Partial<OrderRecord>): Promise<void> {
+    this.#record = { ...this.#record, ...change };
+    await writeRecord(this.#options.client, this.#key, this.#record);
+  }
+
+  async #attempt(hosts: readonly string[]): Promise<void> {
+    const { client, clock, signal } = this.#options;
+    const inputs = this.#inputs(hosts);
+    const before = this.#record.failure?.inputs === inputs ? this.#record.failure : undefined;
+    const fail = async (error: unknown): Promise<FailureDetails> => {
+      // The challenges stay, and the next leader resumes the order.
+      signal.throwIfAborted();
+      const details: FailureDetails = error instanceof AcmeError ? error.details : { isOutage: true };
+      const { isOutage = false, retryAfterMs = 0 } = details;
+      const count = (before?.count ?? 0) + 1;
+      const message = errorMessage(error);
+      const failure = { at: clock.now(), inputs, count, message, isOutage, retryAfterMs };
+      await this.#save({ failure, ...(!isOutage && !retryAfterMs && { order: undefined }) });
+      return details;
+    };
+    // Nothing is ordered while the record cannot be written: failures would not back off.
+    await this.#save({ attemptedAt: clock.now() });
+    try {
+      // An order for some of the hosts may be issued already, and is finished first.
+      const unfinished = this.#record.order?.hosts.split(',') ?? hosts;
+      const isPart = unfinished.every((host) => hosts.includes(host)) && before !== undefined;
+      await this.#issue(isPart && unfinished.length < hosts.length ? unfinished : hosts);
+    } catch (error) {
+      const { hosts: failed = [], retryAfterMs, isOutage } = await fail(error);
+      // The CA may still fetch the challenges.
+      if (isOutage) return;
+      const rest = hosts.filter((host) => !failed.includes(host));
+      if (!retryAfterMs && this.#goesOnWith(rest, failed)) await this.#issue(rest).catch(fail);
+    }
+    await withdrawChallenges(client, this.#key);
+  }
+
+  /** Hosts that fail do not hold up the rest, but keep the certificate that they have until the last tenth of its life. */
+  #goesOnWith(rest: readonly string[], failed: readonly string[]): boolean {
+    if (rest.length === 0 || rest.length === this.#request.hosts.length) return false;
+    const kept = failed.map((host) => this.#fitting([host])).find(Boolean);
+    if (kept !== undefined && kept.notAfter - kept.lifetimeMs / 10 > this.#options.clock.now()) return false;
+    return this.#needs(rest) && this.#reissueWait(rest) === undefined;
+  }
+
+  async #issue(hosts: readonly string[]): Promise<void> {
+    const { client, server, account, clock, signal, currentRequest } = this.#options;
+    const session = await account.logIn();
+    const saved = this.#record.order?.hosts === hosts.join() ? this.#record.order : undefined;
+    const resumed = saved && (await resumeOrder(session, saved.url));
+    const key = saved && resumed ? saved.key : newPrivateKey();
+    const order =
+      resumed ?? (await session.client.createOrder({ identifiers: hosts.map((value) => ({ type: 'dns', value })) }));
+    if (!resumed) await this.#save({ order: { at: clock.now(), url: order.url, hosts: hosts.join(), key } });
+    const cert = await completeOrder(session, order, key, (all) => publishChallenges(client, this.#key, all, signal));
+    const pair = { cert, key };
+    const issued = certificateOf({ metadata: {}, data: secretData(pair) });
+    if (issued === undefined || !coversHosts(issued, hosts))
+      throw new AcmeError('the ACME server has sent no certificate for the key and the hosts of the order');
+    if (!hosts.every((host) => currentRequest(this.#key)?.hosts.includes(host))) return;
+    await writeSecret(client, this.#key, server, pair);
+    const inputs = this.#inputs(hosts);
+    const earlier = this.#record.issued?.inputs === inputs && !this.#fitting(hosts) ? this.#record.issued.count : 0;
+    await this.#save({
+      order: undefined,
+      issued: { at: clock.now(), inputs, count: earlier + 1 },
+      ...(hosts === this.#request.hosts && { failure: undefined }),
+    });
+  }
+}
