@@ -1,5 +1,6 @@
 import { clientAuthRules } from './client-auth.ts';
 import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, pemFile, word } from './encoding.ts';
+import { retryRules } from './retries.ts';
 import type { Action, BasicAuth, Cors, ExternalAuth, HeaderChange, Protocol, RateLimit, Upstream } from './routing.ts';
 import { type Step, stepRules } from './script.ts';
 
@@ -106,8 +107,7 @@ export class Backends {
     const id = checked(to.id, /^[\w.:-]{1,400}$/, 'Service');
     const variant = `${lines.join('\n')}${serverOptions(to, this.files)}`;
     const name = `${id}${variant === '' ? '' : `.${digest(variant)}`}${maxBodyBytes === undefined ? '' : limitedSuffix}`;
-    // A request that the upstream may have acted on is sent again only if its method is safe.
-    lines.push('http-request disable-l7-retry unless { method GET HEAD OPTIONS }');
+    lines.push(...retryRules(to.protocol));
     this.backends.set(name, { lines, upstream: to });
     if (maxBodyBytes !== undefined) {
       this.usesLua = true;

@@ -88,6 +88,10 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
       // Room for the headers that routes add, beside the client's.
       `tune.bufsize ${headerRoom(routing) + 8192}`,
       'tune.maxrewrite 8192',
+      // An HTTP/2 upload sends one window in each round trip. Later versions size the window themselves.
+      '.if version_before(3.1)',
+      'tune.h2.initial-window-size 1048576',
+      '.endif',
       ...(user === undefined ? [] : [`uid ${user.uid}`, `gid ${user.gid}`]),
       ...(backends.usesLua ? ['lua-load-per-thread balsa.lua'] : []),
     ]),

@@ -10,7 +10,7 @@ import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { configFiles, type HaproxyConfig, type HaproxySettings, haproxyConfig, mapCommands } from './haproxy-config.ts';
 import { Rejections } from './rejections.ts';
 import { type Endpoint, InvalidValue, type Routing, type Upstream } from './routing.ts';
-import { assignSlots, type Slots, slotCount } from './slots.ts';
+import { assignSlots, isReassigned, type Slots, slotCount, withSpareSlots } from './slots.ts';
 import { batchesOf, isRefusal, runtimeCommand } from './stats-socket.ts';
 
 export interface HaproxyOptions {
@@ -49,6 +49,11 @@ export class Haproxy {
   readonly #service: Service;
   readonly #supervisor: Supervisor;
   #serving: { readonly config: HaproxyConfig; readonly slots: ReadonlyMap<string, Slots> } | undefined;
+  /**
+   * The last endpoint of each slot, for HAProxy 2 only. It reuses a slot's connections after the address has changed, so a slot
+   * passes to another endpoint only with a reload.
+   */
+  #history: Map<string, Slots> | undefined;
   #generation = 0;
   /** When the reloads of the last minute began. */
   #reloads: number[] = [];
@@ -119,9 +124,10 @@ export class Haproxy {
         upstream === undefined ? 0 : slotCount(endpoints.length, before),
         endpoints,
         before,
+        this.#history?.get(name),
       );
       slots.set(name, result.assigned);
-      commands.push(...result.commands);
+      if (result.assigned.length === before.length) commands.push(...result.commands);
     }
     return { slots, commands };
   }
@@ -136,14 +142,24 @@ export class Haproxy {
       before !== undefined &&
       [...config.files].every(([name, text]) => before.config.files.get(name) === text) &&
       [...slots].every(([name, { length }]) => before.slots.get(name)?.length === length);
-    if (fits) {
+    const exhausted = [...slots].filter(([name, own]) => isReassigned(own, this.#history?.get(name)));
+    // A process that is about to be replaced gets the endpoints too: it serves one more request on each idle connection.
+    if (before !== undefined && this.running) {
       // Until the commands have succeeded, nobody knows what the process has.
       this.#serving = undefined;
-      if (await this.#command([...commands, ...mapCommands(before.config, config)])) {
+      const isDone = await this.#command([...commands, ...(fits ? mapCommands(before.config, config) : [])]);
+      if (isDone && fits && exhausted.length === 0) {
         this.#serving = { config, slots: new Map([...before.slots, ...slots]) };
+        for (const [name, own] of slots)
+          this.#history?.set(
+            name,
+            own.map((endpoint, index) => endpoint ?? this.#history?.get(name)?.[index]),
+          );
         return;
       }
+      if (!fits && commands.length === 0) this.#serving = before;
     }
+    for (const [name, own] of exhausted) slots.set(name, withSpareSlots(own));
     await this.#reload(config, slots);
     this.#serving = { config, slots };
   }
@@ -221,7 +237,8 @@ export class Haproxy {
     if (gapMs > 0) await sleep(gapMs);
     const directory = await this.#writeChecked(config, slots);
     try {
-      await this.#launch(directory);
+      const info = await this.#launch(directory);
+      this.#history = /^Version: 2\./m.test(info) ? new Map(slots) : undefined;
     } catch (error) {
       rmSync(directory, { recursive: true, force: true });
       throw error;
@@ -234,17 +251,23 @@ export class Haproxy {
     );
   }
 
-  async #launch(directory: string): Promise<void> {
+  /** Returns the new process's answer to `show info`. */
+  async #launch(directory: string): Promise<string> {
     const { accessLog } = this.#options;
     const before = this.#supervisor.pid ?? recordedPid(this.#service);
     const args = ['-db', '-f', join(directory, 'haproxy.cfg')];
     // The new process takes the listening sockets over from the old one, which then finishes what it has.
     if (before !== undefined) args.push('-x', this.#socket, '-sf', String(before));
     if (accessLog !== undefined) mkdirSync(dirname(accessLog), { recursive: true });
+    let info = '';
     await this.#supervisor.start(
       { program: this.#binary, args, cwd: directory, variables, outputFile: accessLog },
-      async (pid) => (await runtimeCommand(this.#socket, ['show info'])).split('\n').includes(`Pid: ${pid}`),
+      async (pid) => {
+        info = await runtimeCommand(this.#socket, ['show info']);
+        return info.split('\n').includes(`Pid: ${pid}`);
+      },
     );
+    return info;
   }
 }
 

@@ -19,35 +19,43 @@ export function socketAddress({ address, port }: Endpoint): string {
 
 /**
  * Puts each endpoint into a slot of its backend; those that stay keep theirs. `commands` bring a running process from
- * `before` to the result.
+ * `before` to the result. `history` has the last endpoint of each slot: one that another endpoint has had is taken last.
  */
 export function assignSlots(
   backend: string,
   count: number,
   endpoints: readonly Endpoint[],
   before: Slots,
+  history: Slots = [],
 ): { readonly assigned: Slots; readonly commands: readonly string[] } {
   const wanted = new Map(endpoints.map((endpoint) => [socketAddress(endpoint), endpoint]));
   const assigned: (Endpoint | undefined)[] = [];
   for (let index = 0; index < count; index++) {
-    const kept = before[index];
+    const kept = before[index] ?? history[index];
     const stays = kept !== undefined && wanted.delete(socketAddress(kept));
     assigned.push(stays ? kept : undefined);
   }
-  const commands: string[] = [];
-  const added = [...wanted.values()];
-  for (let index = 0; index < count; index++) {
-    if (assigned[index] !== undefined) continue;
-    const server = `${backend}/${slotName(index)}`;
-    const endpoint = added.shift();
-    if (endpoint !== undefined) {
-      assigned[index] = endpoint;
-      commands.push(
-        `set server ${server} addr ${endpoint.address} port ${endpoint.port}`,
-        `set server ${server} state ready`,
-      );
-    } else if (before[index] !== undefined) commands.push(`set server ${server} state maint`);
+  const free = [...assigned.keys()]
+    .filter((index) => assigned[index] === undefined)
+    .sort((a, b) => Number(history[a] !== undefined) - Number(history[b] !== undefined));
+  if (wanted.size > free.length)
+    throw new Error(`backend ${backend} has no slot for ${wanted.size - free.length} endpoints`);
+  for (const [place, endpoint] of [...wanted.values()].entries()) assigned[free[place]!] = endpoint;
+  const additions: string[] = [];
+  const removals: string[] = [];
+  for (const [index, endpoint] of assigned.entries()) {
+    if (endpoint === before[index]) continue;
+    const set = `set server ${backend}/${slotName(index)}`;
+    if (endpoint === undefined) removals.push(`${set} state maint`);
+    else additions.push(`${set} addr ${endpoint.address} port ${endpoint.port}`, `${set} state ready`);
   }
-  if (added.length > 0) throw new Error(`backend ${backend} has no slot for ${added.length} endpoints`);
-  return { assigned, commands };
+  return { assigned, commands: [...additions, ...removals] };
 }
+
+/** Whether a slot has passed from one endpoint to another. */
+export const isReassigned = (assigned: Slots, history: Slots = []): boolean =>
+  history.some((last, index) => last && assigned[index] && socketAddress(last) !== socketAddress(assigned[index]));
+
+/** For a backend that has run out of unused slots. */
+export const withSpareSlots = (slots: Slots): Slots =>
+  slots.length < 64 ? [...slots, ...slots.map(() => undefined)] : slots;

@@ -63,7 +63,11 @@ const suites: readonly Suite[] = [
 /** Run a second time, because containerd and HAProxy are configured by their version. */
 const hostSelection: Run & Pick<Suite, 'groups'> = {
   name: 'host-stack',
-  files: ['test/integration/kubelet/registry.test.ts', 'test/integration/ingress/ingress-annotations.test.ts'],
+  files: [
+    'test/integration/kubelet/registry.test.ts',
+    'test/integration/ingress/ingress-annotations.test.ts',
+    'test/integration/ingress/connections.test.ts',
+  ],
   groups: ['ci-stacks'],
   stack: 'host',
   jobs: 2,

@@ -1,0 +1,106 @@
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import http2 from 'node:http2';
+import type { Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import t from 'tap';
+import { endpointslices, ingresses } from '../../../daemon/apimachinery/types/resources.ts';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { ask, echo, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
+
+/** What happens on long-lived connections. It differs between HAProxy's versions, so this runs on both stacks. */
+if (inPrivateNetwork(t, import.meta.url)) {
+  const lab = await startLab(t);
+  const version = Number(/version (\d+\.\d)/.exec(execFileSync('haproxy', ['-v'], { encoding: 'utf8' }))?.[1]);
+  const protocols = ['http', 'h2c'];
+  let drops = 0;
+  for (const name of protocols) {
+    const sockets: Socket[] = [];
+    const { upstream } = await lab.service(name, {
+      speaks: name,
+      appProtocol: name,
+      async handler(request, response) {
+        if (request.url === '/stream') return response.write('.');
+        if (request.url !== '/drop') return echo(name)(request, response);
+        await text(request);
+        drops++;
+        for (const socket of sockets.splice(0)) socket.destroy();
+      },
+    });
+    upstream.on('connection', (socket) => sockets.push(socket));
+    const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }];
+    await lab.admin.create(ingresses, {
+      metadata: { namespace: 'default', name },
+      spec: { ingressClassName: 'balsa', rules: [{ host: name, http: { paths } }] },
+    });
+  }
+  await lab.start({ sources: ['ingress'] });
+  await until('the routes', async () => (await ask('h2c')).by === 'h2c');
+
+  const connect = (t) => {
+    const session = http2.connect(`https://${nodeAddress}`, { rejectUnauthorized: false, servername: 'any' });
+    t.teardown(() => session.destroy());
+    return session;
+  };
+  const post = async (session, host: string, path = '/') => {
+    const stream = session.request({ ':method': 'POST', ':authority': host, ':path': path }).end('x');
+    const [headers] = await once(stream, 'response');
+    return { status: headers[':status'], body: await text(stream) };
+  };
+  const moveTo = (name: string, ...addresses: string[]) =>
+    lab.admin.patch(
+      endpointslices,
+      { namespace: 'default', name },
+      { endpoints: addresses.map((address) => ({ addresses: [address] })) },
+      { type: 'merge' },
+    );
+
+  await t.test('uploads get a large window where HAProxy does not size it', async (t) => {
+    const session = connect(t);
+    const [{ initialWindowSize }] = await once(session, 'remoteSettings');
+    // From 3.1 the window grows with the upload, and a fixed one would block the connection's other streams.
+    t.equal(initialWindowSize > 500_000, version < 3.1);
+  });
+
+  await t.test('a POST that the backend drops is not repeated', async (t) => {
+    for (const host of protocols) {
+      const session = connect(t);
+      await text(session.request({ ':authority': host }));
+      await post(session, host);
+      drops = 0;
+      const outcome = await post(session, host, '/drop').then(({ status }) => String(status), String);
+      t.match(outcome, version >= 3.1 ? /^502$/ : /^502$|REFUSED_STREAM/, host);
+      t.equal(drops, 1);
+    }
+  });
+
+  await t.test('a removed endpoint gets no new request, and keeps those in flight', async (t) => {
+    for (const host of protocols) {
+      let session = connect(t);
+      const stream = session.request({ ':authority': host, ':path': '/stream' });
+      await once(stream, 'data');
+      // More moves than the backend has slots.
+      for (const address of [3, 4, 3, 5, 6, 7].map((last) => `10.9.0.${last}`)) {
+        await moveTo(host, address);
+        await eventually(
+          `${host} at ${address}`,
+          async () => {
+            if (session.closed || session.destroyed) session = connect(t);
+            return JSON.parse((await post(session, host)).body).at === address;
+          },
+          30_000,
+          25,
+        );
+      }
+      t.notOk(stream.closed, host);
+    }
+  });
+
+  await t.test('a POST goes to another endpoint if it cannot connect', async (t) => {
+    await moveTo('http', upstreamAddress, '10.9.1.1');
+    await until('the move', async () => (await ask('http')).seen.at === upstreamAddress);
+    const session = connect(t);
+    for (let round = 0; round < 4; round++) t.match(await post(session, 'http'), { status: 200 });
+  });
+}
