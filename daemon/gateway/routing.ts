@@ -65,7 +65,8 @@ export function gatewayRouting(snapshot: GatewaySnapshot, references: References
         // Two Gateways may have the same listener. A route of both would get its chance twice.
         if (isOfAnother(host, listener, gateway) || sites.has(`${host} ${port}`)) continue;
         sites.add(`${host} ${port}`);
-        for (const entry of rules.entries) routes.push({ ...entry, owner, port, host });
+        for (const entry of rules.entries)
+          routes.push({ ...entry, owner, admittedBy: gateway.gateway.metadata.namespace, port, host });
       }
     }
     rules ??= rulesOf(owner, anyPort, context);

@@ -19,7 +19,7 @@ export interface References {
 /** A Secret that cannot be read holds up the other routes this long, once. */
 const firstReadTimeoutMs = 3000;
 
-const serviceOf = ({ metadata }: EndpointSlice): string =>
+export const serviceOf = ({ metadata }: EndpointSlice): string =>
   `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
 
 /** Calls `changed` with the old and the new state of each object that changes. */

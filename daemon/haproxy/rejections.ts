@@ -24,7 +24,9 @@ function only(routing: Routing, keeps: (part: string) => boolean): Routing {
 function fingerprint(routing: Routing, part: string): string {
   const { routes, certificates } = only(routing, (other) => other === part);
   return digest(
-    JSON.stringify([routes, certificates], (key, value) => (key === 'owner' || key === 'endpoints' ? 0 : value)),
+    JSON.stringify([routes, certificates], (key, value) =>
+      key === 'owner' || key === 'youngerThan' || key === 'endpoints' ? 0 : value,
+    ),
   );
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { ambiguousPath, answer, type Backends, countingSuffix, limitedSuffix } from './backend-config.ts';
-import { fieldName, hex, hostPattern, integer, socketName, word } from './encoding.ts';
+import { digest, fieldName, hex, hostPattern, integer, socketName, word } from './encoding.ts';
 import {
   anyHost,
   type Condition,
@@ -75,8 +75,26 @@ const pathAcl = (path: PathMatch, reading: string): string =>
     ? `{ var(txn.${reading}path) -m reg ${word(path.regex.source)} }`
     : `{ var(txn.${reading}key) -m beg ${pathKey(path)} }`;
 
+/** A line has at most 64 words, so many conditions get names, whose lines are added to `declarations`. */
+function conditionAcls({ conditions }: Route, declarations: Set<string>): string[] {
+  return conditions.map(conditionAcl).map((acl) => {
+    if (conditions.length <= 4) return acl;
+    const name = `c.${digest(acl)}`;
+    declarations.add(`acl ${name} ${acl.slice(2, -2)}`);
+    return name;
+  });
+}
+
+function exceptionAcls({ except }: Route, declarations: Set<string>): string[] {
+  if (except === undefined) return [];
+  const name = `except.${digest(except.map(pathKey).join(' '))}`;
+  // Lines with the same name are alternatives.
+  for (const path of except) declarations.add(`acl ${name} ${pathAcl(path, '').slice(2, -2)}`);
+  return [`!${name}`];
+}
+
 /** `a.b.c`, `*.b.c`, `*.c`, `*` */
-function withLessSpecific(host: string): string[] {
+export function withLessSpecific(host: string): string[] {
   const labels = host.split('.');
   const suffixes = labels.slice(1).map((_, index) => `*.${labels.slice(index + 1).join('.')}`);
   return [...new Set([host, ...suffixes, anyHost])];
@@ -113,13 +131,14 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
   const guarded = new Set<string>();
   const withRules = new Set<string>();
   const paths = new Map<string, string>();
+  const declarations = new Set<string>();
   const conditional: { rank: number; rule: string }[] = [];
   for (const route of routes) {
     const id = siteId(route);
     sites.set(id, route);
     if (isGuarded(route)) guarded.add(id);
     const rank = rankOf(route);
-    if (route.path.type !== 'regex' && route.conditions.length === 0) {
+    if (route.path.type !== 'regex' && route.conditions.length === 0 && route.except === undefined) {
       const key = `${id}:${pathKey(route.path)}`;
       if (!paths.has(key)) paths.set(key, `${isGuarded(route) ? '+' : ''}${rank}|${backends.nameOf(route.action)}`);
       continue;
@@ -130,7 +149,8 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
       `{ var(txn.sites) -m sub |${id}| }`,
       pathAcl(route.path, reading),
       `{ var(txn.rank) -m int le ${rank} }`,
-      ...route.conditions.map(conditionAcl),
+      ...exceptionAcls(route, declarations),
+      ...conditionAcls(route, declarations),
     ];
     const twin = name.endsWith(limitedSuffix) ? '%[var(txn.twin)]' : '';
     for (const reading of isGuarded(route) ? ['', 'bare_'] : [''])
@@ -185,6 +205,7 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
     rules.push(
       'http-request set-var(txn.rank) var(txn.found),field(1,|)',
       `${useFound} unless { var(txn.sites) -m end R }`,
+      ...declarations,
       ...conditional.sort((a, b) => b.rank - a.rank).map(({ rule }) => rule),
     );
   rules.push(useFound);

@@ -14,6 +14,7 @@ import { ChallengeWatch } from './acme-challenges.ts';
 import { digest } from './encoding.ts';
 import { ExternalNames } from './external-names.ts';
 import { Haproxy, type HaproxyOptions, NotInstalled } from './haproxy.ts';
+import { externalsOf, NetworkPolicies } from './network-policies.ts';
 import { onChange, ReferencedObjects, type References } from './referenced-objects.ts';
 import {
   type Listener,
@@ -26,10 +27,13 @@ import {
   type Upstream,
 } from './routing.ts';
 import { type NodeReport, reportAnnotation, type SourceName, servesTheSame, servingNodes } from './serving-nodes.ts';
+import { mergeRoutings } from './tenants.ts';
 
 export interface RouterOptions extends Omit<HaproxyOptions, 'onLost'> {
   /** Acts as `system:serviceaccount:kube-system:balsa-ingress`. */
   readonly client: ApiClient;
+  /** May read NetworkPolicies, pods and namespaces. */
+  readonly policyClient: ApiClient;
   /** May annotate this node. */
   readonly nodeClient: ApiClient;
   readonly nodeName: string;
@@ -68,16 +72,14 @@ async function selfSignedCertificate(): Promise<string> {
   return cert + key;
 }
 
-const externalNamesOf = ({ action: { to, externalAuth } }: Route): string[] =>
-  [typeof to === 'number' ? undefined : to, externalAuth?.upstream].flatMap(
-    (upstream) => upstream?.external?.name ?? [],
-  );
+const externalNamesOf = (route: Route): string[] => externalsOf(route).map(({ name }) => name);
 
 /** Serves the routes of Ingresses and Gateways with this node's HAProxy, which runs only while there is a listener. */
 export class Router {
   readonly #options: RouterOptions;
   readonly #loop: SyncLoop;
   readonly #haproxy: Haproxy;
+  readonly #policies: NetworkPolicies;
   readonly #references: ReferencedObjects;
   readonly #names: ExternalNames;
   readonly #challenges: ChallengeWatch;
@@ -89,6 +91,9 @@ export class Router {
   readonly #routings = new Map<SourceName, Routing>();
   #firstSourceAt: number | undefined;
   #defaultCertificate: string | undefined;
+  /** The addresses of external names that were checked against NetworkPolicies. */
+  #addresses = new Map<string, readonly string[]>();
+  #stopped = false;
   #told = new Set<string>();
   #trouble: string | undefined;
 
@@ -107,6 +112,7 @@ export class Router {
       logger,
     });
     this.#haproxy = new Haproxy({ ...options, onLost: changed });
+    this.#policies = new NetworkPolicies({ ...options, changed });
     this.#references = new ReferencedObjects(client, logger, changed);
     this.#names = new ExternalNames({ ...options, changed });
     this.#challenges = new ChallengeWatch(client, logger, changed);
@@ -134,7 +140,8 @@ export class Router {
 
   /** Leaves HAProxy running. */
   async stop(): Promise<void> {
-    await Promise.all([this.#loop.stop(), this.#references.stop(), this.#informers.stop()]);
+    this.#stopped = true;
+    await Promise.all([this.#loop.stop(), this.#references.stop(), this.#policies.stop(), this.#informers.stop()]);
     await this.#names.follow(new Set());
     await this.#challenges.stop();
     this.#haproxy.release();
@@ -150,14 +157,8 @@ export class Router {
     if (this.#routings.size === 0 || this.#waitsForSource()) return;
 
     const { routings, closed, held } = await this.#withOpenPorts();
-    const all = [...routings.values()];
-    const routing: Routing = {
-      listeners: all.flatMap(({ listeners }) => listeners),
-      routes: all.flatMap(({ routes }) => routes),
-      boundaries: all.flatMap(({ boundaries }) => boundaries),
-      certificates: all.flatMap(({ certificates }) => certificates),
-      problems: [],
-    };
+    const routing = await this.#withExternalNames(mergeRoutings([...routings.values()]));
+    if (this.#stopped) return;
     const local: Problem[] = closed.map(({ listener: { owner, port }, why }) => ({
       owner,
       reason: 'PortUnavailable',
@@ -179,7 +180,7 @@ export class Router {
     for (const route of routing.routes)
       for (const { problem } of externalNamesOf(route).map((name) => this.#names.get(name)))
         if (problem !== undefined) local.push({ owner: route.owner, reason: 'NameNotResolved', message: problem });
-    this.#tell(routings, [...local, ...this.#haproxy.rejections.problems]);
+    this.#tell(routings, [...local, ...routing.problems, ...this.#haproxy.rejections.problems]);
     const listening = new Set(failure === undefined ? routing.listeners.map(({ port }) => port) : this.#haproxy.ports);
     const portsOf = (listeners: readonly Listener[]): number[] =>
       [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
@@ -191,6 +192,18 @@ export class Router {
       ...(challenges && failure === undefined && { challenges: challenges.map(digest) }),
     });
     if (failure !== undefined && !(failure instanceof NotInstalled)) throw failure;
+  }
+
+  async #withExternalNames(routing: Routing): Promise<Routing> {
+    const names = new Set(routing.routes.flatMap(externalNamesOf));
+    await this.#names.follow(names);
+    this.#addresses = new Map([...names].map((name) => [name, this.#names.get(name).addresses]));
+    const { routes, problems } = await this.#policies.enforce(
+      routing.routes,
+      this.#addresses,
+      this.#nodes.lister.list(),
+    );
+    return { ...routing, routes, problems: [...routing.problems, ...problems] };
   }
 
   /** Replacing the HAProxy of the last run before every source is ready would drop routes that it serves. */
@@ -234,7 +247,6 @@ export class Router {
   }
 
   async #apply(routing: Routing, held: readonly number[], challenges?: readonly string[]): Promise<void> {
-    await this.#names.follow(new Set(routing.routes.flatMap(externalNamesOf)));
     if (routing.listeners.length === 0) {
       this.#haproxy.rejections.without(routing);
       return this.#haproxy.stop();
@@ -251,7 +263,7 @@ export class Router {
       endpointsOf: ({ endpoints, external }: Upstream) =>
         external === undefined
           ? endpoints
-          : this.#names.get(external.name).addresses.map((address) => ({ address, port: external.port })),
+          : (this.#addresses.get(external.name) ?? []).map((address) => ({ address, port: external.port })),
     });
   }
 

@@ -71,7 +71,15 @@ export const isHostName = (text: string): boolean =>
 
 export interface Route extends Site {
   readonly owner: Owner;
+  /** The namespace of the Gateway that it is attached to. */
+  readonly admittedBy?: string | undefined;
+  /** An object that had the host before `owner`, although `owner` is older. */
+  readonly youngerThan?: Owner | undefined;
+  /** Its owner has not named the host, so it yields to all other routes. */
+  readonly isLastResort?: boolean;
   readonly path: PathMatch;
+  /** Other namespaces' paths, which it does not match. */
+  readonly except?: readonly PathMatch[];
   /** All must hold. */
   readonly conditions: readonly Condition[];
   readonly action: Action;

@@ -15,6 +15,7 @@ export function ingressCertificates(
   port: number,
 ): { certificates: Certificate[]; problems: Problem[] } {
   const certificates: Certificate[] = [];
+  const standIns: Certificate[] = [];
   const problems: Problem[] = [];
   for (const owner of ingresses) {
     const { namespace } = owner.metadata;
@@ -26,7 +27,8 @@ export function ingressCertificates(
         problems.push({ owner, reason: 'InvalidTLSSecret', message: `secret ${key} ${secret}` });
         continue;
       }
-      const names = (hosts.length > 0 ? hosts.map((host) => host.toLowerCase()) : secret.names).filter((host) => {
+      const wanted = hosts.length > 0 ? hosts.map((host) => host.toLowerCase()) : secret.names;
+      const names = wanted.filter((host) => {
         const first = owners.get(host) ?? owners.get(wildcardOf(host)) ?? namespace;
         const message = `secret ${key} is not used for host ${host}, which namespace ${first} had first`;
         if (first !== namespace) problems.push({ owner, reason: 'HostConflict', message });
@@ -38,8 +40,16 @@ export function ingressCertificates(
           [twin, wildcardOf(twin)].every((name) => !owners.has(name)),
       );
       certificates.push({ owner, port, pem: secret.pem, names: [...names, ...redirected] });
+      // A namespace that claims a wildcard does not take this certificate from the hosts that it covers.
+      const lost = wanted.filter((name) => name.startsWith('*') && !names.includes(name));
+      const covered =
+        lost.length === 0
+          ? []
+          : [...owners.keys()].filter((host) => owners.get(host) === namespace && lost.includes(wildcardOf(host)));
+      if (covered.length > 0) standIns.push({ owner, port, pem: secret.pem, names: covered });
     }
   }
+  certificates.push(...standIns);
   if (!exclusive) return { certificates, problems };
   // Nor does another namespace's wildcard certificate stand in for a host that has none.
   const byName = new Map(certificates.flatMap(({ owner, names }) => names.map((name) => [name, owner] as const)));

@@ -52,3 +52,12 @@ export function hostOwners(ingresses: readonly Ingress[], { exclusive, hosts: re
     if (!hosts.has(host)) hosts.set(host, (exclusive ? hosts.get(wildcardOf(host)) : undefined) ?? namespace);
   return { exclusive, hosts };
 }
+
+/** For each host, the first of `ingresses` that names it in the host's namespace. */
+export function firstIngresses(ingresses: readonly Ingress[], { hosts }: HostOwners): Map<string, Ingress> {
+  const first = new Map<string, Ingress>();
+  for (const ingress of ingresses)
+    for (const host of hostsOf(ingress))
+      if (!first.has(host) && hosts.get(host) === ingress.metadata.namespace) first.set(host, ingress);
+  return first;
+}

@@ -16,13 +16,14 @@ import {
   type Upstream,
 } from '../haproxy/routing.ts';
 import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.ts';
+import { withoutTakeovers } from '../haproxy/tenants.ts';
 import { destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
 import { annotationsOf, type Settings } from './annotations.ts';
 import { backendProtocol } from './backend-protocol.ts';
 import { canaryRoutes } from './canaries.ts';
 import { ingressCertificates, wwwTwin } from './certificates.ts';
-import { type HostOwners, hostOwners, wildcardOf } from './host-owners.ts';
 import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
+import { firstIngresses, type HostOwners, hostOwners, wildcardOf } from './host-owners.ts';
 import { template } from './nginx-variables.ts';
 import { passthroughRoutes } from './passthrough.ts';
 import { readPasswords } from './passwords.ts';
@@ -59,6 +60,7 @@ interface Rule {
   readonly host: string;
   readonly path: PathMatch;
   readonly written?: WrittenPath;
+  readonly isLastResort?: boolean;
   readonly conditions: readonly Condition[];
   readonly action: Action;
 }
@@ -66,13 +68,15 @@ interface Rule {
 const everyPath: PathMatch = { type: 'prefix', value: '/' };
 const closed: Action = { to: 403 };
 
-const keyOf = (host: string, path: PathMatch): string => `${host} ${pathKey(path)}`;
+/** Conflicts between namespaces are left to `withoutTakeovers`. */
+const keyOf = (owner: Ingress, host: string, path: PathMatch): string =>
+  `${owner.metadata.namespace} ${host} ${pathKey(path)}`;
 const settingsOf = (ingress: Ingress): Settings => annotationsOf(ingress).settings;
 const upstreamId = ({ to }: Action): string | number => (typeof to === 'number' ? to : to.id);
 
 /** Equal for a canary's path and its main one's, whatever their annotations make of them. */
-const writtenKey = (host: string, { text, pathType }: Pick<WrittenPath, 'text' | 'pathType'>): string =>
-  keyOf(host, { type: pathType === 'Exact' ? 'exact' : 'prefix', value: text });
+const writtenKey = (owner: Ingress, host: string, { text, pathType }: Pick<WrittenPath, 'text' | 'pathType'>): string =>
+  keyOf(owner, host, { type: pathType === 'Exact' ? 'exact' : 'prefix', value: text });
 
 /** Of one namespace's expressions of the same length, ingress-nginx tries the last in the alphabet first: `/v1` before `/.*`. */
 function inMatchOrder(rules: readonly Rule[]): Rule[] {
@@ -134,9 +138,17 @@ class RoutingBuilder {
 
     const rules = inMatchOrder([...this.#canaries, ...this.#rules.values()]);
     const ports = [httpPort, httpsPort].filter((port) => port > 0);
-    const routes = ports.flatMap((port) =>
-      rules.map((rule) => ({ ...rule, port, host: rule.host.replace(/^\*\./, '+.') })),
+    const firstOn = firstIngresses(main, this.#owners);
+    const { routes, problems: conflicts } = withoutTakeovers(
+      ports.flatMap((port) =>
+        rules.map((rule) => {
+          const first = firstOn.get(rule.host);
+          const youngerThan = first && byAge(rule.owner, first) < 0 ? first : undefined;
+          return { ...rule, port, host: rule.host.replace(/^\*\./, '+.'), youngerThan };
+        }),
+      ),
     );
+    for (const { owner, action } of routes) if (action !== closed) this.#served.add(ownerKey(owner));
     const tls = httpsPort > 0 ? ingressCertificates(this.#ingresses, this.#owners, references, httpsPort) : undefined;
     const passed = passthroughRoutes(
       routes.filter(({ port }) => port === httpsPort),
@@ -147,7 +159,7 @@ class RoutingBuilder {
       routes: [...routes, ...passed.routes],
       boundaries: routes,
       certificates: tls?.certificates ?? [],
-      problems: [...this.#problems, ...passed.problems, ...(tls?.problems ?? [])],
+      problems: [...this.#problems, ...conflicts, ...passed.problems, ...(tls?.problems ?? [])],
       served: this.#served,
     };
   }
@@ -209,7 +221,7 @@ class RoutingBuilder {
 
   #add(rule: Rule): void {
     const { owner, host, path, action } = rule;
-    const taken = this.#rules.get(keyOf(host, path));
+    const taken = this.#rules.get(keyOf(owner, host, path));
     if (taken === undefined) {
       this.#addIfFree(rule);
       return;
@@ -221,28 +233,34 @@ class RoutingBuilder {
   }
 
   #addIfFree(rule: Rule): void {
-    const key = keyOf(rule.host, rule.path);
+    const key = keyOf(rule.owner, rule.host, rule.path);
     if (this.#rules.has(key)) return;
     this.#rules.set(key, rule);
-    if (rule.action !== closed) this.#served.add(ownerKey(rule.owner));
   }
 
   #addCanaries(canaries: readonly Ingress[]): void {
     if (canaries.length === 0) return;
     const root = { text: '/', pathType: 'Prefix' };
     const mains = new Map<string, string[]>();
-    for (const [key, { host, path, written }] of this.#rules) {
-      const shared = written ? writtenKey(host, written) : keyOf(host, path);
+    for (const [key, { owner, host, path, written }] of this.#rules) {
+      const shared = written ? writtenKey(owner, host, written) : keyOf(owner, host, path);
       mains.set(shared, [...(mains.get(shared) ?? []), key]);
     }
     for (const owner of canaries) {
       const { rules = [], defaultBackend: backend } = owner.spec;
-      const own = new Map([...this.#rulesOf(owner)].map((rule) => [writtenKey(rule.host, rule.written ?? root), rule]));
+      const own = new Map(
+        [...this.#rulesOf(owner)].map((rule) => [writtenKey(owner, rule.host, rule.written ?? root), rule]),
+      );
       const action = backend && rules.length === 0 && this.#action(owner, anyHost, '/', everyPath, backend);
-      if (action) own.set(writtenKey(anyHost, root), { owner, host: anyHost, path: everyPath, conditions: [], action });
+      if (action)
+        own.set(writtenKey(owner, anyHost, root), { owner, host: anyHost, path: everyPath, conditions: [], action });
       for (const [shared, rule] of own) {
         if (!mains.has(shared))
-          this.#problem(owner, 'CanaryWithoutMain', `no other Ingress has the same path of host ${rule.host}`);
+          this.#problem(
+            owner,
+            'CanaryWithoutMain',
+            `no other Ingress of this namespace has the same path of host ${rule.host}`,
+          );
         for (const key of mains.get(shared) ?? []) this.#addCanary(rule, key);
       }
     }
@@ -270,7 +288,7 @@ class RoutingBuilder {
       const first = virtualHost.firstWith('server-snippet') ?? owner;
       const message = `host ${host} has the server-snippet of Ingress ${first.metadata.name}: this one holds only for its own paths`;
       if (settingsOf(first)['server-snippet']?.id !== snippet.id) this.#problem(owner, 'HostConflict', message);
-      if (first !== owner || this.#rules.has(keyOf(host, everyPath))) continue;
+      if (first !== owner || this.#rules.has(keyOf(owner, host, everyPath))) continue;
       const written = { owner, text: '/', pathType: 'Prefix', backend: {} };
       const action = this.#orClosed(owner, host, () => withSnippets({ to: 404 }, virtualHost, written, everyPath));
       this.#addIfFree({ owner, host, path: everyPath, conditions: [], action });
@@ -283,17 +301,26 @@ class RoutingBuilder {
     const { 'app-root': root, 'from-to-www-redirect': www } = settings;
     for (const host of this.#hostsOf(owner)) {
       const add = (from: string, path: PathMatch, redirect: NonNullable<Action['redirect']>): void =>
-        this.#addIfFree({ owner, host: from, path, conditions: [], action: { redirect, to: redirect.status } });
+        this.#addIfFree({
+          owner,
+          host: from,
+          path,
+          conditions: [],
+          action: { redirect, to: redirect.status },
+          isLastResort: from !== host,
+        });
       if (root !== undefined) {
         const path: PathMatch = { type: 'exact', value: '/' };
         // It comes before the rules of its namespace.
-        const rule = this.#rules.get(keyOf(host, path));
-        if (rule?.written?.owner.metadata.namespace === owner.metadata.namespace) this.#rules.delete(keyOf(host, path));
+        const rule = this.#rules.get(keyOf(owner, host, path));
+        if (rule?.written?.owner.metadata.namespace === owner.metadata.namespace)
+          this.#rules.delete(keyOf(owner, host, path));
         add(host, path, { status: 302, location: template(`$scheme://$http_host${root}`) });
       }
       const other = wwwTwin(host);
       if (!www || host.startsWith(anyHost) || this.#isTaken(owner, other)) continue;
       if (this.#virtualHosts.of(owner, other).paths.length > 0) continue;
+      if ((this.#owners.hosts.get(other) ?? owner.metadata.namespace) !== owner.metadata.namespace) continue;
       add(other, everyPath, {
         status: 308,
         location: [{ variable: 'scheme' }, `://${host}`, { variable: 'pathAndQuery' }],
@@ -303,12 +330,12 @@ class RoutingBuilder {
 
   #addDefaults(ingresses: readonly Ingress[]): void {
     const having = ingresses.filter(({ spec }) => spec.defaultBackend !== undefined);
-    const add = (owner: Ingress, host: string): void => {
+    const add = (owner: Ingress, host: string, isLastResort = false): void => {
       const action = this.#action(owner, host, '/', everyPath, owner.spec.defaultBackend!);
-      if (action !== undefined) this.#addIfFree({ owner, host, path: everyPath, conditions: [], action });
+      if (action !== undefined) this.#addIfFree({ owner, host, path: everyPath, conditions: [], action, isLastResort });
     };
     for (const ingress of having) for (const host of this.#hostsOf(ingress)) add(ingress, host);
-    // An Ingress that is nothing but a default backend means it for everybody.
+    // An Ingress that is nothing but a default backend comes first for unknown hosts, and for those of its namespace.
     const usable = having.filter(({ spec }) => spec.defaultBackend?.service !== undefined);
     const general = usable.find(({ spec }) => !spec.rules?.length) ?? usable[0];
     for (const ingress of having) {
@@ -317,8 +344,10 @@ class RoutingBuilder {
         this.#problem(ingress, 'PathConflict', 'an older Ingress is the default backend');
     }
     if (general === undefined) return;
-    for (const host of new Set([anyHost, ...[...this.#rules.values()].map((rule) => rule.host)]))
-      if (!this.#rules.has(keyOf(host, everyPath)) && !this.#isTaken(general, host)) add(general, host);
+    for (const host of new Set([anyHost, ...[...this.#rules.values()].map((rule) => rule.host)])) {
+      const isOwn = host === anyHost || this.#owners.hosts.get(host) === general.metadata.namespace;
+      if (isOwn && !this.#rules.has(keyOf(general, host, everyPath))) add(general, host, true);
+    }
   }
 
   #action(ingress: Ingress, host: string, text: string, path: PathMatch, backend: IngressBackend): Action | undefined {

@@ -34,6 +34,7 @@ export function reservedPort(config: Config, { port, tls }: Listener): string | 
 export function startRouter({ access }: Pick<Needs, 'access'>, { config, logger }: Context): Router {
   return new Router({
     client: access.clients['balsa-ingress'],
+    policyClient: access.clients['balsa-network'],
     nodeClient: access.clients.kubelet,
     nodeName: config.nodeName,
     dataDir: config.dataDir,

@@ -134,6 +134,7 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
       const { sources = ['ingress', 'gateway'] } = options;
       const router = new Router({
         client,
+        policyClient: server.api.clientFor(serviceAccount('balsa-network')),
         nodeClient: server.api.clientFor({ name: 'system:node:one', groups: ['system:nodes'] }),
         nodeName: 'one',
         dataDir: directory,

@@ -1,0 +1,136 @@
+import { networkInterfaces } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
+import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
+import { endpointslices, namespaces, networkpolicies, pods, services } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Informer, SharedInformers } from '../client/informer.ts';
+import { createSharedInformers } from '../client/shared-informers.ts';
+import type { Logger } from '../lib/logger.ts';
+import { type ClusterNetwork, mayReach } from './reachability.ts';
+import { onChange, serviceOf } from './referenced-objects.ts';
+import type { Problem, Route, Upstream } from './routing.ts';
+
+/** Objects that cannot be read hold up the other routes this long, once. */
+const firstReadTimeoutMs = 10_000;
+
+export interface NetworkPoliciesOptions {
+  /** Reads Services and EndpointSlices. */
+  readonly client: ApiClient;
+  /** Reads NetworkPolicies, pods and namespaces. */
+  readonly policyClient: ApiClient;
+  readonly logger: Logger;
+  readonly changed: () => void;
+}
+
+const selectable = ({ metadata, status }: Pod): string =>
+  JSON.stringify([metadata.labels, status?.podIPs, status?.phase]);
+
+/** The names that a route's owner has chosen freely: an ExternalName, and the host of an authentication service. */
+export const externalsOf = ({ action: { to, externalAuth } }: Route): NonNullable<Upstream['external']>[] =>
+  [typeof to === 'number' ? undefined : to, externalAuth?.upstream].flatMap((upstream) => upstream?.external ?? []);
+
+/** Holds external names to NetworkPolicies. It watches the policies only while a route has such a name, and pods only once there is a policy. */
+export class NetworkPolicies {
+  readonly #options: NetworkPoliciesOptions;
+  readonly #watches = new Map<object, { informers: SharedInformers; informer: unknown }>();
+  #stopped = false;
+
+  constructor(options: NetworkPoliciesOptions) {
+    this.#options = options;
+  }
+
+  /** `addresses`: those of all external names of `routes`. */
+  async enforce(
+    routes: readonly Route[],
+    addresses: ReadonlyMap<string, readonly string[]>,
+    nodes: readonly Node[],
+  ): Promise<{ routes: readonly Route[]; problems: Problem[] }> {
+    if (addresses.size === 0) await this.#unwatch();
+    else if ((await this.#list(this.#options.policyClient, networkpolicies))?.length !== 0)
+      return withinPolicies(routes, addresses, await this.#network(nodes));
+    return { routes, problems: [] };
+  }
+
+  stop(): Promise<void> {
+    this.#stopped = true;
+    return this.#unwatch();
+  }
+
+  async #unwatch(): Promise<void> {
+    const watches = [...this.#watches.values()];
+    this.#watches.clear();
+    await Promise.all(watches.map(({ informers }) => informers.stop()));
+  }
+
+  async #network(nodes: readonly Node[]): Promise<ClusterNetwork | undefined> {
+    const { client, policyClient } = this.#options;
+    const [policies, allPods, allNamespaces, allServices, slices] = await Promise.all([
+      this.#list(policyClient, networkpolicies),
+      this.#list(policyClient, pods, (a, b) => selectable(a) === selectable(b)),
+      this.#list(policyClient, namespaces),
+      this.#list(client, services),
+      this.#list(client, endpointslices),
+    ]);
+    if (!policies || !allPods || !allNamespaces || !allServices || !slices) return undefined;
+    const labels = new Map(allNamespaces.map(({ metadata }) => [metadata.name, metadata.labels]));
+    const ofNodes = [...Object.values(networkInterfaces()).flat(), ...nodes.flatMap(({ status }) => status?.addresses)];
+    return {
+      policies,
+      pods: allPods,
+      services: allServices,
+      slicesOf: (key) => slices.filter((slice) => serviceOf(slice) === key),
+      labelsOf: (namespace) => labels.get(namespace) ?? {},
+      isNodeAddress: (address) =>
+        ofNodes.some((one) => one?.address === address) || allPods.some(({ status }) => status?.hostIP === address),
+    };
+  }
+
+  /** Returns undefined until the objects are read. */
+  async #list<T extends KubernetesObject>(
+    client: ApiClient,
+    resource: Resource<T>,
+    same?: (a: T, b: T) => boolean,
+  ): Promise<readonly T[] | undefined> {
+    const { logger, changed } = this.#options;
+    if (!this.#stopped && !this.#watches.has(resource)) {
+      const informers = createSharedInformers(client, logger);
+      const informer = informers.informer(resource);
+      onChange(informer, changed, same);
+      this.#watches.set(resource, { informers, informer });
+      await Promise.race([informers.start().then(changed), delay(firstReadTimeoutMs, undefined, { ref: false })]);
+    }
+    const informer = this.#watches.get(resource)?.informer as Informer<T> | undefined;
+    return informer?.hasSynced() ? informer.lister.list() : undefined;
+  }
+}
+
+/** Closes the routes whose external names lead to pods that NetworkPolicies keep from the route's namespace. */
+function withinPolicies(
+  all: readonly Route[],
+  addresses: ReadonlyMap<string, readonly string[]>,
+  network: ClusterNetwork | undefined,
+): { routes: Route[]; problems: Problem[] } {
+  const verdicts = new Map<string, boolean>();
+  const problems: Problem[] = [];
+  const routes = all.map((route) => {
+    const namespace = route.owner.metadata?.namespace ?? '';
+    const denied = externalsOf(route).find(({ name, port }) => {
+      const key = `${namespace} ${name} ${port}`;
+      if (!verdicts.has(key))
+        verdicts.set(
+          key,
+          (addresses.get(name) ?? []).every((address) => network && mayReach(namespace, { address, port }, network)),
+        );
+      return !verdicts.get(key);
+    });
+    if (denied === undefined) return route;
+    const cure = network
+      ? `NetworkPolicies let a pod of namespace ${namespace} connect to ${denied.name}, port ${denied.port}`
+      : 'the node has read the NetworkPolicies and what they select';
+    const message = `host ${route.host.replace('+', '*')} answers 403 until ${cure}`;
+    problems.push({ owner: route.owner, reason: 'DeniedByNetworkPolicy', message });
+    return { ...route, action: { to: 403 } };
+  });
+  return { routes, problems };
+}
