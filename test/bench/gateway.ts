@@ -5,13 +5,12 @@ import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { installOnHost } from '../../scripts/lib/debian.ts';
 import { createTestNode, eventually } from '../harness/test-node.ts';
-import { gatewayCrds } from '../integration/ingress/gateway-crds.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
 import { Options } from './common/options.ts';
 import { cpuSeconds, startServer } from './common/processes.ts';
 import { sized } from './common/size.ts';
-import { gatewayObjects, hostOf, httpRoute, traefikConfig, upstreamConfig } from './gateway/configuration.ts';
+import { crds, gatewayObjects, gatewayPorts, hostOf, httpRoute, upstreamConfig } from './gateway/configuration.ts';
 import { startLoad } from './gateway/load.ts';
 
 const options = new Options(['routes', 'seconds']);
@@ -44,8 +43,8 @@ await withCleanUp(async (scope) => {
     eventually(
       `${wanted} from ${url}`,
       async () => (await namespace.exec(['curl', '-sk', '-H', `host: ${hostOf(index)}`, url])) === wanted,
-      90_000,
-      50,
+      900_000,
+      100,
     );
   const routes = (count: number, service: string, tagged = false) =>
     Array.from({ length: count }, (_, index) => httpRoute(index, service, tagged));
@@ -58,11 +57,23 @@ await withCleanUp(async (scope) => {
   );
   await run('upstream', 'haproxy', '-db', '-f', file('upstream.cfg', upstreamConfig(address)));
   await node.start();
-  await apply(gatewayCrds);
+  await apply(crds);
   await eventually('the Gateway', () => apply(gatewayObjects(address, pair)));
+  const peer = await run(
+    'traefik',
+    'env',
+    `KUBECONFIG=${node.kubeconfig}`,
+    traefik,
+    ...Object.entries(gatewayPorts.traefik).map(([name, port]) => `--entrypoints.${name}.address=:${port}`),
+    '--global.checknewversion=false',
+    '--global.sendanonymoususage=false',
+    '--providers.kubernetesgateway=true',
+  );
+  const urlsOf = (scheme: string): string[] =>
+    Object.values(gatewayPorts).map((ports) => `${scheme}://${address}:${ports[scheme]}/`);
 
   printNote(
-    `${(await namespace.exec(['haproxy', '-v'])).split(' ', 3).join(' ')}; Traefik ${/\d+\.\d+\.\d+/.exec(await namespace.exec([traefik, 'version']))} with the same routes in a file. 64 connections, the best of ${rounds} runs of ${seconds} s.`,
+    `${(await namespace.exec(['haproxy', '-v'])).split(' ', 3).join(' ')}; Traefik ${/\d+\.\d+\.\d+/.exec(await namespace.exec([traefik, 'version']))} reading the same HTTPRoutes. 64 connections, the best of ${rounds} runs of ${seconds} s.`,
   );
   printHeader(['requests', 'Balsa /s', 'Traefik /s', 'ratio', 'Balsa CPU µs', 'Traefik CPU µs']);
   for (const [count, schemes] of [
@@ -70,17 +81,8 @@ await withCleanUp(async (scope) => {
     [routeCount, ['http']],
   ] as const) {
     await apply(routes(count, 'one'));
-    const entryPoints = ['--entrypoints.http.address=:8000', '--entrypoints.https.address=:8443'];
-    const peer = await run(
-      'traefik',
-      traefik,
-      ...entryPoints,
-      '--global.checknewversion=false',
-      '--global.sendanonymoususage=false',
-      `--providers.file.filename=${file('traefik.yaml', traefikConfig(address, count, pair))}`,
-    );
     for (const scheme of schemes) {
-      const urls = [`${scheme}://${address}/`, `${scheme}://${address}:${scheme === 'http' ? 8000 : 8443}/`];
+      const urls = urlsOf(scheme);
       for (const url of urls) await answers(url, count - 1, 'one');
       const pids = [Number(await namespace.exec(['cat', join(node.runDir, 'ingress/haproxy.pid')])), peer.pid];
       const best = urls.map(() => ({ rate: 0, cpu: 0 }));
@@ -102,28 +104,40 @@ await withCleanUp(async (scope) => {
         figure(theirs.cpu),
       ]);
     }
-    await peer.stop();
   }
 
   printHeader([
     `${figure(routeCount)} routes changed under load`,
-    'seconds until the last is served',
-    'requests',
-    'failed',
+    'written, s',
+    'Balsa serves the last, s',
+    'Traefik, s',
+    'Balsa failed',
+    'Traefik failed',
   ]);
   for (const [title, service, tagged, wanted] of [
     ['to another Service', 'two', false, 'two'],
     ['each to a header filter of its own', 'one', true, `one${routeCount - 1}`],
   ] as const) {
-    const load = startLoad(node, `http://${address}/`, routeCount, 600);
-    scope.teardown(load.stop);
     const began = performance.now();
-    await apply(routes(routeCount, service, tagged));
-    await answers(`http://${address}/`, routeCount - 1, wanted);
-    const took = (performance.now() - began) / 1000;
-    load.stop();
-    const { requests, failed } = await load.result;
-    printRow([title, figure(took), figure(requests), String(failed)]);
-    if (failed > 0) process.exitCode = 1;
+    const elapsed = (): string => figure((performance.now() - began) / 1000);
+    const written = apply(routes(routeCount, service, tagged)).then(elapsed);
+    const sides = await Promise.all(
+      urlsOf('http').map(async (url) => {
+        const load = startLoad(node, url, routeCount, 1200);
+        scope.teardown(load.stop);
+        await written;
+        await answers(url, routeCount - 1, wanted);
+        const took = elapsed();
+        load.stop();
+        return { took, ...(await load.result) };
+      }),
+    );
+    printRow([
+      title,
+      await written,
+      ...sides.map(({ took }) => took),
+      ...sides.map(({ failed, requests }) => `${failed} of ${figure(requests)}`),
+    ]);
+    if (sides[0].failed > 0) process.exitCode = 1;
   }
 });

@@ -1,6 +1,9 @@
 import type { KeyPair } from '../../../daemon/transport/tls/certificate.ts';
+import { gatewayCrds } from '../../integration/ingress/gateway-crds.ts';
 
-const apiVersion = 'gateway.networking.k8s.io/v1';
+const group = 'gateway.networking.k8s.io';
+const apiVersion = `${group}/v1`;
+export const gatewayPorts = { balsa: { http: 80, https: 443 }, traefik: { http: 8000, https: 8443 } };
 const upstreamPorts = { one: 9001, two: 9002 };
 
 export const hostOf = (index: number): string => `r${index}.bench.test`;
@@ -30,42 +33,58 @@ export const gatewayObjects = (address: string, { cert, key }: KeyPair): object[
       metadata: { name, labels: { 'kubernetes.io/service-name': name } },
       addressType: 'IPv4',
       ports: [{ port }],
-      endpoints: [{ addresses: [address] }],
+      endpoints: [{ addresses: [address], conditions: { ready: true } }],
     },
   ]),
   {
     apiVersion,
-    kind: 'Gateway',
-    metadata: { name: 'bench' },
-    spec: {
-      gatewayClassName: 'balsa',
-      listeners: [
-        { name: 'http', port: 80, protocol: 'HTTP' },
-        { name: 'https', port: 443, protocol: 'HTTPS', tls: { certificateRefs: [{ name: 'bench' }] } },
-      ],
-    },
+    kind: 'GatewayClass',
+    metadata: { name: 'traefik' },
+    spec: { controllerName: 'traefik.io/gateway-controller' },
   },
+  ...Object.entries(gatewayPorts).map(([name, { http, https }]) => {
+    const allowedRoutes = { namespaces: { from: 'Same' } };
+    const tls = { mode: 'Terminate', certificateRefs: [{ group: '', kind: 'Secret', name: 'bench' }] };
+    const listeners = [
+      { name: 'http', port: http, protocol: 'HTTP', allowedRoutes },
+      { name: 'https', port: https, protocol: 'HTTPS', allowedRoutes, tls },
+    ];
+    return { apiVersion, kind: 'Gateway', metadata: { name }, spec: { gatewayClassName: name, listeners } };
+  }),
 ];
 
+/** A route of both Gateways. It spells out the defaults, which the CRDs of the tests lack. */
 export function httpRoute(index: number, service: string, tagged: boolean): object {
   const tag = {
     type: 'RequestHeaderModifier',
     requestHeaderModifier: { set: [{ name: 'x-tag', value: String(index) }] },
   };
-  const rule = { backendRefs: [{ name: service, port: 80 }], filters: tagged ? [tag] : [] };
-  const spec = { parentRefs: [{ name: 'bench' }], hostnames: [hostOf(index)], rules: [rule] };
+  const rule = {
+    matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+    backendRefs: [{ group: '', kind: 'Service', name: service, port: 80, weight: 1 }],
+    filters: tagged ? [tag] : [],
+  };
+  const parentRefs = Object.keys(gatewayPorts).map((name) => ({ group, kind: 'Gateway', name }));
+  const spec = { parentRefs, hostnames: [hostOf(index)], rules: [rule] };
   return { apiVersion, kind: 'HTTPRoute', metadata: { name: `r${index}` }, spec };
 }
 
-export function traefikConfig(address: string, routes: number, { cert, key }: KeyPair): string {
-  const routers = Array.from({ length: routes }, (_, index) => {
-    const router = { rule: `Host(\`${hostOf(index)}\`)`, service: 'one' };
-    return [
-      [`r${index}`, { ...router, entryPoints: ['http'] }],
-      [`s${index}`, { ...router, entryPoints: ['https'], tls: {} }],
-    ];
-  });
-  const services = { one: { loadBalancer: { servers: [{ url: `http://${address}:${upstreamPorts.one}` }] } } };
-  const stores = { default: { defaultCertificate: { certFile: cert, keyFile: key } } };
-  return JSON.stringify({ http: { routers: Object.fromEntries(routers.flat()), services }, tls: { stores } });
-}
+/** Traefik waits for all kinds of the standard channel. */
+export const crds = Object.entries({
+  GatewayClass: 'gatewayclasses',
+  Gateway: 'gateways',
+  HTTPRoute: 'httproutes',
+  GRPCRoute: 'grpcroutes',
+  TLSRoute: 'tlsroutes',
+  ReferenceGrant: 'referencegrants',
+  BackendTLSPolicy: 'backendtlspolicies',
+}).map(([kind, plural]) => {
+  const [{ metadata, spec, ...crd }] = gatewayCrds;
+  const versions = ['v1', 'v1beta1'].map((name) => ({ ...spec.versions[0], name, storage: name === 'v1' }));
+  const scope = kind === 'GatewayClass' ? 'Cluster' : 'Namespaced';
+  return {
+    ...crd,
+    metadata: { ...metadata, name: `${plural}.${group}` },
+    spec: { group, scope, names: { kind, plural }, versions },
+  };
+});
