@@ -107,7 +107,7 @@ export class Backends {
     const id = checked(to.id, /^[\w.:-]{1,400}$/, 'Service');
     const variant = `${lines.join('\n')}${serverOptions(to, this.files)}`;
     const name = `${id}${variant === '' ? '' : `.${digest(variant)}`}${maxBodyBytes === undefined ? '' : limitedSuffix}`;
-    lines.push(...retryRules(to.protocol));
+    lines.push(...retryRules);
     this.backends.set(name, { lines, upstream: to });
     if (maxBodyBytes !== undefined) {
       this.usesLua = true;

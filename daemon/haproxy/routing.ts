@@ -79,7 +79,7 @@ export interface Route extends Site {
   readonly isLastResort?: boolean;
   readonly path: PathMatch;
   /** Other namespaces' paths, which it does not match. */
-  readonly except?: readonly PathMatch[];
+  readonly except?: readonly PathMatch[] | undefined;
   /** All must hold. */
   readonly conditions: readonly Condition[];
   readonly action: Action;

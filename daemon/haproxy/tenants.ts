@@ -115,7 +115,7 @@ export function withoutTakeovers(routes: readonly Route[]): { routes: Route[]; p
       if (winner === undefined) {
         claims.push(claim);
         const except = foreign.filter((older) => mayOutrank(older, claim)).map((older) => older.route.path);
-        if (except.length > 0) changed.set(route, [{ ...route, except }]);
+        changed.set(route, [{ ...route, except: except.length > 0 ? except : undefined }]);
         continue;
       }
       changed.set(route, []);

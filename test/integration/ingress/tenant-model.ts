@@ -79,7 +79,8 @@ export function expected(claims: readonly Claim[], { path, isMarked }: Probe): (
 export const marks = Array.from({ length: 16 }, (_, index) =>
   index === 0 ? { name: 'n'.repeat(256), value: 'v'.repeat(1024) } : { name: `x-${index}`, value: String(index) },
 );
-export const headerMarks = marks.with(0, { ...marks[0], value: `"' #$%{}\\`.padEnd(4096, 'v') });
+/** HAProxy refuses a request with a longer header name. */
+export const headerMarks = marks.with(0, { name: 'n'.repeat(255), value: `"' #$%{}\\`.padEnd(4096, 'v') });
 
 export function objectOf({ namespace, kind, type, path, conditions }: Claim, name: string, host: string) {
   if (kind === 'HTTPRoute') {

@@ -42,6 +42,11 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await eventually('the CRDs', () => create(gateway(namespace, 'own', { port: 80, protocol: 'HTTP' })));
   }
   await eventually('the CRDs', () => admin.list(resourceOf('HTTPRoute')));
+  // It answers 503, and must get no request for a tenant's host.
+  await admin.create(resources.ingresses, {
+    metadata: { namespace: 'default', name: 'fallback' },
+    spec: { ingressClassName: 'balsa', defaultBackend: { service: { name: 'none', port: { number: 80 } } } },
+  });
   await lab.start();
 
   for (let seed = firstSeed; seed < firstSeed + rounds; seed++)
