@@ -85,12 +85,14 @@ function conditionAcls({ conditions }: Route, declarations: Set<string>): string
   });
 }
 
-function exceptionAcls({ except }: Route, declarations: Set<string>): string[] {
-  if (except === undefined) return [];
-  const name = `except.${digest(except.map(pathKey).join(' '))}`;
-  // Lines with the same name are alternatives.
-  for (const path of except) declarations.add(`acl ${name} ${pathAcl(path, '').slice(2, -2)}`);
-  return [`!${name}`];
+function scopeAcls({ within, except }: Route, declarations: Set<string>): string[] {
+  const anyOf = (paths: readonly PathMatch[]): string => {
+    const name = `paths.${digest(paths.map(pathKey).join(' '))}`;
+    // Lines with the same name are alternatives.
+    for (const path of paths) declarations.add(`acl ${name} ${pathAcl(path, '').slice(2, -2)}`);
+    return name;
+  };
+  return [...(within ? [anyOf(within)] : []), ...(except ? [`!${anyOf(except)}`] : [])];
 }
 
 /** `a.b.c`, `*.b.c`, `*.c`, `*` */
@@ -149,7 +151,7 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
       `{ var(txn.sites) -m sub |${id}| }`,
       pathAcl(route.path, reading),
       `{ var(txn.rank) -m int le ${rank} }`,
-      ...exceptionAcls(route, declarations),
+      ...scopeAcls(route, declarations),
       ...conditionAcls(route, declarations),
     ];
     const twin = name.endsWith(limitedSuffix) ? '%[var(txn.twin)]' : '';

@@ -31,6 +31,13 @@ export function byAge({ metadata: a }: KubernetesObject, { metadata: b }: Kubern
   );
 }
 
+/** Orders the routes of one host by their right to it. */
+export const bySeniority = (a: Route, b: Route): number =>
+  Number(a.isLastResort === true) - Number(b.isLastResort === true) ||
+  byAge(a.youngerThan ?? a.owner, b.youngerThan ?? b.owner) ||
+  Number(a.youngerThan !== undefined) - Number(b.youngerThan !== undefined) ||
+  byAge(a.owner, b.owner);
+
 /** The pause between rounds that translate this many routes. Without it, a stream of changes would keep the API's thread busy. */
 export const roundPauseMs = (routes: number): number => Math.min(5000, 50 + routes / 2);
 
@@ -78,6 +85,8 @@ export interface Route extends Site {
   /** Its owner has not named the host, so it yields to all other routes. */
   readonly isLastResort?: boolean;
   readonly path: PathMatch;
+  /** One of these must match too. */
+  readonly within?: readonly PathMatch[];
   /** Other namespaces' paths, which it does not match. */
   readonly except?: readonly PathMatch[] | undefined;
   /** All must hold. */

@@ -1,7 +1,7 @@
 /** What follows from the server name (SNI) of a connection. */
 import { answer } from './backend-config.ts';
 import { hostPattern, socketName } from './encoding.ts';
-import { anyHost, byAge, type Listener, type Route, type Site } from './routing.ts';
+import { anyHost, bySeniority, type Listener, type Route, type Site } from './routing.ts';
 
 /** Whether a route has a say in the connection, before any request. */
 export const takesConnection = ({ stream, action }: Route): boolean => (stream ?? action.clientAuth) !== undefined;
@@ -23,7 +23,7 @@ export function serverNameAcl(host: string): string {
 export function connectionRoutes(routes: readonly Route[], boundaries: readonly Site[]): [string, Route[]][] {
   const hosts = new Map<string, Route[]>(boundaries.map(({ host }) => [host, []]));
   const oldest = new Map<string, Route>();
-  for (const route of routes.toSorted((a, b) => byAge(a.owner, b.owner))) {
+  for (const route of routes.toSorted(bySeniority)) {
     const first = oldest.get(route.host) ?? route;
     oldest.set(route.host, first);
     if (first === route) hosts.set(route.host, []);

@@ -1,8 +1,9 @@
 /** Keeps the routes and certificates of one namespace from taking what an older object of another namespace serves. */
 import { socketName } from './encoding.ts';
-import { pathKey, pathRank, withLessSpecific } from './route-lookup.ts';
+import { isGuarded, pathKey, pathRank, withLessSpecific } from './route-lookup.ts';
 import {
   byAge,
+  bySeniority,
   type Certificate,
   type Owner,
   type PathMatch,
@@ -29,12 +30,6 @@ const siteKey = (site: Site): string => `${site.host.replace('+', '*')} ${socket
 /** Gateway API prescribes how the routes that a Gateway admits are merged, whatever their namespaces. */
 const areStrangers = (a: Route, b: Route): boolean =>
   namespaceOf(a) !== namespaceOf(b) && (a.admittedBy === undefined || a.admittedBy !== b.admittedBy);
-
-const bySeniority = (a: Route, b: Route): number =>
-  Number(a.isLastResort === true) - Number(b.isLastResort === true) ||
-  byAge(a.youngerThan ?? a.owner, b.youngerThan ?? b.owner) ||
-  Number(a.youngerThan !== undefined) - Number(b.youngerThan !== undefined) ||
-  byAge(a.owner, b.owner);
 
 const rootKey = pathKey({ type: 'prefix', value: '/' });
 
@@ -86,17 +81,28 @@ function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string
   return groups;
 }
 
+/** A guarded expression that is refused as too wide still holds for the paths of its own namespace. */
+function confined<R extends Route>(guard: R, claims: readonly Claim[]): R[] {
+  const pathsOf = (isForeign: boolean): PathMatch[] =>
+    claims.flatMap(({ route, isCatchAll }) =>
+      !isCatchAll && areStrangers(route, guard) === isForeign ? route.path : [],
+    );
+  const [within, except] = [pathsOf(false), pathsOf(true)];
+  return within.length === 0 ? [] : [{ ...guard, within, except: except.length > 0 ? except : undefined }];
+}
+
 /** Drops or narrows the routes that would take requests from another namespace. Only a catch-all leaves the paths below it to others. */
-export function withoutTakeovers(routes: readonly Route[]): { routes: Route[]; problems: Problem[] } {
-  const changed = new Map<Route, Route[]>();
+export function withoutTakeovers<R extends Route>(routes: readonly R[]): { routes: R[]; problems: Problem[] } {
+  const changed = new Map<R, R[]>();
   const problems: Problem[] = [];
   for (const site of groupBy(routes, siteKey).values()) {
-    const [first] = site as [Route];
+    const [first] = site as [R];
     const isOneTenant =
       site.every((route) => namespaceOf(route) === namespaceOf(first)) ||
       site.every(({ admittedBy }) => admittedBy !== undefined && admittedBy === first.admittedBy);
     if (isOneTenant) continue;
     const claims: Claim[] = [];
+    const guards: R[] = [];
     for (const route of site.sort(bySeniority)) {
       const { owner, host, path } = route;
       const claim = { route, key: pathKey(path), rank: pathRank(path), isCatchAll: isCatchAll(path) };
@@ -119,10 +125,12 @@ export function withoutTakeovers(routes: readonly Route[]): { routes: Route[]; p
         continue;
       }
       changed.set(route, []);
+      if (winner.isCatchAll && !isLiteral(claim) && !claim.isCatchAll && isGuarded(route)) guards.push(route);
       const what = (path.type === 'regex' ? bodyOf(path.regex.source) : path.value).slice(0, 200);
       const message = `${nameOf(winner.route.owner)} already serves ${what} of host ${host.replace('+', '*')}`;
       if (!route.isLastResort) problems.push({ owner, reason: 'PathConflict', message });
     }
+    for (const guard of guards) changed.set(guard, confined(guard, claims));
   }
   return { routes: routes.flatMap((route) => changed.get(route) ?? route), problems };
 }

@@ -15,15 +15,15 @@ import {
   type Routing,
   type Upstream,
 } from '../haproxy/routing.ts';
-import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.ts';
 import { withoutTakeovers } from '../haproxy/tenants.ts';
+import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.ts';
 import { destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
 import { annotationsOf, type Settings } from './annotations.ts';
 import { backendProtocol } from './backend-protocol.ts';
 import { canaryRoutes } from './canaries.ts';
 import { ingressCertificates, wwwTwin } from './certificates.ts';
-import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
 import { firstIngresses, type HostOwners, hostOwners, wildcardOf } from './host-owners.ts';
+import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
 import { template } from './nginx-variables.ts';
 import { passthroughRoutes } from './passthrough.ts';
 import { readPasswords } from './passwords.ts';

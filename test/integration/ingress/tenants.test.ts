@@ -127,6 +127,23 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(await lab.event('thief', 'PathConflict'), 'HTTPRoute t1/wild already serves');
   });
 
+  await t.test("annotations hold for their own namespace's paths of a shared host", async (t) => {
+    await create(plain('t1', 'Ingress', 'shared'));
+    for (const [name, path, annotations] of [
+      ['root', '/blog', { 'app-root': '/blog' }],
+      ['guard', '/.*/admin', { 'use-regex': 'true', 'whitelist-source-range': '192.0.2.1' }],
+      ['stream', '/', { 'ssl-passthrough': 'true' }],
+    ]) {
+      const ingress = plain('t2', 'Ingress', name, 'shared', path);
+      for (const [key, value] of Object.entries(annotations))
+        ingress.metadata.annotations[`nginx.ingress.kubernetes.io/${key}`] = value;
+      await create(ingress);
+    }
+    await applied();
+    for (const [path, by] of Object.entries({ '/': 't1', '/x/admin': 't1', '/blog': 't2', '/blog/admin': 403 }))
+      t.equal((await ask(`shared${path}`, { tls: true })).by, by, path);
+  });
+
   await t.test('an ExternalName and auth-url reach only what NetworkPolicies allow', async (t) => {
     await admin.create(resources.serviceaccounts, { metadata: { namespace: 't1', name: 'app' } });
     const metadata = { namespace: 't1', name: 'app' };
