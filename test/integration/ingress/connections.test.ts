@@ -15,13 +15,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const version = Number(/version (\d+\.\d)/.exec(execFileSync('haproxy', ['-v'], { encoding: 'utf8' }))?.[1]);
   const protocols = ['http', 'h2c'];
   let drops = 0;
+  let endStream = (): unknown => undefined;
   for (const name of protocols) {
     const sockets: Socket[] = [];
     const { upstream } = await lab.service(name, {
       speaks: name,
       appProtocol: name,
       async handler(request, response) {
-        if (request.url === '/stream') return response.write('.');
+        if (request.url === '/stream') {
+          endStream = () => response.end('end');
+          return response.write('.');
+        }
         if (request.url !== '/drop') return echo(name)(request, response);
         await text(request);
         drops++;
@@ -79,7 +83,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const host of protocols) {
       let session = connect(t);
       const stream = session.request({ ':authority': host, ':path': '/stream' });
-      await once(stream, 'data');
+      await once(stream, 'response');
       // More moves than the backend has slots.
       for (const address of [3, 4, 3, 5, 6, 7].map((last) => `10.9.0.${last}`)) {
         await moveTo(host, address);
@@ -93,7 +97,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
           25,
         );
       }
-      t.notOk(stream.closed, host);
+      endStream();
+      t.equal(await text(stream), '.end', host);
     }
   });
 
