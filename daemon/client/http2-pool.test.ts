@@ -73,3 +73,15 @@ t.test('a client that stops connecting does not wait for a server that is silent
   for (const attempt of ['the next request', 'and the one after'])
     await t.rejects(get(), /the node is stopping/, attempt);
 });
+
+t.test('a server whose socket never connects is given up in time', async (t) => {
+  const tried: string[] = [];
+  // A lookup that never ends leaves the socket connecting, as a host that drops packets does.
+  const tls = { lookup: (host: string) => void tried.push(host) };
+  const pool = new Http2Pool({ servers: ['https://a.invalid', 'https://b.invalid'], tls, connectTimeoutMs: 20 });
+  await t.rejects(
+    pool.request({ method: 'GET', path: '/', headers: {} }),
+    /no connection to https:..b.invalid in time/,
+  );
+  t.same(tried, ['a.invalid', 'b.invalid']);
+});

@@ -18,6 +18,7 @@ export interface Http2PoolOptions {
   readonly tls: SecureClientSessionOptions;
   /** Milliseconds between two pings, and how long one may go unanswered; default: 5 s and 10 s. */
   readonly ping?: { readonly every: number; readonly timeout: number };
+  readonly connectTimeoutMs?: number;
   /** Once aborted, a request fails at once unless a connection is open: a node that stops does not wait for servers that are gone. */
   readonly stopConnecting?: AbortSignal | undefined;
   readonly logger?: Logger;
@@ -50,7 +51,7 @@ export class ConnectionError extends Error {
   }
 }
 
-const connectTimeoutMs = 3_000;
+const defaultConnectTimeoutMs = 3_000;
 /**
  * A connection that answers no ping for this long is taken for dead, however quiet its watches may be: a node whose server is cut off
  * has another one well before its lease runs out.
@@ -121,13 +122,13 @@ export class Http2Pool {
   }
 
   async #connectAny(): Promise<ClientHttp2Session> {
-    const { servers, stopConnecting, logger } = this.#options;
+    const { servers, logger } = this.#options;
     let last: unknown;
     for (let tried = 0; tried < servers.length; tried++) {
       const server = servers[this.#current % servers.length]!;
       try {
         const shown = this.#options.tls.cert;
-        const session = await connectTo(server, this.#options.tls, stopConnecting);
+        const session = await connectTo(server, this.#options);
         this.#shown = shown;
         this.#adopt(session, server);
         return session;
@@ -179,19 +180,16 @@ export class Http2Pool {
   }
 }
 
-function connectTo(
-  server: string,
-  tls: SecureClientSessionOptions,
-  signal: AbortSignal | undefined,
-): Promise<ClientHttp2Session> {
+function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHttp2Session> {
+  const { tls, stopConnecting: signal, connectTimeoutMs = defaultConnectTimeoutMs } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
-    const session = connect(server, { ...tls, ALPNProtocols: ['h2'] });
-    const timer = setTimeout(() => session.destroy(new Error(`no connection to ${server} in time`)), connectTimeoutMs);
-    const giveUp = (): void => {
-      session.destroy();
-      failed(signal?.reason);
-    };
+    // Destroys the socket. `session.destroy` waits for it to connect, which takes two minutes to fail where packets are dropped.
+    const connecting = new AbortController();
+    const socketOptions = { ...tls, ALPNProtocols: ['h2'], signal: connecting.signal };
+    const session = connect(server, socketOptions);
+    const timer = setTimeout(() => failed(new Error(`no connection to ${server} in time`)), connectTimeoutMs);
+    const giveUp = (): void => failed(signal?.reason);
     signal?.addEventListener('abort', giveUp, { once: true });
     const settle = (): void => {
       clearTimeout(timer);
@@ -199,6 +197,7 @@ function connectTo(
     };
     const failed = (error: Error): void => {
       settle();
+      connecting.abort();
       reject(error);
     };
     session.once('error', failed);
