@@ -1,8 +1,8 @@
-import { chmodSync, statSync } from 'node:fs';
+import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../lib/logger.ts';
-import { makePrivateDataDirectory } from './data-directory.ts';
+import { makePrivateDataDirectory, ownEntries } from './data-directory.ts';
 
 t.test("an open data directory is closed, but not other programs' files", async (t) => {
   const root = t.testdir({ own: { 'lost+found': {}, 'notes.txt': '' }, shared: { www: {}, kubelet: {} } });
@@ -15,4 +15,14 @@ t.test("an open data directory is closed, but not other programs' files", async 
   chmodSync(join(root, 'shared/local-path'), 0o755);
   await makePrivateDataDirectory(join(root, 'shared'), createLogger('test', 'silent'));
   t.equal(mode('shared/local-path'), 0o700, 'an existing directory of volumes');
+});
+
+t.test("every documented entry but the user's counts as balsad's, which --clean removes from a disk", async (t) => {
+  const page = readFileSync(new URL('../../docs/reference/data-directory.md', import.meta.url), 'utf8');
+  const paths = page.match(/^\| `[^|]+/gm).flatMap((cell) => cell.match(/[^|`, ]+/g));
+  const names = paths.map((path) => path.split('/')[0].replace('<time>', '2026-01-05T06-00-00'));
+  t.same(
+    names.filter((name) => !ownEntries.test(name)),
+    ['manifests', 'images'],
+  );
 });
