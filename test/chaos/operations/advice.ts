@@ -42,6 +42,16 @@ const table: readonly Advice[] = [
     follow: nameAServer,
   },
   {
+    // An image from before a removal or a reset says to join again, while the cluster lists the server that it has overwritten.
+    line: /^balsad: cannot join .*if (it|that server) is gone for good, `balsactl \w+ remove/,
+    applies: (_, host) => host.isOverwritten,
+    async follow(cluster, host, line) {
+      await cluster.serverOtherThan(host).balsactl(.../`balsactl (.*)`/.exec(line)[1].split(' '));
+      await host.kill();
+      host.start();
+    },
+  },
+  {
     line: /^balsad: cannot join .*a server is down/,
     follow: async (_, host) => {
       await host.kill();

@@ -16,6 +16,8 @@ export class Host {
   mayBeLockedOut = false;
   /** It was removed, so it must ask. */
   isRemoved = false;
+  /** An old disk image was put on it in this step. */
+  isOverwritten = false;
   flags: readonly string[] = [];
   #logOffset = 0;
   #running: Promise<void> = Promise.resolve();

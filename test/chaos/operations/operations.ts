@@ -190,7 +190,7 @@ export const operations: Readonly<Record<string, Operation>> = {
     async run(cluster, host) {
       await host.kill();
       copy(cluster.images.get(host), host.node.dataDir);
-      host.mayBeLockedOut = true;
+      Object.assign(host, { mayBeLockedOut: true, isOverwritten: true });
       host.start([]);
     },
   },
