@@ -114,7 +114,7 @@ These flags have no key in the file, and only \`--config\` has a variable:
 | 0 | stopped in order, or the command finished |
 | 1 | an error, including an invalid option value |
 | 2 | an unknown flag or a malformed command line |
-| 78 | the node has left its cluster, was removed, or is a cloned server; systemd does not restart it |
+| 78 | the node has left its cluster, was removed, or is a server's clone or outdated disk image; systemd does not restart it |
 
 ## Options
 

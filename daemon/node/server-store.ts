@@ -19,6 +19,7 @@ import { waitForQuorum } from '../cluster/quorum.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { ClonedMemberError } from '../store/embedded/cloned-member.ts';
+import { DivergedMemberError } from '../store/embedded/diverged-member.ts';
 import { type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
@@ -118,7 +119,8 @@ async function startEmbedded(
     onRemoved: () => endRemoved(config.dataDir),
     logger,
   }).catch((error: unknown) => {
-    throw error instanceof ClonedMemberError ? new LeftClusterError(error.message) : error;
+    const isFinal = error instanceof ClonedMemberError || error instanceof DivergedMemberError;
+    throw isFinal ? new LeftClusterError(error.message) : error;
   });
   onStop(() => running.stop());
   node.isOnlyServer = async () => (await running.store.members()).length === 1;

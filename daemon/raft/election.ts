@@ -26,6 +26,8 @@ export function campaign(raft: Raft, kind: 'preVote' | 'vote' | 'transfer'): voi
       term,
       index: raft.log.lastIndex(),
       logTerm: raft.log.lastTerm(),
+      // Read only by `checkSoleVoter`.
+      commit: raft.log.committed,
       context: kind === 'transfer' ? transferContext : '',
     });
   }

@@ -70,3 +70,23 @@ t.test('a member that starts late is found at the address that another has left'
   await member.search();
   t.equal(member.urlOf(2), url('a'));
 });
+
+t.test('a member with old records can answer those that have joined since', async (t) => {
+  const member = new PeerDiscovery({
+    id: 1,
+    url: url('a'),
+    seeds: [],
+    locate: async (at) => ({ id: 2n, url: at, peers: [{ id: 3n, url: url('c'), peers: [] }] }),
+    onChange() {},
+    logger: createLogger('test', 'silent'),
+  });
+  t.teardown(() => member.stop());
+  member.setRecorded(new Map([[2, url('b')]]));
+  await member.search();
+  t.equal(member.urlOf(3), url('c'), 'named by a known member');
+  member.exchange({ id: 4n, url: url('d'), peers: [] });
+  t.equal(member.urlOf(4), url('d'), 'by itself');
+  member.setRecorded(new Map([[3, url('c')]]));
+  member.setRecorded(new Map());
+  t.equal(member.urlOf(3), undefined, 'not after its removal');
+});

@@ -42,6 +42,8 @@ export class PeerDiscovery {
   readonly #timer: Periodic;
   #recorded: ReadonlyMap<number, string> = new Map();
   readonly #found = new Map<number, string>();
+  /** Members that have joined since this one's records, as on an old disk image. It catches up only if it can answer their leader. */
+  readonly #unrecorded = new Map<number, string>();
   /** URLs that others have named, to be tried in the next search. */
   readonly #hints = new Set<string>();
   /** The latest URLs that members have left. After a swap of addresses, another member is there. */
@@ -60,7 +62,7 @@ export class PeerDiscovery {
   }
 
   urlOf(id: number): string | undefined {
-    return this.#found.get(id) ?? this.#recorded.get(id);
+    return this.#found.get(id) ?? this.#recorded.get(id) ?? this.#unrecorded.get(id);
   }
 
   /** The peers and their URLs as the cluster records them. */
@@ -69,6 +71,7 @@ export class PeerDiscovery {
     const left = [...this.#recorded].flatMap(([id, url]) => (recorded.get(id) === url ? [] : [url]));
     this.#former = [...left, ...this.#former].slice(0, maxFormerUrls);
     this.#recorded = recorded;
+    for (const id of recorded.keys()) this.#unrecorded.delete(id);
   }
 
   /** A peer cannot be reached. */
@@ -134,8 +137,9 @@ export class PeerDiscovery {
   #note(theirs: PeerLocation, tried: ReadonlySet<string> = new Set()): void {
     const scheme = this.#options.url.split('//')[0] ?? '';
     for (const { id, url } of [theirs, ...theirs.peers]) {
-      const known = this.urlOf(Number(id));
-      if (known === undefined || known === url || tried.has(url) || !url.startsWith(scheme)) continue;
+      if (Number(id) === this.#options.id || !url.startsWith(scheme)) continue;
+      if (!this.#recorded.has(Number(id))) this.#unrecorded.set(Number(id), url);
+      if (this.urlOf(Number(id)) === url || tried.has(url)) continue;
       this.#hints.add(url);
       this.#dueAt = Math.min(this.#dueAt, this.#searchedAt + hintIntervalMs);
     }

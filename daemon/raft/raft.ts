@@ -17,6 +17,7 @@ import { type ConfigState, type HardState, type Message, message, transferContex
 import { isVoter } from './quorum.ts';
 import { ReadIndexQueue, type ReadState } from './read-index.ts';
 import { abortTransfer, appendEntries, maybeCommit, sendAppend } from './replication.ts';
+import { checkSoleVoter } from './sole-voter.ts';
 import type { LogStorage } from './storage.ts';
 import { Tracker } from './tracker.ts';
 
@@ -263,6 +264,7 @@ export class Raft {
   }
 
   step(received: Message): void {
+    checkSoleVoter(this, received);
     if (received.term > this.term) {
       if (!this.#admitHigherTerm(received)) return;
     } else if (received.term !== 0 && received.term < this.term) {

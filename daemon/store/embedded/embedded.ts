@@ -14,6 +14,7 @@ import { type Store, StoreError } from '../store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
 import { refuseClonedMember } from './cloned-member.ts';
+import { divergedAdvice, markDiverged, refuseDivergedMember } from './diverged-member.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
 import { recoveryAdvice, StoreDamagedError } from './failure.ts';
 import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomToken, saveIdentity } from './identity.ts';
@@ -115,6 +116,8 @@ const electionGraceMs = 3000;
 export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise<RunningStore> {
   const { logger, nodeName, dataDir } = options;
   makeDurableDirectory(dataDir, 0o700);
+  // A reset opens the store without peers.
+  if (options.peerListen !== undefined) refuseDivergedMember(dataDir);
   const identity = establish(options);
   const directory = join(dataDir, 'db');
   const native = openOrAdvise(directory, options);
@@ -156,6 +159,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
         store?.leadershipChanged(led);
       },
       onFatal: (message) => {
+        if (message === divergedAdvice) markDiverged(dataDir, logger);
         const error = new Error(`the store has failed: ${message}`);
         if (options.onFatal === undefined) throw error;
         options.onFatal(error);

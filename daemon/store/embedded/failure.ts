@@ -1,6 +1,8 @@
 import { errorMessage } from '../../lib/errors.ts';
 import { committedEntryExists } from '../../raft/invariant.ts';
+import { soleVoterDecides } from '../../raft/sole-voter.ts';
 import { StoreError } from '../store.ts';
+import { divergedAdvice } from './diverged-member.ts';
 
 /** The store's files fail a checksum or do not hold what they should. Other failures of the disk are plain `corrupt` errors. */
 export class StoreDamagedError extends StoreError {
@@ -23,6 +25,7 @@ const lostWrites =
 export function describeFailure(error: unknown): string {
   if (!(error instanceof Error)) return errorMessage(error);
   if (error.message.startsWith(committedEntryExists)) return lostWrites;
+  if (error.message.startsWith(soleVoterDecides)) return divergedAdvice;
   if ('isDamaged' in error) return `it is damaged (${error.message}): ${recoveryAdvice}`;
   return 'code' in error && error.code === 'corrupt' ? error.message : (error.stack ?? error.message);
 }

@@ -349,3 +349,40 @@ t.test('of a member and its clone, only the first to start runs', async (t) => {
     await until(async () => (await store.members()).some(({ peerUrls }) => peerUrls[0] === urlOf(early)));
   await t.rejects(cluster.startMember(original), cloneOf(early), 'the peers name the one that took its place');
 });
+
+t.test('old disk images from before other members joined', async (t) => {
+  let failure: Error | undefined;
+  const cluster = await TestCluster.start(1, { ...patient, onFatal: (error) => (failure = error) });
+  t.teardown(() => cluster.stop());
+  const first = cluster.members[0]!;
+  const put = ({ running }: TestMember) =>
+    retried(() => running!.store.put({ key: Buffer.from('key'), value: Buffer.from('value') }));
+  const images: TestMember[] = [];
+  for (const name of ['second', 'third']) {
+    await cluster.stopMember(first);
+    const dataDir = join(cluster.directory, `before-${name}`);
+    cpSync(first.options.dataDir, dataDir, { recursive: true });
+    images.push({ ...first, options: { ...first.options, dataDir } });
+    await cluster.startMember(first);
+    await put(first);
+    await put(await retried(() => cluster.join(name, false)));
+  }
+  const [, second, third] = cluster.members;
+  const [alone, oneOfTwo] = images;
+  cluster.members.push(...images);
+  await cluster.stopMember(first);
+  // A new leader does not know what the first member had confirmed.
+  for (const { running } of [second, third])
+    await retried(async () => (await cluster.leader()).moveLeader(Number(running.memberId)));
+  await put(third);
+
+  await cluster.startMember(oneOfTwo);
+  t.equal(await sameEverywhere(cluster.running()), 1, 'one that does not know the leader catches up');
+  for (const member of [oneOfTwo, second, third]) await cluster.stopMember(member);
+
+  const advice = /from before the other servers joined.*balsactl node remove/;
+  for (const member of [alone, second]) await cluster.startMember(member);
+  t.match((await until(() => failure)).message, advice, 'one that was the only member stops');
+  await cluster.stopMember(alone);
+  await t.rejects(cluster.startMember(alone), advice, 'and does not start again');
+});
