@@ -45,7 +45,8 @@ export class Cluster {
 
   /** A server that has no excuse not to work. */
   serverOtherThan(other?: Host): Host {
-    const found = this.servers.find((host) => host !== other && !host.mayBeLockedOut && !host.isRemoved);
+    const usable = this.servers.filter((host) => host !== other && !host.mayBeLockedOut && !host.isRemoved);
+    const found = usable.find(({ daemon }) => daemon === 'ready') ?? usable[0];
     if (found === undefined) throw new Error('no server is left');
     return found;
   }
