@@ -63,6 +63,9 @@ export const only = (test: Test, steps: readonly Step[]): Step[] =>
   steps.map((step) => ({ ...step, when: [test, ...step.when] }));
 export const running = (scope: Scope): Test[] => [...scope.when, isEmpty(state.stopped)];
 
+/** Long headers, such as a Content-Security-Policy, are often written over several lines. */
+const oneLine = (text: string): string => headerValue(text.replace(/[\r\n]\s*/g, ' '));
+
 export class Snippet {
   /** nginx's phases: before a location is chosen, within it, access control, the proxied request and the response. */
   readonly server: Step[] = [];
@@ -107,7 +110,7 @@ export class Snippet {
   }
 
   /** Throws InvalidValue. The result holds only text and locals, so it can be used in every phase. */
-  template(text: string, check = headerValue): Template {
+  template(text: string, check = oneLine): Template {
     return substitute(check(text), (written) => {
       const name = aliases.get(written) ?? written;
       if (this.variables.has(name) || !this.isBuiltIn(name)) return this.variables.get(name);
