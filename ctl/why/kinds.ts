@@ -3,7 +3,7 @@ import { own } from '../../daemon/lib/own-keys.ts';
 import { checkClaim, claimState } from './checks/claim.ts';
 import { checkConditions } from './checks/conditions.ts';
 import { checkFinalizers } from './checks/finalizers.ts';
-import { checkGateway, checkRoute } from './checks/gateway.ts';
+import { checkBackendTlsPolicy, checkGateway, checkListenerSet, checkRoute } from './checks/gateway.ts';
 import { checkIngress, ingressState } from './checks/ingress.ts';
 import { checkCronJob, checkJob, jobState } from './checks/jobs.ts';
 import { checkNamespace } from './checks/namespace.ts';
@@ -46,6 +46,10 @@ const kinds: Readonly<Record<string, Kind>> = {
   'gateway.networking.k8s.io/Gateway': { check: checkGateway },
   'gateway.networking.k8s.io/HTTPRoute': { check: checkRoute },
   'gateway.networking.k8s.io/GRPCRoute': { check: checkRoute },
+  'gateway.networking.k8s.io/TLSRoute': { check: checkRoute },
+  'gateway.networking.k8s.io/TCPRoute': { check: checkRoute },
+  'gateway.networking.k8s.io/ListenerSet': { check: checkListenerSet },
+  'gateway.networking.k8s.io/BackendTLSPolicy': { check: checkBackendTlsPolicy },
 };
 
 const kindOf = ({ apiVersion = '', kind }: KubernetesObject): Kind =>

@@ -1,4 +1,5 @@
 /** The parts of Gateway API that Balsa reads. Its CRDs are the user's, so any default may be absent. */
+import { labelSelectorMatcher } from './label-selector.ts';
 import type { KubernetesObject } from './resource.ts';
 import type { Condition, LabelSelector, ObjectMeta } from './types/meta-v1.ts';
 
@@ -24,13 +25,22 @@ export type GatewayClass = Custom<
   { conditions?: Condition[]; supportedFeatures?: { name: string }[] }
 >;
 
+export interface AllowedNamespaces {
+  from?: string;
+  selector?: LabelSelector;
+}
+
+interface FrontendTls {
+  validation?: { caCertificateRefs?: Reference[]; mode?: string };
+}
+
 export interface GatewayListener {
   name: string;
   hostname?: string;
   port: number;
   protocol: string;
   tls?: { mode?: string; certificateRefs?: Reference[]; options?: Record<string, string> };
-  allowedRoutes?: { namespaces?: { from?: string; selector?: LabelSelector }; kinds?: Reference[] };
+  allowedRoutes?: { namespaces?: AllowedNamespaces; kinds?: Reference[] };
 }
 
 export interface ListenerStatus {
@@ -45,10 +55,42 @@ export type Gateway = Custom<
     gatewayClassName?: string;
     listeners?: GatewayListener[];
     addresses?: { type?: string; value?: string }[];
-    infrastructure?: { parametersRef?: Reference };
-    tls?: { frontend?: object; backend?: { clientCertificateRef?: Reference } };
+    infrastructure?: {
+      parametersRef?: Reference;
+      labels?: Record<string, string>;
+      annotations?: Record<string, string>;
+    };
+    allowedListeners?: { namespaces?: AllowedNamespaces };
+    tls?: {
+      frontend?: { default?: FrontendTls; perPort?: { port: number; tls?: FrontendTls }[] };
+      backend?: { clientCertificateRef?: Reference };
+    };
   },
-  { addresses?: { type: string; value: string }[]; conditions?: Condition[]; listeners?: ListenerStatus[] }
+  {
+    addresses?: { type: string; value: string }[];
+    conditions?: Condition[];
+    listeners?: ListenerStatus[];
+    attachedListenerSets?: number;
+  }
+>;
+
+export type ListenerSet = Custom<
+  { parentRef?: Reference; listeners?: GatewayListener[] },
+  { conditions?: Condition[]; listeners?: ListenerStatus[] }
+>;
+
+export type BackendTlsPolicy = Custom<
+  {
+    targetRefs?: ParentReference[];
+    validation?: {
+      hostname?: string;
+      caCertificateRefs?: Reference[];
+      wellKnownCACertificates?: string;
+      subjectAltNames?: { hostname?: string }[];
+    };
+    options?: Record<string, string>;
+  },
+  { ancestors?: { ancestorRef: ParentReference; controllerName: string; conditions: Condition[] }[] }
 >;
 
 export interface ParentReference extends Reference {
@@ -88,6 +130,14 @@ export interface RouteFilter {
   responseHeaderModifier?: HeaderModifier;
   requestRedirect?: { scheme?: string; hostname?: string; path?: PathModifier; port?: number; statusCode?: number };
   urlRewrite?: { hostname?: string; path?: PathModifier };
+  cors?: {
+    allowOrigins?: string[];
+    allowMethods?: string[];
+    allowHeaders?: string[];
+    exposeHeaders?: string[];
+    allowCredentials?: boolean;
+    maxAge?: number;
+  };
   extensionRef?: Reference;
 }
 
@@ -112,7 +162,7 @@ export interface ParentStatus {
   conditions: Condition[];
 }
 
-/** An HTTPRoute or a GRPCRoute. */
+/** An HTTPRoute, GRPCRoute, TLSRoute or TCPRoute. */
 export type GatewayRoute = Custom<
   { parentRefs?: ParentReference[]; hostnames?: string[]; rules?: RouteRule[] },
   { parents?: ParentStatus[] }
@@ -129,7 +179,7 @@ export const isOurGateway = ({ spec }: Gateway, classes: readonly GatewayClass[]
     (one) => one.metadata.name === spec?.gatewayClassName && one.spec?.controllerName === gatewayControllerName,
   );
 
-/** Whether `from` may refer to a Service or Secret: it is in the same namespace, or a grant in its own allows it. */
+/** Whether `from` may refer to a core object: it is in the same namespace, or a grant in its own allows it. */
 export function mayRefer(
   from: { readonly kind: string; readonly namespace: string | undefined },
   to: { readonly kind: string; readonly namespace: string | undefined; readonly name: string | undefined },
@@ -144,8 +194,44 @@ export function mayRefer(
   return from.namespace === to.namespace || grants.some(allows);
 }
 
+export const terminatesTls = ({ protocol, tls }: GatewayListener): boolean =>
+  (protocol === 'HTTPS' || protocol === 'TLS') && (tls?.mode ?? 'Terminate') === 'Terminate';
+
 /** The references to the certificates that a listener serves. */
-export const certificateRefsOf = ({ protocol, tls }: GatewayListener): Reference[] =>
-  protocol === 'HTTPS' && (tls?.mode ?? 'Terminate') === 'Terminate' ? entriesOf(tls?.certificateRefs) : [];
+export const certificateRefsOf = (listener: GatewayListener): Reference[] =>
+  terminatesTls(listener) ? entriesOf(listener.tls?.certificateRefs) : [];
 
 export const isSecretReference = ({ group, kind = 'Secret' }: Reference): boolean => !group && kind === 'Secret';
+
+export const isConfigMapReference = ({ group, kind }: Reference): boolean => !group && kind === 'ConfigMap';
+
+type LabelsOf = (namespace: string) => Readonly<Record<string, string>>;
+
+/** Whether `parent` lets objects of the namespace of `child` attach. */
+export function allowsNamespace(
+  { from, selector }: AllowedNamespaces,
+  parent: KubernetesObject,
+  child: KubernetesObject,
+  labelsOf: LabelsOf,
+): boolean {
+  const namespace = child.metadata?.namespace ?? '';
+  if (from !== 'Selector') return from === 'All' || (from === 'Same' && namespace === parent.metadata?.namespace);
+  try {
+    return labelSelectorMatcher(selector).matches(labelsOf(namespace));
+  } catch {
+    return false; // An invalid selector selects nothing, and the child's status says that it is not allowed.
+  }
+}
+
+export function isParentOf({ metadata }: Gateway, set: ListenerSet): boolean {
+  const {
+    group = gatewayGroup,
+    kind = 'Gateway',
+    namespace = set.metadata.namespace,
+    name,
+  } = set.spec?.parentRef ?? {};
+  return group === gatewayGroup && kind === 'Gateway' && namespace === metadata.namespace && name === metadata.name;
+}
+
+export const allowsListenerSet = (gateway: Gateway, set: ListenerSet, labelsOf: LabelsOf): boolean =>
+  allowsNamespace(gateway.spec?.allowedListeners?.namespaces ?? {}, gateway, set, labelsOf);

@@ -1,9 +1,15 @@
 /** Which listeners a route is attached to, and for which hosts. */
-import { entriesOf, type GatewayRoute, gatewayGroup, type ParentReference } from '../apimachinery/gateway-api.ts';
-import { labelSelectorMatcher } from '../apimachinery/label-selector.ts';
-import { anyHost, isHostName } from '../haproxy/routing.ts';
+import {
+  allowsNamespace,
+  entriesOf,
+  type GatewayRoute,
+  gatewayGroup,
+  type ParentReference,
+} from '../apimachinery/gateway-api.ts';
+import { anyHost, isHostName, ownerKey } from '../haproxy/routing.ts';
+import type { Fault } from './fault.ts';
 import type { GatewaySnapshot } from './gateway-objects.ts';
-import { covers, type Fault, type GatewayState, type ListenerState } from './listeners.ts';
+import { covers, type GatewayState, type ListenerState } from './listeners.ts';
 
 export interface Attachment {
   readonly parentRef: ParentReference;
@@ -13,17 +19,12 @@ export interface Attachment {
   readonly fault: Fault | undefined;
 }
 
-function allows({ gateway, spec, kinds }: ListenerState, route: GatewayRoute, snapshot: GatewaySnapshot): boolean {
-  const { from = 'Same', selector } = spec.allowedRoutes?.namespaces ?? {};
-  const { namespace = '' } = route.metadata;
-  if (!kinds.includes(route.kind ?? '')) return false;
-  if (from !== 'Selector') return from === 'All' || (from === 'Same' && namespace === gateway.metadata.namespace);
-  try {
-    return labelSelectorMatcher(selector).matches(snapshot.labelsOf(namespace));
-  } catch {
-    return false; // An invalid selector selects nothing, and the route's status says that it is not allowed.
-  }
-}
+const allows = ({ owner, spec, kinds }: ListenerState, route: GatewayRoute, { labelsOf }: GatewaySnapshot): boolean =>
+  kinds.includes(route.kind ?? '') &&
+  allowsNamespace({ from: 'Same', ...spec.allowedRoutes?.namespaces }, owner, route, labelsOf);
+
+const parentKey = ({ kind = 'Gateway', namespace, name }: ParentReference, route: GatewayRoute): string =>
+  `${kind}/${namespace ?? route.metadata.namespace}/${name}`;
 
 /** Of two hostnames that intersect, the narrower one. */
 const intersection = (listener: string, hostnames: readonly string[]): string[] => [
@@ -47,9 +48,13 @@ function attach(
     return refuse('UnsupportedValue', 'hostnames has an entry that is no host name');
   const { sectionName, port } = parentRef;
   const named = gateway.listeners.filter(
-    ({ spec }) => (sectionName ?? spec.name) === spec.name && (port ?? spec.port) === spec.port,
+    ({ owner, spec }) =>
+      ownerKey(owner) === parentKey(parentRef, route) &&
+      (sectionName ?? spec.name) === spec.name &&
+      (port ?? spec.port) === spec.port,
   );
-  if (named.length === 0) return refuse('NoMatchingParent', 'the Gateway has no listener with this name and port');
+  if (named.length === 0)
+    return refuse('NoMatchingParent', `the ${parentRef.kind ?? 'Gateway'} has no listener with this name and port`);
   const allowing = named.filter((listener) => allows(listener, route, snapshot));
   if (allowing.length === 0)
     return refuse('NotAllowedByListeners', 'no listener allows routes of this kind and namespace');
@@ -61,15 +66,15 @@ function attach(
   return { parentRef, gateway, listeners: new Map(listeners), fault: undefined };
 }
 
-/** One for each parent that is among `gateways`, which are by `namespace/name`. */
+/** One for each parent that is among `gateways`, which are by their own `ownerKey` and those of their ListenerSets. */
 export function attachmentsOf(
   route: GatewayRoute,
   gateways: ReadonlyMap<string, GatewayState>,
   snapshot: GatewaySnapshot,
 ): Attachment[] {
   return entriesOf(route.spec?.parentRefs).flatMap((parentRef) => {
-    const { group = gatewayGroup, kind = 'Gateway', namespace = route.metadata.namespace, name } = parentRef;
-    const gateway = group === gatewayGroup && kind === 'Gateway' ? gateways.get(`${namespace}/${name}`) : undefined;
+    const gateway =
+      (parentRef.group ?? gatewayGroup) === gatewayGroup ? gateways.get(parentKey(parentRef, route)) : undefined;
     return gateway === undefined ? [] : attach(parentRef, gateway, route, snapshot);
   });
 }

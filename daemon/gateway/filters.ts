@@ -9,6 +9,7 @@ import type {
 import { changeableHeader, checked, headerValue, integer, urlText } from '../haproxy/encoding.ts';
 import { segmentsOf } from '../haproxy/route-lookup.ts';
 import { type Action, type HeaderChange, InvalidValue, type PathMatch, type Template } from '../haproxy/routing.ts';
+import { corsOf } from './cors.ts';
 import { pathText } from './matches.ts';
 
 export type Filters = Omit<Action, 'to'>;
@@ -69,6 +70,7 @@ export function filtersOf(filters: readonly RouteFilter[], match: PathMatch, lis
       responseHeaders.push(...headerChanges(filter.responseHeaderModifier));
     else if (filter.type === 'RequestRedirect')
       others = { ...others, redirect: redirectOf(filter.requestRedirect, match, listener) };
+    else if (filter.type === 'CORS') others = { ...others, cors: corsOf(filter.cors) };
     else if (filter.type === 'URLRewrite') {
       const { hostname, path } = filter.urlRewrite ?? {};
       if (hostname !== undefined) requestHeaders.push({ operation: 'set', name: 'host', value: hostName(hostname) });

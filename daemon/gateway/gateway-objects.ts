@@ -1,9 +1,11 @@
 import { isConditionTrue } from '../apimachinery/conditions.ts';
 import {
+  type BackendTlsPolicy,
   type Gateway,
   type GatewayClass,
   type GatewayRoute,
   gatewayGroup,
+  type ListenerSet,
   type ReferenceGrant,
 } from '../apimachinery/gateway-api.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
@@ -21,6 +23,10 @@ const plurals = {
   GatewayClass: 'gatewayclasses',
   HTTPRoute: 'httproutes',
   GRPCRoute: 'grpcroutes',
+  TLSRoute: 'tlsroutes',
+  TCPRoute: 'tcproutes',
+  ListenerSet: 'listenersets',
+  BackendTLSPolicy: 'backendtlspolicies',
   ReferenceGrant: 'referencegrants',
 } as const;
 
@@ -32,6 +38,8 @@ export interface GatewaySnapshot {
   readonly classes: readonly GatewayClass[];
   readonly gateways: readonly Gateway[];
   readonly routes: readonly GatewayRoute[];
+  readonly listenerSets: readonly ListenerSet[];
+  readonly policies: readonly BackendTlsPolicy[];
   readonly grants: readonly ReferenceGrant[];
   labelsOf(namespace: string): Readonly<Record<string, string>>;
 }
@@ -100,7 +108,9 @@ export class GatewayObjects {
       resources,
       classes: list('GatewayClass'),
       gateways,
-      routes: [...list<GatewayRoute>('HTTPRoute'), ...list<GatewayRoute>('GRPCRoute')],
+      routes: (['HTTPRoute', 'GRPCRoute', 'TLSRoute', 'TCPRoute'] as const).flatMap(list<GatewayRoute>),
+      listenerSets: list('ListenerSet'),
+      policies: list('BackendTLSPolicy'),
       grants: list('ReferenceGrant'),
       labelsOf: (namespace) => labelled?.lister.get(namespace)?.metadata.labels ?? {},
     };

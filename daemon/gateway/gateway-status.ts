@@ -14,22 +14,26 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Informer } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import { onChange, ReferencedObjects } from '../haproxy/referenced-objects.ts';
 import { ownerKey, roundPauseMs } from '../haproxy/routing.ts';
-import { servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
+import { type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { GatewayObjects, gatewayResource } from './gateway-objects.ts';
-import { gatewayRouting } from './routing.ts';
-import { classStatus, gatewayStatus, routeStatus } from './statuses.ts';
+import { type AddressContext, addressWrite, type Write } from './address-service.ts';
+import { GatewayObjects, type GatewaySnapshot, gatewayResource } from './gateway-objects.ts';
+import { type GatewayRouting, gatewayRouting } from './routing.ts';
+import { classStatus, gatewayStatus, isOurs, listenerSetStatus, policyStatus, routeStatus } from './statuses.ts';
 
 export interface GatewayStatusOptions {
   /** Acts as `system:serviceaccount:kube-system:balsa-ingress-status`. */
   readonly client: ApiClient;
+  /** The addresses that Gateways get one of. */
+  readonly pool?: readonly string[];
   readonly logger: Logger;
 }
 
@@ -50,16 +54,63 @@ async function createClass(client: ApiClient, resource: Resource): Promise<void>
   }
 }
 
-/** The cluster's part of Gateway API, run by the leader: keeps the GatewayClass `balsa`, and writes all statuses. */
-export function startGatewayStatus({ client, logger }: GatewayStatusOptions): { stop(): Promise<void> } {
+function* wantedStatuses(
+  snapshot: GatewaySnapshot,
+  routing: GatewayRouting,
+  serving: readonly ServingNode[],
+): Generator<[WithStatus, object]> {
+  for (const one of snapshot.classes)
+    if (one.spec?.controllerName === gatewayControllerName) yield [one, classStatus(one)];
+  for (const state of routing.gateways) {
+    yield [state.gateway, gatewayStatus(state, serving)];
+    for (const set of state.sets.keys()) yield [set, listenerSetStatus(set, state, serving)];
+  }
+  for (const route of snapshot.routes) {
+    const state = routing.routeStates.get(route);
+    if (state || entriesOf(route.status?.parents).some(isOurs)) yield [route, routeStatus(route, state, serving)];
+  }
+  for (const policy of snapshot.policies) {
+    const state = routing.policyStates.get(policy);
+    if (state || entriesOf(policy.status?.ancestors).some(isOurs)) yield [policy, policyStatus(policy, state)];
+  }
+}
+
+interface DueWrite {
+  readonly write: Write;
+  /** The Gateway whose address it is for. */
+  readonly gateway?: Gateway;
+}
+
+function dueWrites(snapshot: GatewaySnapshot, routing: GatewayRouting, context: AddressContext): Map<string, DueWrite> {
+  const writes = new Map<string, DueWrite>();
+  for (const gateway of snapshot.gateways) {
+    const write = addressWrite(
+      gateway,
+      routing.gateways.find((state) => state.gateway === gateway),
+      context,
+    );
+    if (write) writes.set(`address of ${ownerKey(gateway)}`, { write, gateway });
+  }
+  for (const [object, status] of wantedStatuses(snapshot, routing, context.nodes)) {
+    const resource = snapshot.resources.get(object.kind ?? '');
+    const wanted = { ...object, status: { ...object.status, ...status } };
+    if (resource === undefined || isDeepStrictEqual(object.status, wanted.status)) continue;
+    writes.set(ownerKey(object), { write: () => context.client.update(resource, wanted, { subresource: 'status' }) });
+  }
+  return writes;
+}
+
+/** The cluster's part of Gateway API, run by the leader: keeps the GatewayClass `balsa` and the addresses, and writes all statuses. */
+export function startGatewayStatus({ client, pool = [], logger }: GatewayStatusOptions): { stop(): Promise<void> } {
   const changed = (): void => loop.request();
   const objects = new GatewayObjects(client, logger, changed, true);
   const referenced = new ReferencedObjects(client, logger, changed);
   const informers = createSharedInformers(client, logger);
+  const recorder = createEventRecorder(client, { component: 'balsa-ingress', logger });
   const queue = createWorkQueue('gateway_status', { logger });
   let nodeInformer: Informer<Node> | undefined;
   let routeCount = 0;
-  let writes = new Map<string, { resource: Resource; object: WithStatus }>();
+  let writes = new Map<string, DueWrite>();
 
   const sync = async (): Promise<void> => {
     const snapshot = objects.read();
@@ -69,30 +120,21 @@ export function startGatewayStatus({ client, logger }: GatewayStatusOptions): { 
       onChange(nodeInformer, changed, servesTheSame);
       await informers.start();
     }
-    // A status does not depend on endpoints.
-    const routing = await referenced.read((references) =>
-      gatewayRouting(snapshot, { ...references, slicesOf: () => [] }),
-    );
-    if (routing === undefined) return;
-    const serving = servingNodes(nodeInformer?.lister.list() ?? []);
-    routeCount = routing.routes.length;
-    writes = new Map();
-    const want = (object: WithStatus, status: object): void => {
-      const resource = snapshot.resources.get(object.kind ?? '');
-      if (resource === undefined || isDeepStrictEqual(object.status, { ...object.status, ...status })) return;
-      writes.set(ownerKey(object), { resource, object: { ...object, status: { ...object.status, ...status } } });
-      if (queue.failures(ownerKey(object)) === 0) queue.add(ownerKey(object));
-    };
-    for (const one of snapshot.classes)
-      if (one.spec?.controllerName === gatewayControllerName) want(one, classStatus(one));
-    for (const state of routing.gateways) want(state.gateway, gatewayStatus(state, serving));
-    for (const route of snapshot.routes) {
-      const state = routing.routeStates.get(route);
-      const wasOurs = entriesOf(route.status?.parents).some(
-        ({ controllerName }) => controllerName === gatewayControllerName,
-      );
-      if (state !== undefined || wasOurs) want(route, routeStatus(route, state, serving));
-    }
+    const due = await referenced.read((references) => {
+      // A status does not depend on endpoints.
+      const routing = gatewayRouting(snapshot, { ...references, slicesOf: () => [] }, pool);
+      const context = {
+        client,
+        references,
+        nodes: servingNodes(nodeInformer?.lister.list() ?? []),
+        hasPool: pool.length > 0,
+      };
+      routeCount = routing.routes.length;
+      return dueWrites(snapshot, routing, context);
+    });
+    if (due === undefined) return;
+    writes = due;
+    for (const key of writes.keys()) if (queue.failures(key) === 0) queue.add(key);
     const classes = snapshot.resources.get('GatewayClass');
     if (classes && !snapshot.classes.some(({ metadata }) => metadata.name === className))
       await createClass(client, classes);
@@ -108,12 +150,14 @@ export function startGatewayStatus({ client, logger }: GatewayStatusOptions): { 
   });
 
   queue.run(async (key) => {
-    const write = writes.get(key);
+    const { write, gateway } = writes.get(key) ?? {};
     try {
-      if (write !== undefined) await client.update(write.resource, write.object, { subresource: 'status' });
+      await write?.();
     } catch (error) {
       // The object has changed, which brings another round.
-      if (!isApiError(error, 'Conflict') && !isApiError(error, 'NotFound')) throw error;
+      if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return;
+      if (gateway) recorder.event(gateway, 'Warning', 'AddressNotAssigned', errorMessage(error));
+      throw error;
     }
   }, 4);
   changed();
@@ -121,6 +165,7 @@ export function startGatewayStatus({ client, logger }: GatewayStatusOptions): { 
     async stop() {
       await Promise.all([loop.stop(), objects.stop(), referenced.stop(), informers.stop()]);
       await queue.shutDown();
+      await recorder.flush();
     },
   };
 }

@@ -1,27 +1,31 @@
-/** Which Gateways and listeners can be served. All Gateways share the nodes' addresses, so their listeners share the ports. */
+/** Which Gateways, ListenerSets and listeners can be served. */
 import {
+  allowsListenerSet,
   certificateRefsOf,
   entriesOf,
   type Gateway,
   type GatewayListener,
   gatewayGroup,
   isOurGateway,
-  isSecretReference,
-  mayRefer,
+  isParentOf,
+  type ListenerSet,
+  terminatesTls,
 } from '../apimachinery/gateway-api.ts';
-import { readTlsSecret, type TlsSecret } from '../haproxy/certificates.ts';
-import type { References } from '../haproxy/referenced-objects.ts';
-import { anyHost, byAge, isHostName } from '../haproxy/routing.ts';
+import { keyOf } from '../apimachinery/object-key.ts';
+import type { TlsSecret } from '../haproxy/certificates.ts';
+import { anyHost, byAge, type ClientAuth, isHostName, type Socket } from '../haproxy/routing.ts';
+import { type OwnAddresses, ownAddresses, requestedAddresses } from './addresses.ts';
+import { certificateOf, clientValidationOf, type Resolver } from './certificates.ts';
+import { type Fault, isFault } from './fault.ts';
 import type { GatewaySnapshot } from './gateway-objects.ts';
-
-/** Why a condition is False. */
-export interface Fault {
-  readonly reason: string;
-  readonly message: string;
-}
 
 export interface ListenerState {
   readonly gateway: Gateway;
+  /** The object that lists it. */
+  readonly owner: Gateway | ListenerSet;
+  /** None while the Gateway waits for its address. */
+  readonly sockets: readonly Socket[];
+  readonly clientAuth: ClientAuth | undefined;
   readonly spec: GatewayListener;
   /** Its hostname, or `*`. */
   readonly host: string;
@@ -38,11 +42,28 @@ export interface ListenerState {
 export interface GatewayState {
   readonly gateway: Gateway;
   readonly unaccepted: Fault | undefined;
+  /** Absent: it shares the nodes' addresses. */
+  readonly own: OwnAddresses | undefined;
+  /** What it shows to backends. */
+  readonly clientCertificate: TlsSecret | Fault | undefined;
+  /** Its own, then those of its ListenerSets. */
   readonly listeners: readonly ListenerState[];
+  /** The ListenerSets that name it, each with the reason why it is not attached, if it is not. */
+  readonly sets: ReadonlyMap<ListenerSet, Fault | undefined>;
 }
 
-const routeKinds = ['HTTPRoute', 'GRPCRoute'];
-const isHttp = ({ protocol }: GatewayListener): boolean => protocol === 'HTTP' || protocol === 'HTTPS';
+/** Listeners can share a port if their clients speak the same first. */
+const protocols: ReadonlyMap<string, { readonly kinds: readonly string[]; readonly wire: string }> = new Map([
+  ['HTTP', { kinds: ['HTTPRoute', 'GRPCRoute'], wire: 'http' }],
+  ['HTTPS', { kinds: ['HTTPRoute', 'GRPCRoute'], wire: 'tls' }],
+  ['TLS', { kinds: ['TLSRoute'], wire: 'tls' }],
+  ['TCP', { kinds: ['TCPRoute'], wire: 'tcp' }],
+]);
+
+export const wireOf = ({ protocol }: GatewayListener): string | undefined => protocols.get(protocol)?.wire;
+
+const hostOf = ({ protocol, hostname }: GatewayListener): string =>
+  protocol !== 'TCP' && typeof hostname === 'string' && hostname !== '' ? hostname : anyHost;
 
 /** Whether every name of `host` is one of `pattern`. */
 export const covers = (pattern: string, host: string): boolean =>
@@ -50,107 +71,140 @@ export const covers = (pattern: string, host: string): boolean =>
 
 export const noParameters: Fault = { reason: 'InvalidParameters', message: 'Balsa takes no parametersRef' };
 
-function gatewayFault({ spec }: Gateway, { classes }: GatewaySnapshot): Fault | undefined {
+function gatewayFault(gateway: Gateway, hasOwnAddress: boolean, { classes }: GatewaySnapshot): Fault | undefined {
+  const { spec } = gateway;
   if (classes.some((one) => one.metadata.name === spec?.gatewayClassName && one.spec?.parametersRef))
     return { ...noParameters, message: 'its GatewayClass is not accepted' };
   if (spec?.infrastructure?.parametersRef) return noParameters;
-  if (entriesOf(spec?.addresses).some(({ type = 'IPAddress', value }) => type !== 'IPAddress' || value))
-    return { reason: 'UnsupportedAddress', message: "a Gateway has the nodes' addresses: remove spec.addresses" };
-  if (spec?.tls?.backend?.clientCertificateRef)
-    return { reason: 'Invalid', message: 'client certificates for backends are not supported' };
+  // The service proxy, which applies it, sees none of a Gateway's traffic.
+  if (hasOwnAddress && spec?.infrastructure?.annotations?.['service.beta.kubernetes.io/load-balancer-source-ranges'])
+    return { reason: 'Invalid', message: 'the annotation load-balancer-source-ranges is not supported' };
+  if (entriesOf(spec?.addresses).some(({ type = 'IPAddress' }) => type !== 'IPAddress'))
+    return { reason: 'UnsupportedAddress', message: 'only addresses of type IPAddress are supported' };
+  if (!hasOwnAddress && requestedAddresses(gateway).length > 0)
+    return {
+      reason: 'UnsupportedAddress',
+      message: "it has the nodes' addresses, not one of --load-balancer-pool: remove spec.addresses",
+    };
   return undefined;
 }
 
-function listenerFault(listener: GatewayListener, { spec }: Gateway): Fault | undefined {
+function listenerFault(listener: GatewayListener): Fault | undefined {
   const { protocol, port, hostname, tls } = listener;
   const unsupported = (message: string): Fault => ({ reason: 'UnsupportedValue', message });
-  if (!isHttp(listener)) return { reason: 'UnsupportedProtocol', message: `protocol ${protocol} is not HTTP or HTTPS` };
+  if (!protocols.has(protocol))
+    return { reason: 'UnsupportedProtocol', message: `protocol ${protocol} is not HTTP, HTTPS, TLS or TCP` };
   if (!Number.isInteger(port) || port < 1 || port > 65_535)
     return { reason: 'PortUnavailable', message: `${port} is no port` };
   if (hostname && (typeof hostname !== 'string' || !isHostName(hostname)))
     return unsupported(`${JSON.stringify(hostname)} is no host name`);
-  if (protocol === 'HTTP') return undefined;
-  if ((tls?.mode ?? 'Terminate') !== 'Terminate') return unsupported('an HTTPS listener must terminate TLS');
+  if (wireOf(listener) !== 'tls') return undefined;
+  if (protocol === 'HTTPS' && !terminatesTls(listener)) return unsupported('an HTTPS listener must terminate TLS');
   if (Object.keys(tls?.options ?? {}).length > 0) return unsupported('tls.options are not supported');
-  // Serving it would let in the clients that it is to keep out.
-  if (spec?.tls?.frontend) return unsupported('validation of client certificates is not supported');
   return undefined;
 }
 
+/** `earlier`: the listeners at the same addresses that take precedence. Equal HTTP listeners of two Gateways are merged. */
 function conflictOf(
   listener: GatewayListener,
-  siblings: readonly GatewayListener[],
-  older: readonly ListenerState[],
+  owner: ListenerState['owner'],
+  gateway: Gateway,
+  earlier: readonly ListenerState[],
 ): Fault | undefined {
-  const { port, protocol, hostname } = listener;
-  const others = siblings.filter((other) => other !== listener && other.port === port && isHttp(other));
-  if (others.some((other) => other.protocol !== protocol))
-    return { reason: 'ProtocolConflict', message: `another listener has port ${port} with another protocol` };
-  if (others.some((other) => (other.hostname || '') === (hostname || '')))
-    return { reason: 'HostnameConflict', message: `another listener has port ${port} with the same hostname` };
-  const first = older.find(({ spec, unaccepted }) => !unaccepted && spec.port === port && spec.protocol !== protocol);
-  if (first === undefined) return undefined;
-  const { namespace, name } = first.gateway.metadata;
-  return { reason: 'ProtocolConflict', message: `Gateway ${namespace}/${name} has port ${port} with another protocol` };
+  const { port, protocol } = listener;
+  const siblings = entriesOf(owner.spec?.listeners)
+    .filter((spec) => spec !== listener && wireOf(spec))
+    .map((spec) => ({ spec, owner, gateway }));
+  const accepted = earlier.filter(({ unaccepted, spec }) => !unaccepted && spec.port === port);
+  // Once an earlier listener has settled the port's protocol, a sibling with another one is no rival.
+  const rivals = siblings.filter(
+    ({ spec }) => spec.port === port && (accepted.length === 0 || wireOf(spec) === wireOf(listener)),
+  );
+  for (const other of [...accepted, ...rivals]) {
+    const who = other.owner === owner ? 'another listener' : `${other.owner.kind} ${keyOf(other.owner)}`;
+    if (wireOf(other.spec) !== wireOf(listener))
+      return { reason: 'ProtocolConflict', message: `${who} has port ${port} with another protocol` };
+    const merges = other.gateway !== gateway && protocol !== 'TCP';
+    if (!merges && hostOf(other.spec) === hostOf(listener))
+      return { reason: 'HostnameConflict', message: `${who} has port ${port} with the same hostname` };
+  }
+  return undefined;
 }
 
-function certificatesOf(
-  listener: GatewayListener,
-  gateway: Gateway,
-  snapshot: GatewaySnapshot,
-  references: References,
-): TlsSecret[] | Fault {
-  const invalid = (message: string): Fault => ({ reason: 'InvalidCertificateRef', message });
-  const from = { kind: 'Gateway', namespace: gateway.metadata.namespace };
-  const certificates: TlsSecret[] = [];
-  for (const reference of certificateRefsOf(listener)) {
-    const { namespace = from.namespace, name } = reference;
-    const key = `${namespace}/${name}`;
-    if (!isSecretReference(reference)) return invalid(`${key} is not a Secret`);
-    if (!mayRefer(from, { kind: 'Secret', namespace, name }, snapshot.grants))
-      return { reason: 'RefNotPermitted', message: `no ReferenceGrant allows the reference to secret ${key}` };
-    const secret = readTlsSecret(references.secret(key, 'kubernetes.io/tls'));
-    if (typeof secret === 'string') return invalid(`secret ${key} ${secret}`);
-    certificates.push(secret);
-  }
-  return listener.protocol === 'HTTPS' && certificates.length === 0
-    ? invalid('tls.certificateRefs is empty')
-    : certificates;
+function listenerState(
+  spec: GatewayListener,
+  owner: ListenerState['owner'],
+  parent: Pick<GatewayState, 'gateway' | 'own' | 'unaccepted'>,
+  earlier: readonly ListenerState[],
+  resolver: Resolver,
+): ListenerState {
+  const { gateway } = parent;
+  const { port, protocol } = spec;
+  const asked = entriesOf(spec.allowedRoutes?.kinds);
+  const possible = protocols.get(protocol)?.kinds ?? [];
+  const kinds = possible.filter(
+    (kind) =>
+      asked.length === 0 || asked.some((one) => one.kind === kind && (one.group ?? gatewayGroup) === gatewayGroup),
+  );
+  const badKinds = {
+    reason: 'InvalidRouteKinds',
+    message: `protocol ${protocol} takes ${possible.join(' and ') || 'no routes'}`,
+  };
+  const fault = listenerFault(spec);
+  const conflict = fault ? undefined : conflictOf(spec, owner, gateway, earlier);
+  const reason = 'InvalidCertificateRef';
+  const found = certificateRefsOf(spec).map((reference) => certificateOf(reference, owner, resolver, reason));
+  if (terminatesTls(spec) && found.length === 0) found.push({ reason, message: 'tls.certificateRefs is empty' });
+  const badCertificate = found.find(isFault);
+  const validation = protocol === 'HTTPS' ? clientValidationOf(gateway, port, resolver) : undefined;
+  const unaccepted = fault ?? conflict ?? validation?.unaccepted;
+  return {
+    gateway,
+    owner,
+    spec,
+    sockets: parent.own?.assigned.map((address) => ({ port, address })) ?? [{ port }],
+    host: hostOf(spec),
+    kinds,
+    certificates: found.flatMap((one) => (isFault(one) ? [] : one)),
+    clientAuth: validation?.auth,
+    conflict,
+    unaccepted,
+    unresolved: badCertificate ?? validation?.unresolved ?? (kinds.length < asked.length ? badKinds : undefined),
+    isValid: !parent.unaccepted && !unaccepted && !badCertificate && kinds.length > 0,
+    attachedRoutes: 0,
+  };
 }
+
+const notAllowed: Fault = { reason: 'NotAllowed', message: "the Gateway's allowedListeners leave out this namespace" };
+const parentNotAccepted: Fault = { reason: 'ParentNotAccepted', message: 'the Gateway is not accepted' };
 
 /** Our Gateways, from the oldest. */
-export function gatewayStates(snapshot: GatewaySnapshot, references: References): GatewayState[] {
-  const older: ListenerState[] = [];
+export function gatewayStates(snapshot: GatewaySnapshot, resolver: Resolver, pool: readonly string[]): GatewayState[] {
+  const atNodes: ListenerState[] = [];
   const ours = snapshot.gateways.filter((gateway) => isOurGateway(gateway, snapshot.classes));
   return ours.sort(byAge).map((gateway) => {
-    const fault = gatewayFault(gateway, snapshot);
-    const specs = entriesOf(gateway.spec?.listeners);
-    const listeners = specs.map((spec): ListenerState => {
-      const asked = entriesOf(spec.allowedRoutes?.kinds);
-      const kinds = (isHttp(spec) ? routeKinds : []).filter(
-        (kind) =>
-          asked.length === 0 || asked.some((one) => one.kind === kind && (one.group ?? gatewayGroup) === gatewayGroup),
+    const own = ownAddresses(gateway, pool, resolver.references);
+    const unaccepted = gatewayFault(gateway, own !== undefined, snapshot);
+    const parent = { gateway, own, unaccepted };
+    const named = snapshot.listenerSets.filter((set) => isParentOf(gateway, set)).sort(byAge);
+    const sets = new Map(
+      named.map((set) => [
+        set,
+        allowsListenerSet(gateway, set, snapshot.labelsOf) ? unaccepted && parentNotAccepted : notAllowed,
+      ]),
+    );
+    const listeners: ListenerState[] = [];
+    for (const owner of [gateway, ...named.filter((set) => !sets.get(set))]) {
+      const earlier = own ? listeners : [...atNodes, ...listeners];
+      listeners.push(
+        ...entriesOf(owner.spec?.listeners).map((spec) => listenerState(spec, owner, parent, earlier, resolver)),
       );
-      const own = listenerFault(spec, gateway);
-      const conflict = own ? undefined : conflictOf(spec, specs, older);
-      const found = certificatesOf(spec, gateway, snapshot, references);
-      const [certificates, badCertificate] = Array.isArray(found) ? [found, undefined] : [[], found];
-      const badKinds = { reason: 'InvalidRouteKinds', message: `only ${routeKinds.join(' and ')} are supported` };
-      const unaccepted = own ?? conflict;
-      return {
-        gateway,
-        spec,
-        host: typeof spec.hostname === 'string' && spec.hostname !== '' ? spec.hostname : anyHost,
-        kinds,
-        certificates,
-        conflict,
-        unaccepted,
-        unresolved: badCertificate ?? (kinds.length < asked.length ? badKinds : undefined),
-        isValid: !fault && !unaccepted && !badCertificate && kinds.length > 0,
-        attachedRoutes: 0,
-      };
-    });
-    if (fault === undefined) older.push(...listeners);
-    return { gateway, unaccepted: fault, listeners };
+    }
+    if (!own && !unaccepted) atNodes.push(...listeners);
+    const reference = gateway.spec?.tls?.backend?.clientCertificateRef;
+    const clientCertificate = reference
+      ? certificateOf(reference, gateway, resolver, 'InvalidClientCertificateRef')
+      : undefined;
+    return { ...parent, clientCertificate, listeners, sets };
   });
 }

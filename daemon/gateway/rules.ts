@@ -1,20 +1,21 @@
-/** From the rules of an HTTPRoute or a GRPCRoute to what HAProxy matches and does. */
+/** From the rules of a route to what HAProxy matches and does. */
 import {
   type BackendReference,
   entriesOf,
   type GatewayListener,
   type GatewayRoute,
   mayRefer,
-  type ReferenceGrant,
   type RouteRule,
+  terminatesTls,
 } from '../apimachinery/gateway-api.ts';
 import { integer } from '../haproxy/encoding.ts';
-import type { References } from '../haproxy/referenced-objects.ts';
-import { type Action, InvalidValue, type Upstream } from '../haproxy/routing.ts';
+import { type Action, InvalidValue, type Route, type Upstream } from '../haproxy/routing.ts';
 import { portOf, serviceUpstream } from '../haproxy/upstreams.ts';
 import { errorMessage } from '../lib/errors.ts';
+import type { BackendTlsPolicies, PolicyState } from './backend-tls.ts';
+import type { Resolver } from './certificates.ts';
+import { type Fault, isFault } from './fault.ts';
 import { filtersOf, timeoutOf } from './filters.ts';
-import type { Fault } from './listeners.ts';
 import { type Match, matchOf } from './matches.ts';
 
 export interface Rules {
@@ -24,18 +25,21 @@ export interface Rules {
   /** Why rules are dropped. */
   readonly invalid: readonly string[];
   readonly hasValidRule: boolean;
+  /** Those that target its backends. */
+  readonly policies: readonly PolicyState[];
 }
 
-export interface RuleContext {
-  readonly grants: readonly ReferenceGrant[];
-  readonly references: References;
+export interface RuleContext extends Resolver {
+  readonly policies: BackendTlsPolicies;
 }
 
+/** Returns undefined for a backend whose BackendTLSPolicy is invalid, which that policy's status tells. */
 function upstreamOf(
   backend: BackendReference,
   route: GatewayRoute,
-  { grants, references }: RuleContext,
-): Upstream | Fault {
+  { grants, references }: Resolver,
+  policyOf: (serviceKey: string, portName?: string) => PolicyState | undefined,
+): Upstream | Fault | undefined {
   const from = { kind: route.kind ?? '', namespace: route.metadata.namespace };
   const { group, kind = 'Service', namespace = from.namespace, name } = backend;
   const key = `${namespace}/${name}`;
@@ -50,31 +54,45 @@ function upstreamOf(
   const port = portOf(service, backend.port ?? 0);
   if (port === undefined) return notFound(`has no TCP port ${backend.port}`);
   const upstream = serviceUpstream(service, port, references);
-  if (route.kind !== 'GRPCRoute') return upstream;
-  return { ...upstream, protocol: upstream.protocol === 'https' || upstream.protocol === 'h2' ? 'h2' : 'h2c' };
+  const policy = policyOf(key, port.name);
+  if (policy && route.kind === 'TLSRoute')
+    return {
+      reason: 'UnsupportedProtocol',
+      message: `service ${key} has a BackendTLSPolicy: use a Passthrough listener`,
+    };
+  if (policy && !policy.tls) return undefined;
+  const isHttp2 = route.kind === 'GRPCRoute' || upstream.protocol.startsWith('h2');
+  if (!policy && upstream.protocol !== 'https' && upstream.protocol !== 'h2')
+    return { ...upstream, protocol: isHttp2 ? 'h2c' : 'http' };
+  return { ...upstream, protocol: isHttp2 ? 'h2' : 'https', ...(policy?.tls && { tls: policy.tls }) };
 }
 
-/** A redirect depends on the `listener`. */
-export function rulesOf(
-  route: GatewayRoute,
-  listener: Pick<GatewayListener, 'protocol' | 'port'>,
-  context: RuleContext,
-): Rules {
+export const streamOf = (listener: GatewayListener): Route['stream'] =>
+  listener.protocol.startsWith('HTTP') ? undefined : terminatesTls(listener) ? 'terminate' : 'passthrough';
+
+/** Redirects and streams depend on the `listener`. */
+export function rulesOf(route: GatewayRoute, listener: GatewayListener, context: RuleContext): Rules {
   const isGrpc = route.kind === 'GRPCRoute';
   // A gRPC client reads 503 as UNAVAILABLE.
   const failure = isGrpc ? 503 : 500;
   const entries: Rules['entries'][number][] = [];
   const invalid: string[] = [];
   let unresolved: Fault | undefined;
+  const policies: PolicyState[] = [];
+  const policyOf = (serviceKey: string, portName?: string): PolicyState | undefined => {
+    const found = streamOf(listener) === 'passthrough' ? [] : context.policies.of(serviceKey, portName);
+    policies.push(...found);
+    return found[0];
+  };
 
   const entriesOfRule = (rule: RouteRule, matches: readonly Match[]): Rules['entries'] => {
     const { filters = [], backendRefs = [] } = rule;
     const backends = backendRefs
       .map((backend) => {
-        const found = upstreamOf(backend, route, context);
-        if ('reason' in found) unresolved ??= found;
+        const found = upstreamOf(backend, route, context, policyOf);
+        if (isFault(found)) unresolved ??= found;
         return {
-          to: 'reason' in found ? failure : found,
+          to: isFault(found) ? failure : (found ?? failure),
           weight: integer(backend.weight ?? 1, 0, 1_000_000),
           filters: backend.filters ?? [],
         };
@@ -117,5 +135,5 @@ export function rulesOf(
       entries.push(...matches.map((match) => ({ ...match, action: { to: failure } })));
     }
   }
-  return { entries, unresolved, invalid, hasValidRule: invalid.length < rules.length || rules.length === 0 };
+  return { entries, policies, unresolved, invalid, hasValidRule: invalid.length < rules.length || rules.length === 0 };
 }

@@ -1,54 +1,31 @@
 /** The status that each object should have. */
+
 import { isDeepStrictEqual } from 'node:util';
 import {
+  type BackendTlsPolicy,
   entriesOf,
   type Gateway,
   type GatewayClass,
   type GatewayRoute,
   gatewayControllerName,
   gatewayGroup,
+  type ListenerSet,
   type ListenerStatus,
 } from '../apimachinery/gateway-api.ts';
 import { formatTime } from '../apimachinery/time.ts';
 import type { Condition } from '../apimachinery/types/meta-v1.ts';
+import { socketName } from '../haproxy/encoding.ts';
 import { type Owner, ownerKey } from '../haproxy/routing.ts';
 import type { ServingNode } from '../haproxy/serving-nodes.ts';
-import { type Fault, type GatewayState, type ListenerState, noParameters } from './listeners.ts';
+import type { PolicyState } from './backend-tls.ts';
+import { type Fault, isFault } from './fault.ts';
+import { supportedFeatures } from './features.ts';
+import { type GatewayState, type ListenerState, noParameters } from './listeners.ts';
 import type { RouteState } from './routing.ts';
-
-/** By the names of the conformance tests, sorted as the API requires. */
-export const supportedFeatures: readonly string[] = [
-  'GRPCRoute',
-  'GRPCRouteNamedRouteRule',
-  'Gateway',
-  'GatewayAddressEmpty',
-  'GatewayHTTPListenerIsolation',
-  'GatewayPort8080',
-  'HTTPRoute',
-  'HTTPRoute303RedirectStatusCode',
-  'HTTPRoute307RedirectStatusCode',
-  'HTTPRoute308RedirectStatusCode',
-  'HTTPRouteBackendProtocolH2C',
-  'HTTPRouteBackendProtocolWebSocket',
-  'HTTPRouteBackendRequestHeaderModification',
-  'HTTPRouteBackendTimeout',
-  'HTTPRouteDestinationPortMatching',
-  'HTTPRouteHostRewrite',
-  'HTTPRouteMethodMatching',
-  'HTTPRouteNamedRouteRule',
-  'HTTPRouteParentRefPort',
-  'HTTPRoutePathRedirect',
-  'HTTPRoutePathRewrite',
-  'HTTPRoutePortRedirect',
-  'HTTPRouteQueryParamMatching',
-  'HTTPRouteRequestTimeout',
-  'HTTPRouteResponseHeaderModification',
-  'HTTPRouteSchemeRedirect',
-  'ReferenceGrant',
-];
 
 /** The API takes no more. */
 const maxAddresses = 16;
+const maxAncestors = 16;
 
 type Wanted = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
 
@@ -80,62 +57,109 @@ export const classStatus = (gatewayClass: GatewayClass): NonNullable<GatewayClas
 
 const pending: Fault = { reason: 'Pending', message: 'no Ready node serves it yet' };
 
+const serves = ({ report }: ServingNode, { isValid, sockets }: ListenerState): boolean =>
+  isValid &&
+  sockets.some((socket) =>
+    socket.address ? report?.sockets?.includes(socketName(socket)) : report?.ports.gateway?.includes(socket.port),
+  );
+
+/** The nodes that serve every listener that is served or, if there is none, any. */
+export function nodesServing({ listeners }: GatewayState, nodes: readonly ServingNode[]): ServingNode[] {
+  const served = listeners.filter((listener) => nodes.some((node) => serves(node, listener)));
+  const partial = nodes.filter((node) => served.some((listener) => serves(node, listener)));
+  const complete = partial.filter((node) => served.every((listener) => serves(node, listener)));
+  return complete.length > 0 ? complete : partial;
+}
+
 function listenerStatus(
   listener: ListenerState,
   nodes: readonly ServingNode[],
 ): { status: ListenerStatus; servedBy: ServingNode[]; fault: Fault | undefined } {
-  const { gateway, spec, conflict, unresolved, isValid } = listener;
-  const servedBy = nodes.filter(({ report }) => isValid && report?.ports.gateway?.includes(spec.port));
+  const { owner, spec, conflict, unresolved, isValid } = listener;
+  const servedBy = nodes.filter((node) => serves(node, listener));
   const isTaken =
     isValid && servedBy.length === 0 && nodes.some(({ report }) => report?.unavailable.includes(spec.port));
   const taken = {
     reason: 'PortUnavailable',
-    message: `no node can listen on port ${spec.port}: see the Gateway's events`,
+    message: `no node can listen on port ${spec.port}: see the ${owner.kind}'s events`,
   };
   const unaccepted = listener.unaccepted ?? (isTaken ? taken : undefined);
   const invalid = { reason: 'Invalid', message: (unaccepted ?? unresolved)?.message ?? 'the Gateway is not accepted' };
-  const old = entriesOf(gateway.status?.listeners).find(({ name }) => name === spec.name);
+  const old = entriesOf(owner.status?.listeners).find(({ name }) => name === spec.name);
   const status = {
     name: spec.name,
     supportedKinds: listener.kinds.map((kind) => ({ group: gatewayGroup, kind })),
     attachedRoutes: listener.attachedRoutes,
-    conditions: conditions(gateway, old?.conditions, [
+    conditions: conditions(owner, old?.conditions, [
       trueUnless('Accepted', unaccepted),
       {
         type: 'Conflicted',
         ...(conflict ? { status: 'True', ...conflict } : { status: 'False', reason: 'NoConflicts', message: '' }),
       },
       trueUnless('ResolvedRefs', unresolved),
-      trueUnless('Programmed', servedBy.length > 0 ? undefined : isValid && !isTaken ? pending : invalid),
+      trueUnless('Programmed', servedBy.length > 0 ? undefined : isValid && !isTaken ? pending : (conflict ?? invalid)),
     ]),
   };
   return { status, servedBy, fault: unaccepted };
 }
 
-export function gatewayStatus(
-  { gateway, unaccepted, listeners }: GatewayState,
+const hasValidListener = (set: ListenerSet, { listeners }: GatewayState): boolean =>
+  listeners.some(({ owner, isValid }) => owner === set && isValid);
+
+export function listenerSetStatus(
+  set: ListenerSet,
+  state: GatewayState,
   nodes: readonly ServingNode[],
-): NonNullable<Gateway['status']> {
-  const results = listeners.map((listener) => listenerStatus(listener, nodes));
-  const served = results.filter(({ servedBy }) => servedBy.length > 0);
+): NonNullable<ListenerSet['status']> {
+  const results = state.listeners.filter(({ owner }) => owner === set).map((one) => listenerStatus(one, nodes));
+  const notValid = { reason: 'ListenersNotValid', message: 'no listener is valid' };
+  const fault = state.sets.get(set) ?? (hasValidListener(set, state) ? undefined : notValid);
+  const isServed = results.some(({ servedBy }) => servedBy.length > 0);
+  return {
+    conditions: conditions(set, set.status?.conditions, [
+      trueUnless('Accepted', fault),
+      trueUnless('Programmed', fault ?? (isServed ? undefined : pending)),
+    ]),
+    listeners: results.map(({ status }) => status),
+  };
+}
+
+const insecure: Wanted = {
+  type: 'InsecureFrontendValidationMode',
+  status: 'True',
+  reason: 'ConfigurationChanged',
+  message: 'clients without a valid certificate are let in',
+};
+
+export function gatewayStatus(state: GatewayState, nodes: readonly ServingNode[]): NonNullable<Gateway['status']> {
+  const { gateway, unaccepted, listeners, own, clientCertificate, sets } = state;
+  const results = listeners.filter(({ owner }) => owner === gateway).map((one) => listenerStatus(one, nodes));
   const faults = results.flatMap(({ status, fault }) => (fault ? `${status.name}: ${fault.message}` : []));
   const notValid = { reason: 'ListenersNotValid', message: faults.join('; ') || 'it has no listeners' };
   const fault = unaccepted ?? (faults.length === results.length ? notValid : undefined);
   const invalid = { reason: 'Invalid', message: fault?.message ?? 'no listener is valid' };
-  // The nodes that serve every listener or, if there is none, any.
-  const complete = nodes.filter((node) => served.length > 0 && served.every(({ servedBy }) => servedBy.includes(node)));
-  const serving = complete.length > 0 ? complete : [...new Set(served.flatMap(({ servedBy }) => servedBy))];
+  const serving = nodesServing(state, nodes);
+  const attachedListenerSets = [...sets.keys()].filter((set) => hasValidListener(set, state)).length;
   return {
-    addresses: serving
-      .flatMap(({ addresses }) => addresses)
+    // An older CRD would drop the field, and the status would be written again and again.
+    ...((sets.size > 0 || gateway.status?.attachedListenerSets) && { attachedListenerSets }),
+    addresses: (own?.assigned ?? serving.flatMap(({ addresses }) => addresses))
       .slice(0, maxAddresses)
       .map((value) => ({ type: 'IPAddress', value })),
     conditions: conditions(gateway, gateway.status?.conditions, [
       { ...trueUnless('Accepted', fault), ...(!fault && faults.length > 0 && notValid) },
       trueUnless(
         'Programmed',
-        served.length > 0 ? undefined : !fault && listeners.some(({ isValid }) => isValid) ? pending : invalid,
+        serving.length > 0
+          ? undefined
+          : !fault && listeners.some(({ isValid }) => isValid)
+            ? (own?.fault ?? pending)
+            : invalid,
       ),
+      ...(clientCertificate
+        ? [trueUnless('ResolvedRefs', isFault(clientCertificate) ? clientCertificate : undefined)]
+        : []),
+      ...(listeners.some(({ clientAuth }) => clientAuth?.mode === 'unverified') ? [insecure] : []),
     ]),
     listeners: results.map(({ status }) => status),
   };
@@ -172,9 +196,33 @@ export function routeStatus(
       ]),
     };
   });
-  // In place, or two controllers that each put their own last would never stop writing.
-  const parents = old.flatMap((parent) =>
-    parent.controllerName === gatewayControllerName ? own.splice(0, 1) : parent,
-  );
-  return { parents: [...parents, ...own] };
+  return { parents: replaceOurs(old, own) };
+}
+
+export const isOurs = ({ controllerName }: { readonly controllerName: string }): boolean =>
+  controllerName === gatewayControllerName;
+
+/** In place, or two controllers that each put their own last would never stop writing. */
+function replaceOurs<T extends { readonly controllerName: string }>(old: readonly T[], own: readonly T[]): T[] {
+  const rest = [...own];
+  return [...old.flatMap((entry) => (isOurs(entry) ? rest.splice(0, 1) : [entry])), ...rest];
+}
+
+/** `state` is undefined for a policy whose targets none of our Gateways leads to. */
+export function policyStatus(
+  policy: BackendTlsPolicy,
+  state: PolicyState | undefined,
+): NonNullable<BackendTlsPolicy['status']> {
+  const old = entriesOf(policy.status?.ancestors);
+  const own = [...(state?.ancestors ?? [])].map(({ metadata: { namespace = '', name = '' } }) => {
+    const ancestorRef = { group: gatewayGroup, kind: 'Gateway', namespace, name };
+    const before = old.find((one) => isOurs(one) && isDeepStrictEqual(one.ancestorRef, ancestorRef));
+    const wanted = [trueUnless('Accepted', state?.unaccepted), trueUnless('ResolvedRefs', state?.unresolved)];
+    return {
+      ancestorRef,
+      controllerName: gatewayControllerName,
+      conditions: conditions(policy, before?.conditions, wanted),
+    };
+  });
+  return { ancestors: replaceOurs(old, own).slice(0, maxAncestors) };
 }

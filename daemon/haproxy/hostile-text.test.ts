@@ -231,6 +231,8 @@ t.test('HAProxy accepts any route, also one that no schema has checked', async (
     ],
     routes,
     grants: [],
+    listenerSets: [],
+    policies: [],
     labelsOf: () => ({}),
   };
   assertSafe(t, gatewayRouting(snapshot, references), 100);

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
-import type { Secret, Service } from '../apimachinery/types/core-v1.ts';
+import type { ConfigMap, Secret, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { endpointslices, secrets, services } from '../apimachinery/types/resources.ts';
+import { configmaps, endpointslices, secrets, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
@@ -13,11 +13,15 @@ import type { Logger } from '../lib/logger.ts';
 export interface References {
   service(key: string): Service | undefined;
   slicesOf(serviceKey: string): readonly EndpointSlice[];
+  configMap(key: string): ConfigMap | undefined;
   secret(key: string, type: 'kubernetes.io/tls' | 'Opaque'): Secret | undefined;
 }
 
 /** A Secret that cannot be read holds up the other routes this long, once. */
 const firstReadTimeoutMs = 3000;
+
+/** Any other name is no object's, and would not be a name in a selector either. */
+const isObjectKey = (key: string): boolean => /^[a-z\d-]+\/[a-z\d.-]+$/.test(key);
 
 export const serviceOf = ({ metadata }: EndpointSlice): string =>
   `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
@@ -70,7 +74,7 @@ export class ReferencedObjects {
         const informers = createSharedInformers(this.#client, this.#logger);
         const informer = create(informers);
         this.#watches.set(key, { informers, informer });
-        const timeouts = key.startsWith('secret ') ? [delay(firstReadTimeoutMs, undefined, { ref: false })] : [];
+        const timeouts = /^(secret|configmap) /.test(key) ? [delay(firstReadTimeoutMs, undefined, { ref: false })] : [];
         starts.push(Promise.race([informers.start(), ...timeouts]));
         return informer;
       };
@@ -80,9 +84,12 @@ export class ReferencedObjects {
           return watch('services', (informers) => this.#services(informers)).lister.get(key);
         },
         slicesOf: (key) => watch('slices', (informers) => this.#slices(informers)).lister.byIndex('service', key),
+        configMap: (key) =>
+          isObjectKey(key)
+            ? watch(`configmap ${key}`, (informers) => this.#configMap(informers, key)).lister.get(key)
+            : undefined,
         secret: (key, type) =>
-          // Any other name is no Secret's, and would not be a name in a selector either.
-          /^[a-z\d-]+\/[a-z\d.-]+$/.test(key)
+          isObjectKey(key)
             ? watch(`secret ${key} ${type}`, (informers) => this.#secret(informers, key, type)).lister.get(key)
             : undefined,
       });
@@ -121,6 +128,13 @@ export class ReferencedObjects {
     const informer = informers.informer(endpointslices);
     informer.addIndex('service', (slice) => [serviceOf(slice)]);
     onChange(informer, (slice) => this.#serviceChanged(serviceOf(slice)));
+    return informer;
+  }
+
+  #configMap(informers: SharedInformers, key: string): Informer<ConfigMap> {
+    const [namespace = '', name] = key.split('/');
+    const informer = informers.informer(configmaps, { namespace, fieldSelector: `metadata.name=${name}` });
+    onChange(informer, this.#changed);
     return informer;
   }
 

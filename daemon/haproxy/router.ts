@@ -11,7 +11,7 @@ import { SyncLoop } from '../lib/sync-loop.ts';
 import { inBackground } from '../lib/uncaught-errors.ts';
 import { createCa, issue } from '../transport/tls/certificate.ts';
 import { ChallengeWatch } from './acme-challenges.ts';
-import { digest } from './encoding.ts';
+import { digest, socketName } from './encoding.ts';
 import { ExternalNames } from './external-names.ts';
 import { Haproxy, type HaproxyOptions, NotInstalled } from './haproxy.ts';
 import { externalsOf, NetworkPolicies } from './network-policies.ts';
@@ -24,6 +24,7 @@ import {
   type Route,
   type Routing,
   roundPauseMs,
+  type Socket,
   type Upstream,
 } from './routing.ts';
 import { type NodeReport, reportAnnotation, type SourceName, servesTheSame, servingNodes } from './serving-nodes.ts';
@@ -184,9 +185,12 @@ export class Router {
     const listening = new Set(failure === undefined ? routing.listeners.map(({ port }) => port) : this.#haproxy.ports);
     const portsOf = (listeners: readonly Listener[]): number[] =>
       [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
-    const served = ({ listeners }: Routing): number[] => portsOf(listeners).filter((port) => listening.has(port));
+    const served = ({ listeners }: Routing): number[] =>
+      portsOf(listeners.filter(({ port, address }) => !address && listening.has(port)));
+    const sockets = routing.listeners.filter(({ port, address }) => address && listening.has(port)).map(socketName);
     this.#report({
       ports: Object.fromEntries([...routings].map(([name, own]) => [name, served(own)])),
+      ...(sockets.length > 0 && { sockets: [...new Set(sockets)].sort() }),
       unavailable: portsOf(closed.flatMap(({ source, listener }) => (source === 'gateway' ? listener : []))),
       rejected: this.#haproxy.rejections.owners.slice(0, maxReportedRejections),
       ...(challenges && failure === undefined && { challenges: challenges.map(digest) }),
@@ -225,16 +229,16 @@ export class Router {
     const closed = [];
     for (const source of this.#options.sources) {
       const routing = this.#routings.get(source) ?? noRouting;
-      const open = new Set<number>();
+      const open = new Set<string>();
       for (const listener of routing.listeners) {
         const { port } = listener;
         const reserved = source === 'gateway' ? this.#options.reserved(listener) : undefined;
         if (reserved === undefined && !errors.has(port)) errors.set(port, await listenError(port));
         const why = reserved ?? errors.get(port);
-        if (why === undefined) open.add(port);
+        if (why === undefined) open.add(socketName(listener));
         else closed.push({ source, listener, why });
       }
-      const isOpen = ({ port }: { readonly port: number }): boolean => open.has(port);
+      const isOpen = (socket: Socket): boolean => open.has(socketName(socket));
       routings.set(source, {
         listeners: routing.listeners.filter(isOpen),
         routes: routing.routes.filter(isOpen),

@@ -10,6 +10,8 @@ export const reportAnnotation = 'balsa.io/haproxy';
 export interface NodeReport {
   /** The ports that are served, for each source of routes that the node has. */
   readonly ports: Partial<Record<SourceName, readonly number[]>>;
+  /** The names of the sockets that are served at Gateways' own addresses. */
+  readonly sockets?: readonly string[];
   /** The ports that a Gateway asks for and cannot have. */
   readonly unavailable: readonly number[];
   /** The keys of the objects that HAProxy refuses. */
@@ -28,9 +30,10 @@ export interface ServingNode {
 function reportOf(text: string): NodeReport {
   const list = <T>(value: readonly T[] | undefined): readonly T[] => (Array.isArray(value) ? value : []);
   try {
-    const { ports, unavailable, rejected, challenges } = JSON.parse(text) as NodeReport;
+    const { ports, sockets, unavailable, rejected, challenges } = JSON.parse(text) as NodeReport;
     return {
       ports: Object.fromEntries(Object.entries(ports).map(([source, served]) => [source, list(served)])),
+      ...(sockets && { sockets: list(sockets) }),
       unavailable: list(unavailable),
       rejected: list(rejected),
       ...(challenges && { challenges: list(challenges) }),

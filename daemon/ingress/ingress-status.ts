@@ -28,7 +28,12 @@ export interface IngressStatusOptions {
 }
 
 /** Whether an Ingress is served does not depend on its Services and Secrets. */
-const noReferences: References = { service: () => undefined, slicesOf: () => [], secret: () => undefined };
+const noReferences: References = {
+  service: () => undefined,
+  slicesOf: () => [],
+  secret: () => undefined,
+  configMap: () => undefined,
+};
 
 const addressesOf = (ingress: Ingress): string[] =>
   (ingress.status?.loadBalancer?.ingress ?? []).map(({ ip, hostname }) => ip ?? hostname ?? '');

@@ -29,6 +29,7 @@ import { startScheduler } from '../scheduler/scheduler.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator, serviceAccount, systemUser } from './identities.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
+import { gatewayPool } from './routes.ts';
 import { ownApi } from './server-control.ts';
 
 /** How long the requests of a leader that stops may go on. */
@@ -185,8 +186,9 @@ export function startLeaderIngressStatus(
   });
 }
 
-export function startLeaderGatewayStatus({ leader }: NodeNeeds<'leader'>, { logger }: NodeContext): Stoppable {
-  return startGatewayStatus({ client: leader.clientFor(serviceAccount('balsa-ingress-status')), logger });
+export function startLeaderGatewayStatus({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {
+  const client = leader.clientFor(serviceAccount('balsa-ingress-status'));
+  return startGatewayStatus({ client, pool: gatewayPool(config), logger });
 }
 
 export function startAcmeController({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): AcmeController {

@@ -19,15 +19,18 @@ export const servesGateway = (config: Config): boolean => hasIngressPort(config)
 /** For the leader, whose own ports must not decide for the cluster. */
 export const serversHaveIngressPort = (config: Config): boolean =>
   config.serversHaveIngressPort ?? hasIngressPort(config);
+export const gatewayPool = (config: Config): readonly string[] =>
+  isDisabled(config, 'load-balancer') ? [] : config.loadBalancerPool;
 export const runsHaproxy = (config: Config): boolean => servesIngress(config) || servesGateway(config);
 
 /** A port that is free now may be needed later, by Balsa itself or by an Ingress. */
-export function reservedPort(config: Config, { port, tls }: Listener): string | undefined {
+export function reservedPort(config: Config, { port, address, tls, streams }: Listener): string | undefined {
   if (port >= config.nodePortRange.from && port <= config.nodePortRange.to) return 'it is in the range of node ports';
   const option = optionRows.find(({ name, kind }) => kind === 'port' && config[name as keyof Config] === port)?.name;
   if (option === undefined) return undefined;
   const isShared = option === 'ingressHttpPort' || option === 'ingressHttpsPort';
-  if (isShared && (!servesIngress(config) || tls === (option === 'ingressHttpsPort'))) return undefined;
+  const fitsIngress = option === 'ingressHttpsPort' ? tls : !tls && !streams;
+  if (isShared && (!servesIngress(config) || address || fitsIngress)) return undefined;
   return `it is Balsa's --${kebab(option)}`;
 }
 
@@ -59,6 +62,6 @@ export function startIngressRoutes({ access, haproxy: router }: Needs, { config,
   return startIngress({ client: access.clients['balsa-ingress'], router, httpPort, httpsPort, logger });
 }
 
-export function startGatewayRoutes({ access, haproxy: router }: Needs, { logger }: Context): Stoppable {
-  return startGateway({ client: access.clients['balsa-ingress'], router, logger });
+export function startGatewayRoutes({ access, haproxy: router }: Needs, { config, logger }: Context): Stoppable {
+  return startGateway({ client: access.clients['balsa-ingress'], router, pool: gatewayPool(config), logger });
 }

@@ -1,14 +1,17 @@
 import {
+  type BackendTlsPolicy,
   certificateRefsOf,
   entriesOf,
   type Gateway,
   type GatewayRoute,
   gatewayGroup,
+  type ListenerSet,
+  type Reference,
 } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
-import { allOf, type Check, findingsOf } from '../walk.ts';
+import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
 import { editCommand } from '../words.ts';
 import { checkIssuance } from './acme.ts';
 import { checkConditions, failing } from './conditions.ts';
@@ -16,6 +19,12 @@ import { checkBackend } from './service.ts';
 
 const custom = { group: gatewayGroup, version: 'v1', verbs: [], subresources: [], definition: '' };
 const gateways: Resource<Gateway> = { ...custom, resource: 'gateways', kind: 'Gateway', namespaced: true };
+const listenerSets: Resource<ListenerSet> = {
+  ...custom,
+  resource: 'listenersets',
+  kind: 'ListenerSet',
+  namespaced: true,
+};
 const classes: Resource = { ...custom, resource: 'gatewayclasses', kind: 'GatewayClass', namespaced: false };
 
 const backends: Check<GatewayRoute> = (route, walk) =>
@@ -27,31 +36,37 @@ const backends: Check<GatewayRoute> = (route, walk) =>
       ),
   );
 
-const parents: Check<GatewayRoute> = (route, { facts, follow }) =>
-  entriesOf(route.spec?.parentRefs)
-    .filter(({ kind = 'Gateway' }) => kind === 'Gateway')
-    .flatMap(({ namespace = route.metadata.namespace, name = '' }): readonly Finding[] => {
-      const gateway = facts.get(gateways, namespace, name);
-      if (gateway === null) {
-        const summary = `its Gateway ${namespace}/${name} does not exist${didYouMean(name, namesOf(facts, gateways, namespace))}`;
-        const next = 'correct parentRefs, or create the Gateway';
-        return [{ id: 'MissingGateway', severity: 'fault', summary, next, command: editCommand(route) }];
-      }
-      const isSeen = entriesOf(route.status?.parents).some(({ parentRef }) => parentRef?.name === name);
-      const unseen = {
-        id: 'Condition',
-        severity: 'waiting',
-        summary: `Gateway ${name} has not accepted it yet`,
-      } as const;
-      return [...(gateway ? follow(gateway) : []), ...(isSeen ? [] : [unseen])];
-    });
+function checkParent(
+  child: GatewayRoute | ListenerSet,
+  reference: Reference,
+  isSeen: boolean,
+  { facts, follow }: Walk,
+): Finding[] {
+  const { kind = 'Gateway', namespace = child.metadata.namespace, name = '' } = reference;
+  const resource: Resource | undefined = [gateways, listenerSets].find((one) => one.kind === kind);
+  if (resource === undefined) return [];
+  const parent = facts.get(resource, namespace, name);
+  if (parent === null) {
+    const summary = `its ${kind} ${namespace}/${name} does not exist${didYouMean(name, namesOf(facts, resource, namespace))}`;
+    const next = `correct ${child.kind === 'ListenerSet' ? 'parentRef' : 'parentRefs'}, or create the ${kind}`;
+    return [{ id: 'MissingGateway', severity: 'fault', summary, next, command: editCommand(child) }];
+  }
+  const unseen = { id: 'Condition', severity: 'waiting', summary: `${kind} ${name} has not accepted it yet` } as const;
+  return [...(parent ? follow(parent) : []), ...(isSeen ? [] : [unseen])];
+}
+
+const parents: Check<GatewayRoute> = (route, walk) =>
+  entriesOf(route.spec?.parentRefs).flatMap((reference) => {
+    const isSeen = entriesOf(route.status?.parents).some(({ parentRef }) => parentRef?.name === reference.name);
+    return checkParent(route, reference, isSeen, walk);
+  });
 
 export const checkRoute: Check<GatewayRoute> = (route, walk) => {
   const found = findingsOf(allOf(parents, backends)(route, walk));
   const namesBackend = found.some((finding) => isFault(finding) && finding.id.startsWith('MissingService'));
   const reported = entriesOf(route.status?.parents).flatMap(({ parentRef, conditions }) => {
     const others = entriesOf(conditions).filter(({ reason }) => !namesBackend || reason !== 'BackendNotFound');
-    return failing(route, others, `at Gateway ${parentRef?.name}, `);
+    return failing(route, others, `at ${parentRef?.kind ?? 'Gateway'} ${parentRef?.name}, `);
   });
   const next = 'correct what the message names';
   return [
@@ -75,15 +90,37 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
     (to) => checkIssuance(gateway, to.name ?? '', facts, to.namespace) ?? [],
   );
   const awaitsSecret = issuance.some(({ severity }) => severity !== 'note');
-  const ofListeners = entriesOf(gateway.status?.listeners)
+  // Without an address, every listener is pending.
+  const ofAddress = failing(
+    gateway,
+    entriesOf(gateway.status?.conditions).filter(({ reason }) => /^AddressNot/.test(reason)),
+  );
+  return ofAddress.length > 0 ? ofAddress : [...issuance, ...checkListeners(gateway, awaitsSecret)];
+};
+
+function checkListeners(owner: Gateway | ListenerSet, awaitsSecret = false): Finding[] {
+  const ofListeners = entriesOf(owner.status?.listeners)
     .filter(
       ({ conditions }) =>
         !awaitsSecret || !entriesOf(conditions).some(({ reason }) => reason === 'InvalidCertificateRef'),
     )
-    // A listener's first failing condition is the reason for the others.
-    .flatMap(({ name: listener, conditions }) => failing(gateway, conditions, `at listener ${listener}, `).slice(0, 1));
-  return [
-    ...issuance,
-    ...(ofListeners.length > 0 || awaitsSecret ? ofListeners : findingsOf(checkConditions(gateway))),
-  ];
+    .flatMap(({ name, conditions }) =>
+      // A listener's first failing condition is the reason for the others.
+      failing(owner, conditions, `at listener ${name}, `).slice(0, 1),
+    );
+  return ofListeners.length > 0 || awaitsSecret ? ofListeners : checkConditions(owner);
+}
+
+export const checkListenerSet: Check<ListenerSet> = (set, walk) => [
+  ...checkParent(set, set.spec?.parentRef ?? {}, set.status !== undefined, walk),
+  ...checkListeners(set),
+];
+
+export const checkBackendTlsPolicy: Check<BackendTlsPolicy> = (policy) => {
+  const ancestors = entriesOf(policy.status?.ancestors);
+  if (ancestors.length === 0)
+    return { id: 'Condition', severity: 'waiting', summary: 'no Gateway has a route to its targets yet' };
+  return ancestors.flatMap(({ ancestorRef, conditions }) =>
+    failing(policy, conditions, `at Gateway ${ancestorRef?.name}, `).slice(0, 1),
+  );
 };

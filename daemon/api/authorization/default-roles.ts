@@ -211,7 +211,17 @@ const discoveryPaths = [
   '/version/',
 ];
 
-const gatewayResources = ['gatewayclasses', 'gateways', 'grpcroutes', 'httproutes', 'referencegrants'];
+const gatewayResourcesWithStatus = [
+  'backendtlspolicies',
+  'gatewayclasses',
+  'gateways',
+  'grpcroutes',
+  'httproutes',
+  'listenersets',
+  'tcproutes',
+  'tlsroutes',
+];
+const gatewayResources = [...gatewayResourcesWithStatus, 'referencegrants'];
 
 /** What Ingresses and Gateways are served from. For their Secrets, see ingress-certificates.ts. */
 const readRoutes = [
@@ -457,9 +467,14 @@ export const clusterRoles: readonly DefaultRole[] = [
       rule('networking.k8s.io', ['ingresses/status'], ['patch']),
       rule('networking.k8s.io', ['ingressclasses'], ['create', 'delete', 'patch']),
       rule(gatewayGroup, ['gatewayclasses'], ['create']),
+      // For the addresses of Gateways.
+      rule(gatewayGroup, ['gateways'], ['patch']),
+      rule('', ['services'], ['create', 'delete', 'patch']),
+      rule('discovery.k8s.io', ['endpointslices'], ['create', 'patch']),
+      ...events,
       rule(
         gatewayGroup,
-        ['gatewayclasses/status', 'gateways/status', 'grpcroutes/status', 'httproutes/status'],
+        gatewayResourcesWithStatus.map((name) => `${name}/status`),
         ['update'],
       ),
     ],

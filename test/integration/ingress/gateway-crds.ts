@@ -1,7 +1,17 @@
 import { gatewayGroup as group } from '../../../daemon/apimachinery/gateway-api.ts';
 import { type GatewayKind, gatewayResource } from '../../../daemon/gateway/gateway-objects.ts';
 
-const kinds: readonly GatewayKind[] = ['GatewayClass', 'Gateway', 'HTTPRoute', 'GRPCRoute', 'ReferenceGrant'];
+const kinds: readonly GatewayKind[] = [
+  'GatewayClass',
+  'Gateway',
+  'HTTPRoute',
+  'GRPCRoute',
+  'TLSRoute',
+  'TCPRoute',
+  'ListenerSet',
+  'BackendTLSPolicy',
+  'ReferenceGrant',
+];
 
 /** Older releases serve ReferenceGrant only as v1beta1. */
 export const resourceOf = (kind: GatewayKind) => gatewayResource(kind, kind === 'ReferenceGrant' ? 'v1beta1' : 'v1');

@@ -402,7 +402,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       https('no-kind', 87, { kind: 'ConfigMap', name: 'usual' }),
       https('second', 80, { name: 'usual' }),
     ]);
-    await gateway('nothing', [{ name: 'tcp', port: 85, protocol: 'TCP' }]);
+    await gateway('nothing', [{ name: 'udp', port: 85, protocol: 'UDP' }]);
     await gateway('fixed', [http('http', 88)], { addresses: [{ value: '192.0.2.1' }] });
     await gateway('tuned', [http('http', 88)], {
       infrastructure: { parametersRef: { group: 'example.com', kind: 'X', name: 'x' } },
@@ -414,7 +414,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       `0 Accepted=False:PortUnavailable ${invalid}`,
       `0 ResolvedRefs=False:InvalidCertificateRef ${invalid}`,
       `0 ResolvedRefs=False:InvalidCertificateRef ${invalid}`,
-      `0 Accepted=False:ProtocolConflict Conflicted=True:ProtocolConflict ${invalid}`,
+      '0 Accepted=False:ProtocolConflict Conflicted=True:ProtocolConflict Programmed=False:ProtocolConflict',
     ]);
     t.same((await get('Gateway', 'mixed')).status.listeners[0].supportedKinds, [
       { group: 'gateway.networking.k8s.io', kind: 'HTTPRoute' },

@@ -127,11 +127,11 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
     },
 
     /** As a start of balsad. */
-    async start(options: Partial<RouterOptions & IngressStatusOptions> = {}): Promise<void> {
+    async start(options: Partial<RouterOptions & IngressStatusOptions & { pool: string[] }> = {}): Promise<void> {
       await lab.stop();
       const client = server.api.clientFor(serviceAccount('balsa-ingress'));
       const leader = server.api.clientFor(serviceAccount('balsa-ingress-status'));
-      const { sources = ['ingress', 'gateway'] } = options;
+      const { sources = ['ingress', 'gateway'], pool = [] } = options;
       const router = new Router({
         client,
         policyClient: server.api.clientFor(serviceAccount('balsa-network')),
@@ -151,7 +151,10 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
       });
       parts.push(router);
       if (sources.includes('gateway'))
-        parts.push(startGateway({ client, router, logger }), startGatewayStatus({ client: leader, logger }));
+        parts.push(
+          startGateway({ client, router, pool, logger }),
+          startGatewayStatus({ client: leader, pool, logger }),
+        );
       if (sources.includes('ingress'))
         parts.push(
           startIngress({ client, router, httpPort: 80, httpsPort: 443, logger }),

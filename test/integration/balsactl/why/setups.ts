@@ -249,6 +249,15 @@ export const broken: Record<string, Setup> = {
     causes: ['MissingGateway', 'MissingService'],
     says: /its Gateway \S+\/edge does not exist/,
   },
+  'tls-route-to-a-listener-set-without-gateway': {
+    ask: 'tlsroute/web',
+    objects: [
+      object(gateway, 'TLSRoute', 'web', { spec: { parentRefs: [{ kind: 'ListenerSet', name: 'more' }] } }),
+      object(gateway, 'ListenerSet', 'more', { spec: { parentRef: { name: 'edge' } } }),
+    ],
+    causes: ['MissingGateway'],
+    says: /more: its Gateway \S+\/edge does not exist/,
+  },
   'route-to-a-gateway-without-class': {
     ask: 'httproute/web',
     objects: [...web, route('edge', 'web'), object(gateway, 'Gateway', 'edge', { spec: { gatewayClassName: 'none' } })],
