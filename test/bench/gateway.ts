@@ -44,7 +44,7 @@ await withCleanUp(async (scope) => {
       `${wanted} from ${url}`,
       async () => (await namespace.exec(['curl', '-sk', '-H', `host: ${hostOf(index)}`, url])) === wanted,
       900_000,
-      100,
+      200,
     );
   const routes = (count: number, service: string, tagged = false) =>
     Array.from({ length: count }, (_, index) => httpRoute(index, service, tagged));
@@ -106,13 +106,16 @@ await withCleanUp(async (scope) => {
     }
   }
 
+  printNote(
+    'Both follow the same writes, and only Balsa is under load. Times count from the start of `kubectl apply`.',
+  );
   printHeader([
     `${figure(routeCount)} routes changed under load`,
     'written, s',
     'Balsa serves the last, s',
     'Traefik, s',
-    'Balsa failed',
-    'Traefik failed',
+    'requests',
+    'failed',
   ]);
   for (const [title, service, tagged, wanted] of [
     ['to another Service', 'two', false, 'two'],
@@ -120,24 +123,18 @@ await withCleanUp(async (scope) => {
   ] as const) {
     const began = performance.now();
     const elapsed = (): string => figure((performance.now() - began) / 1000);
-    const written = apply(routes(routeCount, service, tagged)).then(elapsed);
-    const sides = await Promise.all(
-      urlsOf('http').map(async (url) => {
-        const load = startLoad(node, url, routeCount, 1200);
-        scope.teardown(load.stop);
-        await written;
-        await answers(url, routeCount - 1, wanted);
-        const took = elapsed();
-        load.stop();
-        return { took, ...(await load.result) };
-      }),
-    );
-    printRow([
-      title,
-      await written,
-      ...sides.map(({ took }) => took),
-      ...sides.map(({ failed, requests }) => `${failed} of ${figure(requests)}`),
+    const [ours, theirs] = urlsOf('http');
+    const load = startLoad(node, ours, routeCount, 1200);
+    scope.teardown(load.stop);
+    const written = await apply(routes(routeCount, service, tagged)).then(elapsed);
+    const served = await Promise.all([
+      answers(ours, routeCount - 1, wanted)
+        .then(elapsed)
+        .finally(load.stop),
+      answers(theirs, routeCount - 1, wanted).then(elapsed),
     ]);
-    if (sides[0].failed > 0) process.exitCode = 1;
+    const { requests, failed } = await load.result;
+    printRow([title, written, ...served, figure(requests), String(failed)]);
+    if (failed > 0) process.exitCode = 1;
   }
 });

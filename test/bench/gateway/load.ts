@@ -28,7 +28,7 @@ export function startLoad(
   routes: number,
   seconds: number,
 ): { result: Promise<LoadResult>; stop(): void } {
-  const file = join(node.directory, `load-${new URL(url).port}.lua`);
+  const file = join(node.directory, 'load.lua');
   writeFileSync(file, script(routes));
   const command = ['wrk', '-t1', '-c64', `-d${seconds}s`, '--timeout', '10s', '-s', file, url];
   const child = spawn(...node.namespace.enter(command), { stdio: ['ignore', 'pipe', 'inherit'] });
