@@ -75,13 +75,22 @@ const pathAcl = (path: PathMatch, reading: string): string =>
     ? `{ var(txn.${reading}path) -m reg ${word(path.regex.source)} }`
     : `{ var(txn.${reading}key) -m beg ${pathKey(path)} }`;
 
+/** One condition may be in hundreds of routes: one for each host, port and backend. */
+const namedAcls = new WeakMap<Condition, { name: string; line: string }>();
+
 /** A line has at most 64 words, so many conditions get names, whose lines are added to `declarations`. */
 function conditionAcls({ conditions }: Route, declarations: Set<string>): string[] {
-  return conditions.map(conditionAcl).map((acl) => {
-    if (conditions.length <= 4) return acl;
-    const name = `c.${digest(acl)}`;
-    declarations.add(`acl ${name} ${acl.slice(2, -2)}`);
-    return name;
+  if (conditions.length <= 4) return conditions.map(conditionAcl);
+  return conditions.map((condition) => {
+    let named = namedAcls.get(condition);
+    if (named === undefined) {
+      const acl = conditionAcl(condition).slice(2, -2);
+      const name = `c.${digest(acl)}`;
+      named = { name, line: `acl ${name} ${acl}` };
+      namedAcls.set(condition, named);
+    }
+    declarations.add(named.line);
+    return named.name;
   });
 }
 

@@ -1,6 +1,8 @@
 import { classNameOf } from '../../../daemon/apimachinery/ingress-class.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { Event } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.ts';
-import { ingressclasses, ingresses, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { ingressclasses, ingresses, networkpolicies, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
@@ -72,7 +74,22 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
     ];
   });
 
-function sharesHost(ingress: Ingress, { facts }: Walk): boolean {
+function lastEdited({ metadata }: KubernetesObject): number {
+  const edits = metadata?.managedFields?.filter(({ subresource }) => !subresource) ?? [];
+  return Math.max(0, ...edits.map(({ time }) => Date.parse(time ?? '') || 0));
+}
+
+function hasSamePolicies(_: Ingress, { facts }: Walk, event: Event): boolean {
+  const policies = facts.list(networkpolicies);
+  return policies === undefined || (policies.length > 0 && policies.every((one) => lastEdited(one) <= lastSeen(event)));
+}
+
+function sharesHost(ingress: Ingress, { facts }: Walk, { message = '' }: Event): boolean {
+  const [, kind, namespace = '', name] = /\b(Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/.exec(message) ?? [];
+  if (kind !== undefined) {
+    const rivals = facts.listByName(`${kind.toLowerCase()}s.gateway.networking.k8s.io`, namespace);
+    return rivals?.some(({ metadata }) => metadata?.name === name) ?? true;
+  }
   const hostsOf = ({ spec }: Ingress) => spec.rules?.map(({ host }) => host) ?? [];
   const hosts = hostsOf(ingress);
   const others = facts.list(ingresses)?.filter(({ metadata }) => metadata.uid !== ingress.metadata.uid);
@@ -80,9 +97,10 @@ function sharesHost(ingress: Ingress, { facts }: Walk): boolean {
 }
 
 /** The proxy's warnings, each with the test whether it still holds for an Ingress that has not changed since. */
-const warnings: Readonly<Record<string, (ingress: Ingress, walk: Walk) => boolean>> = {
+const warnings: Readonly<Record<string, (ingress: Ingress, walk: Walk, event: Event) => boolean>> = {
   HostConflict: sharesHost,
   PathConflict: sharesHost,
+  DeniedByNetworkPolicy: hasSamePolicies,
   InvalidPath: () => true,
   RouteClosed: () => true,
   UnsupportedBackend: () => true,
@@ -92,11 +110,10 @@ const warnings: Readonly<Record<string, (ingress: Ingress, walk: Walk) => boolea
 };
 
 const rejected: Check<Ingress> = (ingress, walk) => {
-  const edits = ingress.metadata.managedFields?.filter(({ subresource }) => !subresource) ?? [];
-  const changed = Math.max(0, ...edits.map(({ time }) => Date.parse(time ?? '') || 0));
+  const changed = lastEdited(ingress);
   return walk.facts
     .events(ingress)
-    .filter((event) => lastSeen(event) >= changed && own(warnings, event.reason ?? '')?.(ingress, walk))
+    .filter((event) => lastSeen(event) >= changed && own(warnings, event.reason ?? '')?.(ingress, walk, event))
     .map(({ reason, message = '' }) => ({
       id: 'RouteRejected',
       severity: 'fault',

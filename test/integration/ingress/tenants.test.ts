@@ -11,6 +11,7 @@ import { type Claim, contests, expected, headerMarks, marks, objectOf, probes, t
 const rounds = Number(process.env['BALSA_TEST_ROUNDS'] ?? 1);
 const firstSeed = Number(process.env['BALSA_TEST_SEED'] ?? 1);
 const hostsPerRound = 30;
+const query = `?${marks.map(({ name, value }) => `${name}=${value}`).join('&')}`;
 
 /** What one namespace can do to the requests and pods of another. */
 if (inPrivateNetwork(t, import.meta.url)) {
@@ -59,7 +60,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
       for (const object of objects) await create(object);
       await applied();
       const agent = new Agent({ keepAlive: true });
-      const query = `?${marks.map(({ name, value }) => `${name}=${value}`).join('&')}`;
       const headers = Object.fromEntries(headerMarks.map(({ name, value }) => [name, value]));
       const wrong: string[] = [];
       for (const [index, claims] of all.entries()) {
@@ -88,6 +88,34 @@ if (inPrivateNetwork(t, import.meta.url)) {
       );
       for (const object of objects) await admin.delete(resourceFor(object), object.metadata);
     });
+
+  await t.test(
+    'a route loads with all the hostnames, rules, matches and header changes that its schema allows',
+    async (t) => {
+      const times = (length: number, make) => Array.from({ length }, (_, index) => make(index));
+      const changes = {
+        set: headerMarks,
+        add: times(16, (index) => ({ name: `add-${index}`, value: 'v' })),
+        remove: times(16, (index) => `remove-${index}`),
+      };
+      const route = plain('t1', 'HTTPRoute', 'largest');
+      route.spec.hostnames = times(16, (index) => `largest-${index}`);
+      route.spec.rules = times(16, (rule) => ({
+        matches: times(8, (match) => ({ path: { value: `/${rule}/${match}` }, queryParams: marks })),
+        filters: [
+          { type: 'RequestHeaderModifier', requestHeaderModifier: changes },
+          { type: 'ResponseHeaderModifier', responseHeaderModifier: changes },
+        ],
+        backendRefs: [{ name: 'app', port: 80 }],
+      }));
+      await create(route);
+      await applied();
+      const { seen, headers } = await ask(`largest-15/15/7${query}`);
+      const [{ name, value }] = headerMarks;
+      t.same([seen?.headers[name], headers[name]], [value, value]);
+      await admin.delete(resourceOf('HTTPRoute'), route.metadata);
+    },
+  );
 
   await t.test('wildcards, certificates, shared Gateways, and an old Ingress with a new host', async (t) => {
     const attached = (route) => ({ ...route, spec: { ...route.spec, parentRefs: [{ namespace: 't1', name: 'tls' }] } });
