@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import https from 'node:https';
+import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -50,14 +51,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
     ...['optional', 'unverified', 'handshake'].map((mode) => guarded(`${mode}.test`, mode)),
     route('verified.test', { to: { ...to, tls: { ca: ours.cert, serverName: 'up.test' } } }),
     route('name.test', { to: { ...to, tls: { ca: ours.cert, verifyName: 'other.test' } } }),
+    route('system.test', { to: { ...to, tls: { ca: 'system' } } }),
     route('ca.test', { to: { ...to, tls: { ca: theirs.cert } } }),
   ];
   const directory = mkdtempSync(join(tmpdir(), 'balsa-tls-'));
   const haproxy = new Haproxy({
     dataDir: directory,
     runDir: directory,
-    trustedProxies: [],
-    proxyProtocol: false,
+    trustedProxies: ['127.0.0.8'],
+    proxyProtocol: true,
     onLost() {},
     logger: createLogger('haproxy', 'error'),
   });
@@ -81,6 +83,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
       'x-real-ip': '127.0.0.7',
       'x-forwarded-port': '443',
     });
+  });
+
+  await t.test('the PROXY protocol comes before the server name', async (t) => {
+    // The second client is a trusted proxy itself, of which the inner socket must not expect another header.
+    for (const client of ['192.0.2.1', '127.0.0.8']) {
+      const socket = createConnection({ host: '127.0.0.1', port: 443, localAddress: '127.0.0.8' });
+      await new Promise((resolve) => socket.write(`PROXY TCP4 ${client} 127.0.0.1 1000 443\r\n`, resolve));
+      t.equal((await get('open.test', { socket })).seen.headers['x-real-ip'], client);
+    }
   });
 
   await t.test('client certificates', async (t) => {
@@ -134,10 +145,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('verified upstreams', async (t) => {
-    const answers = await Promise.all(['verified.test', 'name.test', 'ca.test'].map((host) => get(host)));
+    const answers = await Promise.all(
+      ['verified.test', 'name.test', 'ca.test', 'system.test'].map((host) => get(host)),
+    );
     t.same(
       answers.map(({ status }) => status),
-      [200, 503, 503],
+      [200, 503, 503, 503],
     );
   });
   t.end();
