@@ -84,6 +84,8 @@ interface DueWrite {
 function dueWrites(snapshot: GatewaySnapshot, routing: GatewayRouting, context: AddressContext): Map<string, DueWrite> {
   const writes = new Map<string, DueWrite>();
   for (const gateway of snapshot.gateways) {
+    // A class can be absent for a moment, as while it is replaced, and DNS records point to the Gateway's address.
+    if (!snapshot.classes.some(({ metadata }) => metadata.name === gateway.spec?.gatewayClassName)) continue;
     const write = addressWrite(
       gateway,
       routing.gateways.find((state) => state.gateway === gateway),

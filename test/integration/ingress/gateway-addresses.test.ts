@@ -128,6 +128,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
       'the node that may announce it',
       async () => (await admin.get(endpointslices, { namespace, name: metadata.name })).endpoints[0].nodeName === 'one',
     );
+    await admin.delete(resourceOf('GatewayClass'), { name: 'balsa' });
+    await says('GatewayClass', 'balsa', 'Accepted', { namespace: undefined });
+    await reaches('b', 'app.test', { host: '10.9.0.100' });
+    t.equal((await held())[0]?.metadata.uid, metadata.uid, 'an absent class releases no address');
     await admin.patch(
       resourceOf('Gateway'),
       { namespace, name: 'second' },
