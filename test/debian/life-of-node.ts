@@ -176,6 +176,8 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
 
   await test('uninstall and purge leave nothing', async (t) => {
     await first.sh('balsactl uninstall --clean && apt-get purge -y balsa', 1_800_000);
+    // The Vagrantfile's token is the administrator's file. This fails if it is gone, or if anything lies beside it.
+    await first.sh('rm /etc/balsa/server-token && rmdir /etc/balsa');
     const left =
       await first.sh(`find / -xdev -name '*balsa*' -not -path '/proc/*' -not -path '/tmp/*' -not -name Choibalsan
       nft list tables; ls -d /sys/fs/cgroup/kubepods* 2>/dev/null; grep -E 'balsa|netns' /proc/mounts
