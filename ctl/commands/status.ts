@@ -112,7 +112,7 @@ function print(
         node.internalIp,
         formatAge(now / 1000 - Number(node.createdUnixSeconds)),
         node.version,
-        node.reason,
+        [node.reason, node.settingOverrides].filter(Boolean).join('; '),
       ]),
     ),
     `\nPods: ${reply.podsReady} of ${reply.podsTotal} ready\n`,

@@ -50,6 +50,8 @@ export interface KubeletOptions {
   readonly nodeLabels?: Readonly<Record<string, string | null>>;
   /** Set only on a new Node. */
   readonly nodeAnnotations?: Readonly<Record<string, string>>;
+  /** How this node's flags differ from the cluster's settings. It is kept in an annotation of the Node. */
+  readonly settingOverrides?: () => string | undefined;
   readonly taints?: readonly Taint[];
   readonly cloud?: CloudOptions;
   readonly maxPods?: number;

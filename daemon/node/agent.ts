@@ -117,7 +117,7 @@ export function kubeletOptions(
 
 export async function startNodeKubelet(
   needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'checkpoint'>,
-  context: Context & Pick<NodeContext, 'later' | 'node'>,
+  context: Context & Pick<NodeContext, 'later' | 'node' | 'settings'>,
 ): Promise<Kubelet> {
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
   const policies = context.later('network-policy');
@@ -129,6 +129,7 @@ export async function startNodeKubelet(
   return startKubelet({
     ...kubeletOptions(needs, context),
     nodeAnnotations: await networkAnnotations(context.config),
+    settingOverrides: () => context.settings.overrides(),
     hostProblems,
     serving: access.serving,
     // A server is upgraded through its control API.

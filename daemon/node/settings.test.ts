@@ -219,3 +219,12 @@ t.test('an agent follows the cluster, and changes its pod network at its next st
   t.same(nodeWith('n', '--role=agent').config.disable, ['dns', 'network']);
   t.same(nodeWith('n', '--role=agent', '--disable=ingress').config.disable, ['ingress']);
 });
+
+t.test("an agent reports a flag while it differs from the cluster's value", async (t) => {
+  const agent = createCluster(t).nodeWith('n', '--role=agent', '--disable=ingress,dns');
+  t.equal(agent.overrides(), undefined, 'the cluster has stored none');
+  agent.follow({ disable: [], apiAddress: '192.0.2.9' });
+  t.equal(agent.overrides(), "--disable is dns,ingress here and '' in the cluster");
+  agent.follow({ disable: ['dns', 'ingress'] });
+  t.equal(agent.overrides(), undefined);
+});

@@ -12,6 +12,7 @@ import { wireguardFailureOf } from '../../apimachinery/network-encryption.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import { brokenPathsOf } from '../../apimachinery/pod-network.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
+import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
@@ -39,6 +40,7 @@ export function nodeReply(node: Node): NodeReply {
         : ready.message || ready.reason || 'no status yet',
     internalIp: internalIpsOf(node)[0] ?? '',
     version: node.status?.nodeInfo?.kubeletVersion ?? '',
+    settingOverrides: node.metadata.annotations?.[settingOverridesAnnotation],
     unschedulable: node.spec?.unschedulable ?? false,
     createdUnixSeconds: BigInt(Math.floor(Date.parse(node.metadata.creationTimestamp ?? '') / 1000) || 0),
   };

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { defaultOf, fingerprint, type SettingRow, settingRows } from '../../config/cluster-settings.ts';
+import { defaultOf, fingerprint, flagOf, type SettingRow, settingRows } from '../../config/cluster-settings.ts';
 import type { Config } from '../../config/options.ts';
 import { isDisabled } from '../../config/parts.ts';
 import { restoredOptionsName } from '../../config/restored-options.ts';
@@ -81,6 +81,21 @@ export class NodeSettings {
   /** Returns the cluster's value as this node uses it. */
   withOwnItems(row: SettingRow, value: unknown): unknown {
     return row.addsUp && this.hasFlag(row) ? [...new Set([value, this.own[row.name]].flat())] : value;
+  }
+
+  /** Describes the flags of an agent that replace a value of the cluster's. Undefined if there are none. */
+  overrides(): string | undefined {
+    const { own } = this;
+    if (own.role.includes('server')) return undefined;
+    const { values } = this.#remembered;
+    const differences = settingRows
+      .filter((row) => Object.hasOwn(values, row.name) && this.hasFlag(row) && !row.addsUp)
+      .flatMap((row) => {
+        const here = fingerprint(row, { value: own[row.name] });
+        const shared = fingerprint(row, { value: values[row.name] ?? defaultOf(row, own) });
+        return here === shared ? [] : `${flagOf(row)} is ${here} here and ${shared} in the cluster`;
+      });
+    return differences.join('; ') || undefined;
   }
 
   /** The names of the options that `apply` would change. */

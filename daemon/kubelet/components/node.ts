@@ -45,6 +45,7 @@ export function createNodeParts(
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
     annotations: options.nodeAnnotations ?? {},
+    settingOverrides: options.settingOverrides,
     cloud: options.cloud ?? {},
     taints: options.taints ?? [],
     events,

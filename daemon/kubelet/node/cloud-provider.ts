@@ -32,7 +32,10 @@ export function cloudAnnotations({ external }: CloudOptions): Record<string, str
 }
 
 /** The patch that brings the Node's annotations up to date; undefined if they are. */
-export function cloudAnnotationsPatch(cloud: CloudOptions, { metadata }: Node): object | undefined {
+export function cloudAnnotationsPatch(
+  cloud: CloudOptions,
+  { metadata }: Node,
+): { metadata: { annotations: object } } | undefined {
   const wanted = cloudAnnotations(cloud);
   const stale = [nodeIpsAnnotation, providedIpAnnotation].filter((key) => metadata.annotations?.[key] !== wanted[key]);
   if (stale.length === 0) return undefined;

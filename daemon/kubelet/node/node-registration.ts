@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { localPathRootAnnotation, localPathRootOf } from '../../apimachinery/local-path.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
+import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -36,6 +37,7 @@ export interface RegistrationOptions {
   readonly labels: Readonly<Record<string, string | null>>;
   /** Set only on a new Node, like the taints. */
   readonly annotations: Readonly<Record<string, string>>;
+  readonly settingOverrides?: (() => string | undefined) | undefined;
   readonly taints: readonly Taint[];
   readonly localPathRoot: string;
   readonly cloud: CloudOptions;
@@ -212,6 +214,16 @@ export class NodeRegistration {
       this.#node = await client.patch(nodes, { name }, { spec: { providerID: cloud.providerId } }, { type: 'merge' });
   }
 
+  /** The patch that brings the Node's annotations up to date; undefined if they are. */
+  #annotationsPatch(node: Node): object | undefined {
+    const ofCloud = cloudAnnotationsPatch(this.#options.cloud, node);
+    const overrides = this.#options.settingOverrides?.();
+    if (node.metadata.annotations?.[settingOverridesAnnotation] === overrides) return ofCloud;
+    return {
+      metadata: { annotations: { ...ofCloud?.metadata.annotations, [settingOverridesAnnotation]: overrides ?? null } },
+    };
+  }
+
   async #report(): Promise<void> {
     const { client, nodeName, cloud, podRanges, duplicates, events } = this.#options;
     const facts = await this.#options.facts();
@@ -223,7 +235,7 @@ export class NodeRegistration {
       const old = node.status ?? {};
       const addresses = cloudAddresses(cloud, node) ?? facts.addresses;
       // In one write with the heartbeat, by which a duplicate machine is recognized.
-      const annotations = cloudAnnotationsPatch(cloud, node);
+      const annotations = this.#annotationsPatch(node);
       const next = nodeStatus({ ...facts, addresses, problem: facts.problem ?? rangeProblem }, old);
       this.#node = node;
       if (!annotations && !differs(old, next) && performance.now() - this.#reportedAt < REPORT_MS) return;
