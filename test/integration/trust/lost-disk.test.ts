@@ -1,12 +1,13 @@
 // Follows "After a lost disk or snapshot" in the security guide, and then tries each credential of that disk.
 
-import { createPrivateKey } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { createPrivateKey, randomBytes } from 'node:crypto';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { decodeJwt, SignJWT } from 'jose';
 import t from 'tap';
 import { sharedKeys } from '../../../daemon/cluster/backup/label.ts';
+import { readTokenFile } from '../../../daemon/cluster/join/token-file.ts';
 import { readPair, writePair } from '../../../daemon/cluster/pki/pki.ts';
 import { readKeyFile } from '../../../daemon/cluster/secrets-encryption/key-file.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
@@ -40,7 +41,21 @@ const showing = (name: string): string[] => [
 ];
 const legacyToken = async (): Promise<string> => atob(await kubectl('get secret legacy -o jsonpath={.data.token}'));
 
-await server.start(90_000, [`--service-account-issuer=${issuer}`]);
+const tokenFiles = {
+  tokenFile: join(server.directory, 'token'),
+  serverTokenFile: join(server.directory, 'server-token'),
+};
+for (const file of Object.values(tokenFiles)) writeFileSync(file, randomBytes(32).toString('hex'), { mode: 0o600 });
+function fileToken(role: 'agent' | 'server'): string {
+  const { id, secret } = readTokenFile(tokenFiles, role)!;
+  return `${id}.${secret}`;
+}
+
+await server.start(90_000, [
+  `--service-account-issuer=${issuer}`,
+  `--token-file=${tokenFiles.tokenFile}`,
+  `--server-token-file=${tokenFiles.serverTokenFile}`,
+]);
 const joinTokens = { server: await server.createToken('server'), agent: await server.createToken() };
 const joining = (token: string): string[] => [`--join=${server.namespace.address}`, `--token=${token}`];
 await lost.start(90_000, [...joining(joinTokens.server), '--role=server', `--service-account-issuer=${issuer}`]);
@@ -111,6 +126,8 @@ const credentials: Record<string, () => Promise<boolean>> = {
   "a Secret's token": () => opens(api, bearer(oldLegacyToken)),
   'a server token': () => opens(api, bearer(joinTokens.server.split('@')[0]!)),
   'an agent token': () => opens(api, bearer(joinTokens.agent.split('@')[0]!)),
+  'the secret of --token-file': () => opens(api, bearer(fileToken('agent'))),
+  'the secret of --server-token-file': () => opens(api, bearer(fileToken('server'))),
   'the key of Secrets': async () =>
     (await server.balsactl('secrets-encrypt', 'status')).stdout.includes(readKeyFile(lost.dataDir).active),
 };
