@@ -264,6 +264,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.ok(await within('the rule is there', () => rule.test(a.exec('iptables-nft', '-S'))));
   });
 
+  await t.test("a removed node's key is dropped, as after a lost disk", async (t) => {
+    const isPeer = () => wg(a, 'show', 'balsa-wg', 'peers').includes(publicKeyOf(b));
+    t.ok(isPeer());
+    put(resources.nodes, b.object, [a], true);
+    t.ok(await within('the key is gone', () => !isPeer()));
+    put(resources.nodes, b.object, [a]);
+    await within('the node is back', isPeer);
+  });
+
   await t.test('only the value none turns it off', async (t) => {
     put(resources.configmaps, setting('wireguard'), nodes, true);
     put(resources.nodes, nodeObject('later', 4, ['203.0.113.4']), [a]);
