@@ -9,6 +9,7 @@ import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir } from './host-facts.ts';
 import { explainK3sFlags } from './k3s-options.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
+import { lastNodeName } from './last-node-name.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from './node-options.ts';
 import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
@@ -62,7 +63,7 @@ export function resolveConfig(options: GivenOptions): Config {
   // A joining node defaults to agent; the server role must be explicit. A node that has a store is a server already.
   const hasStore = ['store', 'external-etcd.json'].some((name) => existsSync(join(String(values['dataDir']), name)));
   if (values['join'] !== '' && !saysRole && !hasStore) values['role'] = ['agent'];
-  values['nodeName'] ??= defaultNodeName();
+  values['nodeName'] ??= lastNodeName(String(values['dataDir'])) ?? defaultNodeName();
   values['nodeIpIsDetected'] = values['nodeIp'] === undefined;
   values['nodeIp'] ??= defaultNodeIp();
   values['cniBinDir'] ??= defaultCniBinDir();

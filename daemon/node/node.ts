@@ -9,6 +9,7 @@ import { NodeSettings } from '../cluster/settings/node-settings.ts';
 import type { Startup } from '../cluster/startup.ts';
 import { isTransientStoreError } from '../cluster/store-retry.ts';
 import type { Config } from '../config/config.ts';
+import { lastNodeName } from '../config/last-node-name.ts';
 import { isDisabled } from '../config/parts.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
@@ -48,6 +49,14 @@ function checkStoreOptions(config: Config, logger: Logger): void {
     logger.warn('--store-endpoints has no effect on an agent; a node that is to be a server joins with --role server');
 }
 
+function warnIfRenamed({ dataDir, nodeName, role }: Config, logger: Logger): void {
+  const last = lastNodeName(dataDir) ?? nodeName;
+  if (last !== nodeName && role.includes('agent'))
+    logger.warn(
+      `this server ran as the Node ${last}, and registers a second one, ${nodeName}. Pods and volumes stay bound to the first: say --node-name ${last}, or give them up with kubectl delete node ${last}`,
+    );
+}
+
 function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   signal.throwIfAborted();
   return Promise.race([work, once(signal, 'abort').then(() => Promise.reject(signal.reason))]);
@@ -67,6 +76,7 @@ export async function startNode(
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);
+  warnIfRenamed(configured, logger);
   // A join that is cut off can be repeated.
   const membership = await unlessAborted(
     joinedCluster(configured, logger.child({ component: 'join' }), startup),

@@ -58,3 +58,14 @@ t.test('a lost authority key or a damaged certificate is refused, not replaced',
   rmSync(join(config.dataDir, 'pki/ca.key'));
   await t.rejects(loadOrCreatePki(config), /ca\.key is missing/);
 });
+
+t.test('the first server keeps its name on a renamed host', async (t) => {
+  const config = setup(t);
+  const nameWith = (...flags: string[]) => configFromArguments(['--data-dir', config.dataDir, ...flags]).nodeName;
+  const hostName = nameWith();
+  await loadOrCreatePki({ ...config, nodeName: `old-${hostName}` });
+  t.equal(nameWith(), `old-${hostName}`);
+  t.equal(nameWith('--node-name', 'given'), 'given');
+  writeFileSync(join(config.dataDir, 'cluster.json'), '{}');
+  t.equal(nameWith(), hostName, 'a node that joined does not: it may be a clone');
+});

@@ -26,7 +26,12 @@ export const nodeOptions = {
       choices: ['server', 'agent'],
       help: 'what this node runs: server (control plane), agent (pods) or both; with --join, a new node defaults to agent',
     },
-    { name: 'nodeName', scope: 'node', kind: 'string', help: 'name of the Node object (default: the host name)' },
+    {
+      name: 'nodeName',
+      scope: 'node',
+      kind: 'string',
+      help: 'name of the Node object (default: the host name at the first start)',
+    },
     {
       name: 'nodeIp',
       scope: 'node',
