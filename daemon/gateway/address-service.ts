@@ -3,8 +3,9 @@
  * EndpointSlice names the nodes that have done so, and so may announce it.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { type Gateway, gatewayGroup } from '../apimachinery/gateway-api.ts';
-import { keyOf } from '../apimachinery/object-key.ts';
+import { keyOf, splitKey } from '../apimachinery/object-key.ts';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, services } from '../apimachinery/types/resources.ts';
@@ -18,10 +19,9 @@ import type { GatewayState } from './listeners.ts';
 import { nodesServing } from './statuses.ts';
 
 export type Write = () => Promise<unknown>;
+type Child = Service | EndpointSlice;
 
 const manager = 'balsa-gateway';
-/** A digest of what was last applied, which tells whether a write is due. */
-const appliedAnnotation = 'balsa.io/applied';
 const maxEndpoints = 1000;
 
 function childOf({ metadata }: Gateway | Service, apiVersion: string, kind: string) {
@@ -71,31 +71,55 @@ function addressSlice(service: Service, nodes: readonly ServingNode[]): Endpoint
     addressType: 'FQDN',
     endpoints: nodes
       .slice(0, maxEndpoints)
-      .map(({ name }) => ({ nodeName: name, addresses: [`${digest(name)}.node.invalid`] })),
+      .map(({ name }) => ({
+        nodeName: name,
+        addresses: [`${digest(name)}.node.invalid`],
+        conditions: { ready: true },
+      })),
   };
 }
 
-/** Returns the write that makes `current` as `wanted`, if one is due. */
-function applying<T extends Service | EndpointSlice>(
-  client: ApiClient,
-  wanted: T,
-  current: T | undefined,
-): Write | undefined {
-  const applied = digest(JSON.stringify(wanted));
-  if (current?.metadata.annotations?.[appliedAnnotation] === applied) return undefined;
-  const { namespace = '', name = '', annotations } = wanted.metadata;
-  const body = {
-    ...wanted,
-    metadata: { ...wanted.metadata, annotations: { ...annotations, [appliedAnnotation]: applied } },
-  };
+/** Others may add labels and annotations. Those that Balsa has applied and does not want must go. */
+function hasMetadata({ metadata }: Child, { metadata: wanted }: Child): boolean {
+  const entry = metadata.managedFields?.find((one) => one.manager === manager && one.operation === 'Apply');
+  const applied = (entry?.fieldsV1 as Record<string, Record<string, object>> | undefined)?.['f:metadata'];
+  const hasAll = (field: 'labels' | 'annotations'): boolean =>
+    [
+      ...Object.keys(wanted[field] ?? {}),
+      ...Object.keys(applied?.[`f:${field}`] ?? {}).map((key) => key.slice(2)),
+    ].every((key) => metadata[field]?.[key] === wanted[field]?.[key]);
+  const isOwned = (metadata.ownerReferences ?? []).some(({ uid }) => uid === wanted.ownerReferences?.[0]?.uid);
+  return isOwned && hasAll('labels') && hasAll('annotations');
+}
+
+function applying(client: ApiClient, wanted: Child): Write {
+  const resource = wanted.kind === 'Service' ? services : endpointslices;
   const options = { type: 'apply', fieldManager: manager, force: true } as const;
-  return () =>
-    client.patch<Service | EndpointSlice>(
-      wanted.kind === 'Service' ? services : endpointslices,
-      { namespace, name },
-      body,
-      options,
-    );
+  return () => client.patch<Child>(resource, splitKey(keyOf(wanted)), wanted, options);
+}
+
+function serviceWrite(client: ApiClient, wanted: Service, current: Service | undefined): Write | undefined {
+  if (current === undefined) return applying(client, wanted);
+  const spec = {
+    selector: null,
+    externalIPs: null,
+    loadBalancerIP: null,
+    loadBalancerSourceRanges: null,
+    ...wanted.spec,
+  };
+  const ports = current.spec.ports?.map(({ name, port, protocol }) => ({ name, port, protocol }));
+  const actual: Record<string, unknown> = { ...current.spec, ports };
+  if (Object.entries(spec).every(([field, value]) => isDeepStrictEqual(actual[field] ?? null, value)))
+    return hasMetadata(current, wanted) ? undefined : applying(client, wanted);
+  // An apply would keep the ports and fields that others have added.
+  const patch = { metadata: { resourceVersion: current.metadata.resourceVersion }, spec };
+  return () => client.patch(services, splitKey(keyOf(wanted)), patch, { type: 'merge', fieldManager: manager });
+}
+
+function sliceWrite(client: ApiClient, wanted: EndpointSlice, current: EndpointSlice | undefined): Write | undefined {
+  const isCurrent =
+    current && hasMetadata(current, wanted) && isDeepStrictEqual(current.endpoints ?? [], wanted.endpoints);
+  return isCurrent ? undefined : applying(client, wanted);
 }
 
 export interface AddressContext {
@@ -120,10 +144,11 @@ export function addressWrite(
       state.unaccepted ||
       state.own.fault?.reason === 'AddressNotUsable' ||
       state.listeners.every(({ unaccepted }) => unaccepted);
-    const write = isInvalid ? undefined : applying(client, addressService(state), service);
+    const wanted = addressService(state);
+    const write = isInvalid ? undefined : serviceWrite(client, wanted, references.service(keyOf(wanted)));
     if (write || !service) return write;
     const slice = references.slicesOf(keyOf(service)).find(({ metadata }) => metadata.name === service.metadata.name);
-    return applying(client, addressSlice(service, nodesServing(state, nodes)), slice);
+    return sliceWrite(client, addressSlice(service, nodesServing(state, nodes)), slice);
   }
   if (service) {
     const preconditions = { uid: service.metadata.uid ?? '' };

@@ -1,4 +1,5 @@
 import { createServer } from 'node:https';
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import {
   configmaps,
@@ -128,6 +129,30 @@ if (inPrivateNetwork(t, import.meta.url)) {
       'the node that may announce it',
       async () => (await admin.get(endpointslices, { namespace, name: metadata.name })).endpoints[0].nodeName === 'one',
     );
+    const child = { namespace, name: metadata.name };
+    const contentOf = async (resource) => {
+      const { spec, endpoints, metadata } = await admin.get(resource, child);
+      return [spec, endpoints, metadata.labels, metadata.annotations, metadata.ownerReferences];
+    };
+    for (const [resource, edit] of [
+      [services, { spec: { ports: [{ name: 'port-80', port: 81 }] }, metadata: { ownerReferences: null } }],
+      [services, { spec: { selector: { app: 'a' }, externalIPs: ['10.9.0.9'] } }],
+      [services, { metadata: { labels: null, annotations: { note: 'edited' } } }],
+      [endpointslices, { endpoints: [] }],
+      [endpointslices, { metadata: { ownerReferences: null } }],
+      [endpointslices, { metadata: { labels: null } }],
+    ]) {
+      const before = await contentOf(resource);
+      await admin.patch(resource, child, edit, { type: 'merge' });
+      await until(`${JSON.stringify(edit)} undone`, async () => isDeepStrictEqual(await contentOf(resource), before));
+    }
+    await admin.patch(services, child, { metadata: { annotations: { added: 'a' } } }, { type: 'merge' });
+    const spec = { infrastructure: { annotations: null } };
+    await admin.patch(resourceOf('Gateway'), { namespace, name: 'second' }, { spec }, { type: 'merge' });
+    await until('only the added annotation', async () =>
+      isDeepStrictEqual((await held())[0].metadata.annotations, { added: 'a' }),
+    );
+
     await admin.delete(resourceOf('GatewayClass'), { name: 'balsa' });
     await says('GatewayClass', 'balsa', 'Accepted', { namespace: undefined });
     await reaches('b', 'app.test', { host: '10.9.0.100' });
