@@ -6,6 +6,7 @@ import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
 import { InvalidValue, type Protocol } from '../haproxy/routing.ts';
 import { own } from '../lib/own-keys.ts';
 import { checkVariables, parseAuthUrl } from './nginx-variables.ts';
+import { guardWord, textMayGuard } from './snippets/guards.ts';
 import type { Refusal, Snippet } from './snippets/snippet.ts';
 import { parseDirectives, parseSize } from './snippets/syntax.ts';
 import { translateAuthSnippet, translateDirectives } from './snippets/translate.ts';
@@ -179,13 +180,16 @@ const guardName =
 /** Without these, access is no wider. */
 const harmlessName =
   /^(limit-|auth-(cache-|keepalive|always-set-cookie|realm|signin|request-redirect|tls-(error-page|verify-depth))|enable-global-auth|ssl-policy|referrer-policy|content-security-policy)/;
-/** In another controller's snippet. */
-const guardDirective =
-  /\b(allow|deny|auth_\w+|limit_except|internal|satisfy|ssl_verify_client|secure_link|valid_referers|access_by_lua\w*|return\s+[45]\d\d|reject|tarpit|silent-drop)(?![\w-])(?<!-\w+)/;
 
 function guardsAccess(name: string, value: string): boolean {
   if (harmlessName.test(name) || /^(false|off)$/i.test(value)) return false;
-  return guardName.test(name) || (name.includes('snippet') && guardDirective.test(value));
+  return guardName.test(name) || (name.includes('snippet') && guardWord.test(value));
+}
+
+/** The same for an honoured annotation whose value is invalid. */
+function invalidGuards(name: string, value: string): boolean {
+  if (/^(server|configuration)-snippet$/.test(name)) return textMayGuard(value);
+  return name.includes('-verify') ? guardsAccess(name, value) : guardName.test(name) && !harmlessName.test(name);
 }
 
 export interface Annotations {
@@ -264,8 +268,7 @@ function parse({ metadata }: Ingress): Annotations {
       }
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
-      const isGuard = name.endsWith('snippet') || (guardName.test(name) && !harmlessName.test(name));
-      refuse(key, isGuard, 'InvalidAnnotation', `is invalid: ${error.message.slice(0, 400)}`);
+      refuse(key, invalidGuards(name, value), 'InvalidAnnotation', `is invalid: ${error.message.slice(0, 400)}`);
     }
   }
   for (const [name, why, isGuard] of conflicts(settings, metadata.namespace, closed))

@@ -182,6 +182,8 @@ t.test('what may guard access and is not understood closes the route, and all el
     [`${nginx}/auth-tls-secret`, 'shop/missing', 'RouteClosed'],
     [`${nginx}/proxy-ssl-secret`, 'other/ca', 'RouteClosed'],
     [`${nginx}/proxy-ssl-verify`, 'on', 'InvalidAnnotation'],
+    [`${nginx}/proxy-ssl-verify`, 'false', 'InvalidAnnotation'],
+    [`${nginx}/proxy-ssl-verify`, 'yes', 'RouteClosed'],
     [`${nginx}/auth-tls-verify-depth`, '1', 'UnsupportedAnnotation'],
     [`${nginx}/auth-type`, 'digest', 'RouteClosed'],
     [`${nginx}/auth-type`, 'basic', 'RouteClosed'],

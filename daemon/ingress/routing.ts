@@ -290,7 +290,7 @@ class RoutingBuilder {
       if (settingsOf(first)['server-snippet']?.id !== snippet.id) this.#problem(owner, 'HostConflict', message);
       if (first !== owner || this.#rules.has(keyOf(owner, host, everyPath))) continue;
       const written = { owner, text: '/', pathType: 'Prefix', backend: {} };
-      const action = this.#orClosed(owner, host, () => withSnippets({ to: 404 }, virtualHost, written, everyPath));
+      const action = this.#orClosed(owner, host, () => this.#withSnippets({ to: 404 }, host, written, everyPath));
       this.#addIfFree({ owner, host, path: everyPath, conditions: [], action });
     }
   }
@@ -378,8 +378,13 @@ class RoutingBuilder {
         ...where,
         to: withBackendTls(to, ingress, this.#input.references),
       };
-      return withSnippets(action, this.#virtualHosts.of(ingress, host), written, path);
+      return this.#withSnippets(action, host, written, path);
     });
+  }
+
+  #withSnippets(action: Action, host: string, written: WrittenPath, path: PathMatch): Action {
+    const warn = (message: string): void => this.#problem(written.owner, 'UnsupportedAnnotation', message);
+    return withSnippets(action, this.#virtualHosts.of(written.owner, host), written, path, warn);
   }
 
   /** Closes the route if `build` throws InvalidValue, or the whole host is closed. */

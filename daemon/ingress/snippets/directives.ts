@@ -27,12 +27,14 @@ function headerSteps(
   return [...removal, assign('header', value), { header, operation, value, when: [...when, isSet('header')] }];
 }
 
+/** If a header's value is not understood, the client's must not pass for it. Balsa's own headers can stay. */
+const dropClientHeader = (name: string, when: readonly Test[]): Step[] =>
+  /^(host|x-real-ip|x-forwarded-(for|host|port|proto))$/i.test(name) ? [] : headerSteps('remove', name, [], when);
+
 const setRequestHeader: Translate = ({ snippet, kind, when }, [name = '', value = '']) => {
   if (isHopHeader(name)) return;
   if (kind === 'server') throw new InvalidValue('ingress-nginx applies it only in a configuration-snippet');
-  // If the value is not understood, the client's must not pass for it. Balsa's own headers can stay.
-  if (!/^(host|x-real-ip|x-forwarded-(for|host|port|proto))$/i.test(name))
-    snippet.request.push(...headerSteps('remove', name, [], when));
+  snippet.request.push(...dropClientHeader(name, when));
   snippet.request.push(...headerSteps('set', name, snippet.template(value), when));
 };
 
@@ -51,6 +53,20 @@ const moreHeaders =
     });
     snippet[phase].push(...steps);
   };
+
+const setInputHeaders: Translate = (scope, lines) => {
+  const { snippet, when } = scope;
+  for (const line of lines) {
+    const name = line.replace(/:.*/s, '').trim();
+    try {
+      moreHeaders('request', 'set')(scope, [line]);
+    } catch (error) {
+      if (!(error instanceof InvalidValue)) throw error;
+      snippet.request.push(...dropClientHeader(name, when));
+      snippet.refusals.push({ why: `cannot set the header ${name}: ${error.message.slice(0, 300)}`, isGuard: false });
+    }
+  }
+};
 
 const answer: Translate = (scope, args) => {
   const { snippet, steps, contentType } = scope;
@@ -160,7 +176,7 @@ const hideHeader: Translate = ({ snippet, when }, [name = '']) => {
 export const directives: Readonly<Record<string, readonly [number, number, Translate]>> = {
   proxy_set_header: [2, 2, setRequestHeader],
   grpc_set_header: [2, 2, setRequestHeader],
-  more_set_input_headers: [1, 50, moreHeaders('request', 'set')],
+  more_set_input_headers: [1, 50, setInputHeaders],
   more_clear_input_headers: [1, 50, moreHeaders('request', 'remove')],
   add_header: [2, 3, addHeader],
   more_set_headers: [1, 50, moreHeaders('response', 'set')],

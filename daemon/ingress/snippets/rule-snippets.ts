@@ -44,8 +44,14 @@ function variablesOf(
   };
 }
 
-/** Throws InvalidValue. */
-export function withSnippets(action: Action, host: VirtualHost, path: WrittenPath, match: PathMatch): Action {
+/** Snippets that cannot be joined are left out with a warning. Throws InvalidValue instead if one may guard. */
+export function withSnippets(
+  action: Action,
+  host: VirtualHost,
+  path: WrittenPath,
+  match: PathMatch,
+  warn: (message: string) => void,
+): Action {
   const { owner, backend } = path;
   const { settings } = annotationsOf(owner);
   const first = annotationsOf(host.firstWith('server-snippet') ?? owner).settings['server-snippet'];
@@ -58,7 +64,24 @@ export function withSnippets(action: Action, host: VirtualHost, path: WrittenPat
     : [];
   const all = [...ofHost, ...ofPath];
   if (all.length === 0) return action;
+  try {
+    return withScript(action, host, path, match, { ofHost, ofPath });
+  } catch (error) {
+    if (!(error instanceof InvalidValue) || all.some(({ mayGuard }) => mayGuard)) throw error;
+    warn(`snippets are ignored on host ${host.name}: ${error.message}`);
+    return action;
+  }
+}
 
+function withScript(
+  action: Action,
+  host: VirtualHost,
+  path: WrittenPath,
+  match: PathMatch,
+  { ofHost, ofPath }: Record<'ofHost' | 'ofPath', Snippet[]>,
+): Action {
+  const { settings } = annotationsOf(path.owner);
+  const all = [...ofHost, ...ofPath];
   // rewrite-target is the last rewrite of its location, and sees what the others have made of the path.
   const { rewrite, externalAuth, ...rest } = action;
   const target = rewrite && all.some(rewritesPath) ? rewriteTargetOf(path) : undefined;

@@ -82,6 +82,7 @@ export class Snippet {
   /** The headers that it reads of the authentication service's response. */
   readonly authHeaders: string[] = [];
   readonly refusals: Refusal[] = [];
+  mayGuard = false;
   guardsPaths = false;
   /** Whether `allow` or `deny` stands at its top. */
   hasSourceRanges = false;

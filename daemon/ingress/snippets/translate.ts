@@ -6,51 +6,43 @@ import type { Test } from '../../haproxy/script.ts';
 import { own } from '../../lib/own-keys.ts';
 import { template } from '../nginx-variables.ts';
 import { directives, isHopHeader, withoutEffect } from './directives.ts';
+import { mayGuard, swallowsGuard } from './guards.ts';
 import { assign, isEmpty, isSet, only, type Refusal, running, type Scope, Snippet, state } from './snippet.ts';
 import { contains, type Directive, parseDirectives } from './syntax.ts';
 
-/** Directives that are known to keep nobody out. Any other that is not understood closes the route. */
-const harmless = new RegExp(
-  `^(${[
-    '(proxy|grpc|fastcgi)_(?!pass$|ssl_(verify|trusted|crl))\\w+',
-    '(gzip|brotli|subs?_filter|client|keepalive|http2|open|otel|lingering|send|tcp|charset|mirror|resolver)\\w*',
-    'limit_(rate|req|conn)\\w*|\\w+_log|\\w+_(in_)?redirect|ssl_(session|stapling|prefer|buffer|ecdh|early)\\w*',
-    'add_(header|trailer)|more_(set|clear)_headers|set|auth_request_set',
-    'expires|etag|if_modified_since|error_page|default_type|server_(tokens|name)|ssl_(protocols|ciphers)|merge_slashes',
-    'underscores_in_headers|ignore_invalid_headers|chunked_transfer_encoding|large_client_header_buffers',
-  ].join('|')})$`,
-);
 const refusing = /^(deny|return|internal)$/;
-/** With these, nginx serves a location from somewhere else than the Ingress's backend. */
-const otherContent = /^(root|alias|try_files|index|stub_status|(proxy|grpc|fastcgi|uwsgi)_pass)$/;
 const mediaType = /^[\w.+-]{1,64}\/[\w.+-]{1,64}(; ?charset=[\w-]{1,32})?$/;
 /** Each request of a route runs through its steps. */
 const maxSteps = 1000;
 
 const textOf = ({ name, args }: Directive): string => [name, ...args].join(' ');
 
-/** After a forgotten semicolon, a guard stands among the arguments of the directive before it. */
-const swallowsGuard = ({ args }: Directive): boolean =>
-  args.some((word, index) => /^(deny|allow|return)$/.test(word) && /^(all$|[\da-f]*[\d:])/.test(args[index + 1] ?? ''));
-
-function mayGuard({ name, block }: Directive): boolean {
-  if (block === undefined) return !harmless.test(name);
-  if (!/^(if|location)$/.test(name)) return true;
-  return block.length === 0 || block.some((inner) => inner.name === 'set' || swallowsGuard(inner) || mayGuard(inner));
+/** The variables that a directive would have set have no known value, so whatever reads them is not understood either. */
+function dropVariables(snippet: Snippet, { name, args: [first = ''], block = [] }: Directive): void {
+  const variable = first.slice(1).toLowerCase();
+  if (name.includes('set') && first.startsWith('$')) snippet.variables.set(variable, undefined);
+  for (const inner of block) dropVariables(snippet, inner);
 }
 
-function attempt(refusals: Refusal[], directive: Directive, isGuard: boolean, translate: () => void): void {
+function attemptIn(snippet: Snippet, directive: Directive, translate: () => void): void {
+  if (!attempt(snippet.refusals, directive, mayGuard(directive), translate)) dropVariables(snippet, directive);
+}
+
+/** Returns whether the directive is understood. */
+function attempt(refusals: Refusal[], directive: Directive, isGuard: boolean, translate: () => void): boolean {
   if (swallowsGuard(directive)) {
     refusals.push({ why: `lacks a semicolon in ${JSON.stringify(textOf(directive).slice(0, 80))}`, isGuard: true });
-    return;
+    return false;
   }
-  if (directive.block === undefined && withoutEffect.test(textOf(directive))) return;
+  if (directive.block === undefined && withoutEffect.test(textOf(directive))) return true;
   try {
     translate();
+    return true;
   } catch (error) {
     if (!(error instanceof InvalidValue)) throw error;
     const why = `has ${JSON.stringify(textOf(directive).slice(0, 80))}: ${error.message.slice(0, 300)}`;
     refusals.push({ why, isGuard });
+    return false;
   }
 }
 
@@ -65,7 +57,7 @@ function translateBlock(outer: Scope, block: readonly Directive[]): void {
   const others = block.filter((one) => one !== type && !isLocation(one) && !isHeader(one));
   const before = steps.length;
   for (const directive of [...others, ...block.filter(isHeader)])
-    attempt(snippet.refusals, directive, mayGuard(directive), () => translateDirective(scope, directive));
+    attemptIn(snippet, directive, () => translateDirective(scope, directive));
   // A nested location is chosen by the path as it was before the rewrites around it.
   const around = steps.splice(before);
   translateLocations(scope, block.filter(isLocation));
@@ -77,11 +69,9 @@ function translateDirective(scope: Scope, directive: Directive): void {
   const { snippet, kind, when } = scope;
   const [least = 0, most = 0, translate] = own(directives, name) ?? [];
   if (name === 'if' && block !== undefined) translateIf(scope, directive);
-  else if (kind === 'location' && (name === 'internal' || otherContent.test(name))) {
+  else if (kind === 'location' && name === 'internal') {
     snippet.guardsPaths = true;
     snippet.access.push({ status: 404, when });
-    if (name !== 'internal')
-      snippet.refusals.push({ why: `has "${name}" in a location, which answers 404`, isGuard: false });
   } else if (translate === undefined || block !== undefined) throw new InvalidValue('the directive is not supported');
   else if (args.length < least || args.length > most) throw new InvalidValue('the number of arguments is wrong');
   else translate(scope, args);
@@ -129,7 +119,7 @@ function translateLocations(scope: Scope, all: readonly Directive[]): void {
   const bodies: (() => void)[] = [];
   steps.push(assign(chosen, ''), assign(final, ''));
   for (const { directive, modifier, path } of [...having('='), ...prefixes, ...having('~', '~*')])
-    attempt(snippet.refusals, directive, mayGuard(directive), () => {
+    attemptIn(snippet, directive, () => {
       const isRegex = modifier.startsWith('~');
       if (directive.block === undefined || directive.args.length > (modifier === '' ? 1 : 2) || path === '')
         throw new InvalidValue('it needs one path and a block');
@@ -164,6 +154,7 @@ export function translateDirectives(block: readonly Directive[], kind: 'server' 
   const text = JSON.stringify(block);
   const groups = new Set([...text.matchAll(/\$\{?([1-9])/g)].map(([, digit]) => Number(digit)));
   const snippet = new Snippet(digest(kind + text).slice(0, 8), [...groups]);
+  snippet.mayGuard = block.some(mayGuard);
   const steps = kind === 'server' ? snippet.server : snippet.location;
   translateBlock({ snippet, id: snippet.id, kind, when: [], steps, contentType: 'text/html' }, block);
   const { server, location, access, request, response } = snippet;
@@ -171,6 +162,9 @@ export function translateDirectives(block: readonly Directive[], kind: 'server' 
     throw new InvalidValue('it has too many directives');
   return snippet;
 }
+
+/** All but the directives that tune the request to the service. */
+const decidesAuth = /^(?!proxy_(?!set_|method|pass)|client_|gzip|resolver|\w+_log$|add_header$)/;
 
 export interface AuthSnippet {
   readonly headers: NonNullable<ExternalAuth['requestHeaders']>;
@@ -182,7 +176,7 @@ export function translateAuthSnippet(text: string): AuthSnippet {
   const headers: AuthSnippet['headers'][number][] = [];
   const refusals: Refusal[] = [];
   for (const directive of parseDirectives(text)) {
-    const isGuard = mayGuard(directive) || contains(directive, /^(set|proxy_(set_|method|pass_).*)$/);
+    const isGuard = mayGuard(directive) || contains(directive, decidesAuth);
     attempt(refusals, directive, isGuard, () => {
       const [name = '', value = ''] = directive.args;
       if (directive.name !== 'proxy_set_header' || directive.args.length !== 2 || directive.block)

@@ -131,6 +131,24 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
   });
 
+  await t.test('a site is served without the snippet that cannot be applied, unless that guards', async (t) => {
+    const typo = await create('typo', { 'server-snippet': 'add_header A b' });
+    await create('files', { 'server-snippet': 'location / { try_files $uri /index.html; }' });
+    await create('input', { 'configuration-snippet': 'more_set_input_headers "X-User: $unknown" "A: b";' });
+    const backend = { service: { name: 'a', port: { number: 80 } } };
+    const paths = Array.from({ length: 101 }, (_, index) => ({ path: `/${index}`, pathType: 'Prefix', backend }));
+    const large = (host: string, more: string) =>
+      create(host, { 'server-snippet': `rewrite ^/a /1; ${more}` }, { rules: [{ host, http: { paths } }] });
+    const many = await large('many', '');
+    await large('many-guarded', 'deny 10.9.0.8;');
+    await applied();
+    await expectAll(t, { typo: 'a /', files: 'a /', 'many/1': 'a /1', 'many-guarded/1': '403' });
+    const { headers } = (await ask('input', { headers: { 'x-user': 'root' } })).seen;
+    t.same([headers['x-user'], headers.a], [undefined, 'b']);
+    t.match(await lab.event(typo, 'InvalidAnnotation'), /unexpected end in line 1. It is ignored/);
+    t.match(await lab.event(many, 'UnsupportedAnnotation'), /more than 100 paths/);
+  });
+
   await t.test('who gets which credentials', async (t) => {
     let asked = {};
     const { port } = await lab.service('auth', {
