@@ -10,9 +10,13 @@ export interface TlsSecret {
   readonly names: readonly string[];
 }
 
+/** OpenSSL takes neither indented nor empty lines, which pasting leaves. */
+export const normalizePem = (text: string): string =>
+  text.replace(/\s+/g, (space) => (/[\r\n]/.test(space) ? '\n' : ' ')).trim();
+
 const certificatesIn = (text: string): X509Certificate[] =>
   (text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []).map(
-    (block) => new X509Certificate(block),
+    (block) => new X509Certificate(normalizePem(block)),
   );
 
 const parsed = new WeakMap<Secret, TlsSecret | string>();
@@ -31,7 +35,7 @@ function parse({ data }: Secret): TlsSecret | string {
     const chain = certificatesIn(text('tls.crt'));
     const [leaf] = chain;
     if (leaf === undefined) return 'has no PEM certificate in tls.crt';
-    const key = createPrivateKey(text('tls.key'));
+    const key = createPrivateKey(normalizePem(text('tls.key')));
     if (!leaf.checkPrivateKey(key)) return "has a tls.key that is not its certificate's";
     const names = leaf.subjectAltName?.match(/(?<=^DNS:|, DNS:)[^,]+/g) ?? leaf.subject?.match(/(?<=^CN=).+/m) ?? [];
     return {

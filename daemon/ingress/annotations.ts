@@ -7,7 +7,7 @@ import { InvalidValue, type Protocol } from '../haproxy/routing.ts';
 import { own } from '../lib/own-keys.ts';
 import { checkVariables, parseAuthUrl } from './nginx-variables.ts';
 import { guardWord, textMayGuard } from './snippets/guards.ts';
-import type { Refusal, Snippet } from './snippets/snippet.ts';
+import { oneLine, type Refusal, type Snippet } from './snippets/snippet.ts';
 import { parseDirectives, parseSize } from './snippets/syntax.ts';
 import { translateAuthSnippet, translateDirectives } from './snippets/translate.ts';
 
@@ -101,7 +101,7 @@ const parsers = {
   'auth-type': oneOf({ basic: 'basic' }),
   'auth-secret': secretName,
   'auth-secret-type': oneOf({ 'auth-file': 'auth-file', 'auth-map': 'auth-map' }),
-  'auth-realm': headerValue,
+  'auth-realm': oneLine,
   'auth-url': (text: string) => {
     parseAuthUrl(text, 'host.example');
     return text;
@@ -130,9 +130,9 @@ const parsers = {
 
   'enable-cors': boolean,
   'cors-allow-origin': origins,
-  'cors-allow-methods': headerValue,
-  'cors-allow-headers': headerValue,
-  'cors-expose-headers': headerValue,
+  'cors-allow-methods': oneLine,
+  'cors-allow-headers': oneLine,
+  'cors-expose-headers': oneLine,
   'cors-allow-credentials': boolean,
   'cors-max-age': number(0, 2 ** 31 - 1),
 

@@ -2,7 +2,7 @@
 import { type CaAnnotation, secretNamedBy } from '../apimachinery/ingress-class.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
-import { readCaBundle, readTlsSecret } from '../haproxy/certificates.ts';
+import { normalizePem, readCaBundle, readTlsSecret } from '../haproxy/certificates.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
 import { type ClientAuth, InvalidValue, type Upstream } from '../haproxy/routing.ts';
 import { annotationsOf } from './annotations.ts';
@@ -41,8 +41,9 @@ export function clientAuthOf(ingress: Ingress, host: VirtualHost, references: Re
   if (found === undefined) return undefined;
   if (found.ca() !== caSecret(first, 'auth-tls-secret', references)?.ca())
     found.refuse(`has another CA than that of Ingress ${first.metadata.name}, and a host has only one`);
-  const lists = found.text('ca.crl').match(/-----BEGIN X509 CRL-----[\w\s+/=]+-----END X509 CRL-----/g);
-  if (lists === null && found.text('ca.crl') !== '') found.refuse('has no PEM revocation list in ca.crl');
+  const crl = normalizePem(found.text('ca.crl'));
+  const lists = crl.match(/-----BEGIN X509 CRL-----[\w\s+/=]+-----END X509 CRL-----/g);
+  if (lists === null && crl !== '') found.refuse('has no PEM revocation list in ca.crl');
   return {
     ca: found.ca(),
     mode,

@@ -22,7 +22,9 @@ export interface Passwords {
 export function readPasswords({ data = {} }: Secret, type = 'auth-file'): Passwords {
   const text = (key: string): string => Buffer.from(data[key] ?? '', 'base64').toString();
   const lines =
-    type === 'auth-map' ? Object.keys(data).map((name) => `${name}:${text(name)}`) : text('auth').split('\n');
+    type === 'auth-map'
+      ? Object.keys(data).map((name) => `${name}:${text(name).trim()}`)
+      : text('auth').split(/[\r\n]/);
   const users = new Map<string, string>();
   let unsupported = 0;
   for (const line of lines.map((one) => one.trim())) {

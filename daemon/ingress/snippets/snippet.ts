@@ -64,7 +64,8 @@ export const only = (test: Test, steps: readonly Step[]): Step[] =>
 export const running = (scope: Scope): Test[] => [...scope.when, isEmpty(state.stopped)];
 
 /** Long headers, such as a Content-Security-Policy, are often written over several lines. */
-const oneLine = (text: string): string => headerValue(text.replace(/[\r\n]\s*/g, ' '));
+export const oneLine = (text: string): string =>
+  headerValue(text.replace(/\s+/g, (space) => (/[\r\n]/.test(space) ? ' ' : space)));
 
 export class Snippet {
   /** nginx's phases: before a location is chosen, within it, access control, the proxied request and the response. */

@@ -10,7 +10,7 @@ export interface Directive {
 const maxLength = 16_384;
 const maxDepth = 4;
 
-const skipped = /(?:[ \t\r\n]|#[^\r\n]*)*/y;
+const skipped = /(?:\s|#[^\r\n]*)*/y;
 const quoted = /("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')(?=[ \t\r\n;{)])/sy;
 /** Within a word, `#`, `}` and quotes are ordinary characters. */
 const bare = /(?!["'}])(?:\\.|\$\{|[^ \t\r\n;{\\])+/sy;
