@@ -71,6 +71,7 @@ const variables: Readonly<Record<Variable, string>> = {
   client: 'var(txn.client)',
   host: `req.fhdr(host),${regsub(':\\d*$', '')},lower,rtrim(.)`,
   hostAndPort: 'req.fhdr(host)',
+  ':hostPort': `req.fhdr(host),${regsub('^[^:]*(:\\d+)?.*', '\\1')}`,
   path: 'path',
   pathAndQuery: 'pathq',
   escapedPathAndQuery: 'pathq,url_enc',

@@ -143,6 +143,7 @@ export type Variable =
   | 'port'
   | 'requestId'
   | 'user'
+  | ':hostPort'
   | '?'
   | '?query'
   | '&query';

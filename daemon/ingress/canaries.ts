@@ -46,7 +46,7 @@ export function canaryRoutes(
   main: Side,
   canary: Side,
 ): { readonly routes: { condition: Condition; action: Action }[]; readonly otherwise: Action } {
-  const { affinity } = main.action;
+  const { affinity, ...withoutAffinity } = main.action;
   const isSticky = affinity !== undefined && canary.settings['affinity-canary-behavior'] !== 'legacy';
   const name = `${affinity?.cookie.slice(0, 240)}-backend`;
   const sideOf = ({ to }: Action): string => digest(typeof to === 'number' ? '' : to.id);
@@ -55,7 +55,8 @@ export function canaryRoutes(
     const value = [`${name}=${sideOf(action)}`, 'Path=/', ...affinity.attributes, 'HttpOnly'].join('; ');
     return { ...action, responseHeaders: [{ operation: 'add', name: 'set-cookie', value }] };
   };
-  const own = canaryAction(main, canary.action);
+  // Otherwise the canary's cookie would replace that of the main endpoint.
+  const own = canaryAction(isSticky ? main : { ...main, action: withoutAffinity }, canary.action);
   const [chosen, otherwise] = [remembered(own), remembered(main.action)];
   const returning = (isSticky ? [main.action, own] : []).map((action) => ({
     condition: { type: 'cookie', name, value: sideOf(action) } as const,

@@ -72,7 +72,7 @@ export function parseAuthUrl(
     if (!/^[a-z\d]/.test(host)) throw new InvalidValue('$host in auth-url needs a rule whose host is one name');
     return host;
   });
-  checked(hostHeader, /^([a-z\d][\w.-]{0,252}|\[[\da-f:]+\])(:\d+)?$/i, 'host');
+  checked(hostHeader, /^(?!.*\.\.)([a-z\d][\w.-]{0,252}|\[[\da-f:]+\])(:\d+)?$/i, 'host');
   const [, name = '', port = scheme === 'https' ? 443 : 80] = /^\[?(.*?)\]?(?::(\d+))?$/.exec(hostHeader) ?? [];
   return {
     upstream: externalUpstream(name, integer(Number(port), 1, 65_535), scheme === 'https' ? 'https' : 'http'),

@@ -187,6 +187,7 @@ t.test('what may guard access and is not understood closes the route, and all el
     [`${nginx}/auth-tls-verify-depth`, '1', 'UnsupportedAnnotation'],
     [`${nginx}/auth-type`, 'digest', 'RouteClosed'],
     [`${nginx}/auth-type`, 'basic', 'RouteClosed'],
+    [`${nginx}/auth-url`, 'https://a..example', 'RouteClosed'],
     [`${nginx}/auth-url`, 'ftp://x', 'RouteClosed'],
     [`${nginx}/whitelist-source-range`, '10.0.0.0/33', 'RouteClosed'],
     [`${nginx}/enable-modsecurity`, 'true', 'RouteClosed'],

@@ -323,7 +323,7 @@ class RoutingBuilder {
       if ((this.#owners.hosts.get(other) ?? owner.metadata.namespace) !== owner.metadata.namespace) continue;
       add(other, everyPath, {
         status: 308,
-        location: [{ variable: 'scheme' }, `://${host}`, { variable: 'pathAndQuery' }],
+        location: [{ variable: 'scheme' }, `://${host}`, { variable: ':hostPort' }, { variable: 'pathAndQuery' }],
       });
     }
   }

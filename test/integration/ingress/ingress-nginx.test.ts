@@ -236,6 +236,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal((await ask('verified')).body, 'for bob at own.test');
     t.equal(await outcome('verified/name'), '503');
     t.has(await ask('www.twin.test', { tls }), { status: 308, certificate: 'twin.test' });
+    await expectAll(t, {
+      'www.twin.test/a': '308 http://twin.test/a',
+      'www.twin.test:8080/a': '308 http://twin.test:8080/a',
+    });
   });
 
   await t.test('large headers, CORS, sticky canaries and the Services of Traefik', async (t) => {
@@ -245,6 +249,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('cors', { 'enable-cors': true, 'cors-allow-origin': 'no-scheme.test, https://a.test, null' });
     await create('sticky', { affinity: 'cookie' });
     await create('sticky', { canary: true, 'canary-weight': 50, 'canary-by-header': 'try' }, { service: 'b' });
+    await create('legacy', { affinity: 'cookie' });
+    await create(
+      'legacy',
+      { canary: true, 'canary-weight': 100, 'affinity-canary-behavior': 'legacy' },
+      { service: 'b' },
+    );
     await lab.service('tls', { speaks: 'https' });
     const annotations = Object.fromEntries(
       Object.entries({ serversscheme: 'https', 'sticky.cookie': 'true', serverstransport: 'x' }).map(([key, value]) => [
@@ -269,6 +279,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       const cookie = set.map((line) => line.split(';')[0]).join('; ');
       for (let round = 0; round < 8; round++) t.equal(await outcome('sticky', { headers: { cookie } }), wanted);
     }
+    const legacy = await ask('legacy');
+    t.same([legacy.by, legacy.headers['set-cookie']], ['b', undefined]);
     t.match(await ask('traefik'), { by: 'tls', headers: { 'set-cookie': [/^INGRESSCOOKIE=(?!.*Secure)/] } });
     t.match(await lab.event(traefik, 'UnsupportedAnnotation'), /serverstransport of service default\/tls/);
   });
