@@ -134,6 +134,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       const { spec, endpoints, metadata } = await admin.get(resource, child);
       return [spec, endpoints, metadata.labels, metadata.annotations, metadata.ownerReferences];
     };
+    const contents = () => Promise.all([services, endpointslices].map(contentOf));
+    const before = await contents();
     for (const [resource, edit] of [
       [services, { spec: { ports: [{ name: 'port-80', port: 81 }] }, metadata: { ownerReferences: null } }],
       [services, { spec: { selector: { app: 'a' }, externalIPs: ['10.9.0.9'] } }],
@@ -142,9 +144,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       [endpointslices, { metadata: { ownerReferences: null } }],
       [endpointslices, { metadata: { labels: null } }],
     ]) {
-      const before = await contentOf(resource);
       await admin.patch(resource, child, edit, { type: 'merge' });
-      await until(`${JSON.stringify(edit)} undone`, async () => isDeepStrictEqual(await contentOf(resource), before));
+      await until(`${JSON.stringify(edit)} undone`, async () => isDeepStrictEqual(await contents(), before));
     }
     await admin.patch(services, child, { metadata: { annotations: { added: 'a' } } }, { type: 'merge' });
     const spec = { infrastructure: { annotations: null } };
