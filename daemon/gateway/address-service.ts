@@ -69,13 +69,11 @@ function addressSlice(service: Service, nodes: readonly ServingNode[]): Endpoint
     },
     // Only `nodeName` is read. Nothing sends traffic to this type of address.
     addressType: 'FQDN',
-    endpoints: nodes
-      .slice(0, maxEndpoints)
-      .map(({ name }) => ({
-        nodeName: name,
-        addresses: [`${digest(name)}.node.invalid`],
-        conditions: { ready: true },
-      })),
+    endpoints: nodes.slice(0, maxEndpoints).map(({ name }) => ({
+      nodeName: name,
+      addresses: [`${digest(name)}.node.invalid`],
+      conditions: { ready: true },
+    })),
   };
 }
 
