@@ -18,6 +18,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Informer } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
+import { formatArrivals, writeHostRecord } from '../haproxy/host-record.ts';
 import { onChange, ReferencedObjects } from '../haproxy/referenced-objects.ts';
 import { ownerKey, roundPauseMs } from '../haproxy/routing.ts';
 import { type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
@@ -92,6 +93,13 @@ function dueWrites(snapshot: GatewaySnapshot, routing: GatewayRouting, context: 
       context,
     );
     if (write) writes.set(`address of ${ownerKey(gateway)}`, { write, gateway });
+  }
+  const { record, arrivals } = routing;
+  const routes = formatArrivals(arrivals);
+  if (routes !== (record?.data?.['routes'] ?? '')) {
+    writes.set('record of hosts', { write: () => writeHostRecord(context.client, record, { routes }) });
+    // Without a record, an accepted route would count as one from before an upgrade.
+    if (record?.data?.['routes'] === undefined) return writes;
   }
   for (const [object, status] of wantedStatuses(snapshot, routing, context.nodes)) {
     const resource = snapshot.resources.get(object.kind ?? '');

@@ -1,5 +1,7 @@
 import type { BackendTlsPolicy, GatewayRoute } from '../apimachinery/gateway-api.ts';
+import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { socketName } from '../haproxy/encoding.ts';
+import { type Arrivals, arrivalKey, hostRecord } from '../haproxy/host-record.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
 import {
   type Action,
@@ -11,6 +13,7 @@ import {
   type Route,
   type Routing,
 } from '../haproxy/routing.ts';
+import { routeArrivals } from './arrivals.ts';
 import { type Attachment, attachmentsOf } from './attachment.ts';
 import { BackendTlsPolicies, type PolicyState } from './backend-tls.ts';
 import { isFault } from './fault.ts';
@@ -30,6 +33,9 @@ export interface GatewayRouting extends Routing {
   readonly routeStates: ReadonlyMap<GatewayRoute, RouteState>;
   /** Of the policies whose targets these routes lead to. */
   readonly policyStates: ReadonlyMap<BackendTlsPolicy, PolicyState>;
+  /** The record of hosts, which is read only while there is a Gateway. */
+  readonly record: ConfigMap | undefined;
+  readonly arrivals: Arrivals;
 }
 
 /** A request belongs to the most specific listener of a Gateway, also if that has no route for it. */
@@ -146,7 +152,11 @@ export function gatewayRouting(
     unaccepted ? [] : listeners.filter((one) => !one.unaccepted),
   );
   const valid = accepted.filter(({ isValid }) => isValid);
+  const record = gateways.length > 0 ? references.configMap(`${hostRecord.namespace}/${hostRecord.name}`) : undefined;
+  const arrivals = routeArrivals(gateways.length > 0 ? snapshot.routes : [], routeStates, record);
   return {
+    record,
+    arrivals,
     listeners: valid.flatMap(({ owner, spec, host, sockets }) =>
       sockets.map((socket) => ({
         ...socket,
@@ -156,8 +166,10 @@ export function gatewayRouting(
         streams: streamOf(spec) !== undefined,
       })),
     ),
-    routes: routes.sort((a, b) => b.precedence - a.precedence),
-    boundaries: accepted.flatMap(({ host, sockets }) => sockets.map((socket) => ({ ...socket, host }))),
+    routes: routes
+      .sort((a, b) => b.precedence - a.precedence)
+      .map((route) => ({ ...route, arrivedAt: arrivals.get(arrivalKey(route.host, route.owner)) })),
+    boundaries: accepted.flatMap(({ owner, host, sockets }) => sockets.map((socket) => ({ ...socket, owner, host }))),
     certificates: certificatesOf(valid),
     problems,
     gateways,

@@ -16,7 +16,7 @@ import { formatTime } from '../apimachinery/time.ts';
 import type { Condition } from '../apimachinery/types/meta-v1.ts';
 import { socketName } from '../haproxy/encoding.ts';
 import { type Owner, ownerKey } from '../haproxy/routing.ts';
-import type { ServingNode } from '../haproxy/serving-nodes.ts';
+import { conflictOf, type ServingNode } from '../haproxy/serving-nodes.ts';
 import type { PolicyState } from './backend-tls.ts';
 import { type Fault, isFault } from './fault.ts';
 import { supportedFeatures } from './features.ts';
@@ -173,6 +173,8 @@ export function routeStatus(
 ): NonNullable<GatewayRoute['status']> {
   const old = entriesOf(route.status?.parents);
   const isRejected = nodes.some(({ report }) => report?.rejected.includes(ownerKey(route)));
+  const [conflict] = nodes.flatMap((node) => conflictOf(node, ownerKey(route)) ?? []);
+  const lost = conflict && { reason: 'PathConflict', message: conflict.message };
   const own = (state?.attachments ?? []).map(({ parentRef: written, fault, gateway }) => {
     const { invalid, hasValidRule, unresolved } = state!.rules;
     const parentRef = { group: gatewayGroup, kind: 'Gateway', ...written };
@@ -184,15 +186,22 @@ export function routeStatus(
       fault ??
       (gateway.unaccepted && { reason: 'NoMatchingParent', message: 'the Gateway is not accepted' }) ??
       (hasValidRule ? undefined : unsupported(invalid.join('; '))) ??
+      (conflict?.isTotal ? lost : undefined) ??
       (isRejected ? unsupported("HAProxy refuses it: see the route's events") : undefined);
-    const partly = { type: 'PartiallyInvalid', status: 'True', ...unsupported(`Dropped Rule: ${invalid.join('; ')}`) };
+    const dropped = [...invalid, ...(lost ? [lost.message] : [])];
+    const partly = {
+      type: 'PartiallyInvalid',
+      status: 'True',
+      reason: lost?.reason ?? 'UnsupportedValue',
+      message: `Dropped Rule: ${dropped.join('; ')}`,
+    };
     return {
       parentRef,
       controllerName: gatewayControllerName,
       conditions: conditions(route, before?.conditions, [
         trueUnless('Accepted', unaccepted),
         trueUnless('ResolvedRefs', unresolved),
-        ...(!unaccepted && invalid.length > 0 ? [partly] : []),
+        ...(!unaccepted && dropped.length > 0 ? [partly] : []),
       ]),
     };
   });

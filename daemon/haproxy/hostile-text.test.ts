@@ -37,6 +37,7 @@ const references = {
   service: (key) =>
     key === 'n/s' ? { metadata: { namespace: 'n', name: 's' }, spec: { ports: [{ port: 80 }] } } : undefined,
   slicesOf: () => [],
+  configMap: () => undefined,
   secret: (key) => {
     const names = fc.sample(hostile, { seed: seed + key.length, numRuns: 40 });
     const auth = names.map((name, index) => `${name}:${index % 2 ? 'abJnggxhB/yWI' : '{PLAIN}x'}`).join('\n');

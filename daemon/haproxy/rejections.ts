@@ -25,7 +25,7 @@ function fingerprint(routing: Routing, part: string): string {
   const { routes, certificates } = only(routing, (other) => other === part);
   return digest(
     JSON.stringify([routes, certificates], (key, value) =>
-      key === 'owner' || key === 'youngerThan' || key === 'endpoints' ? 0 : value,
+      key === 'owner' || key === 'arrivedAt' || key === 'arrivals' || key === 'endpoints' ? 0 : value,
     ),
   );
 }

@@ -55,7 +55,7 @@ export function pathRank(path: PathMatch): number {
 }
 
 const rankOf = ({ host, path }: Route): number =>
-  (host.startsWith(anyHost) ? host.length : 300) * 10_000 + pathRank(path);
+  (host.startsWith(anyHost) ? host.length : host.startsWith('+') ? 299 : 300) * 10_000 + pathRank(path);
 
 export function conditionAcl(condition: Condition): string {
   if (condition.type === 'chance')
@@ -94,15 +94,26 @@ function conditionAcls({ conditions }: Route, declarations: Set<string>): string
   });
 }
 
-function scopeAcls({ within, except }: Route, declarations: Set<string>): string[] {
-  const anyOf = (paths: readonly PathMatch[]): string => {
-    const name = `paths.${digest(paths.map(pathKey).join(' '))}`;
+function scopeAcls(route: Route, declarations: Set<string>): string[] {
+  const { within, except, exceptHosts } = route;
+  const anyOf = (tests: readonly string[]): string => {
+    const name = `any.${digest(tests.join(' '))}`;
     // Lines with the same name are alternatives.
-    for (const path of paths) declarations.add(`acl ${name} ${pathAcl(path, '').slice(2, -2)}`);
+    for (const test of tests) declarations.add(`acl ${name} ${test}`);
     return name;
   };
-  return [...(within ? [anyOf(within)] : []), ...(except ? [`!${anyOf(except)}`] : [])];
+  const ofPath = (path: PathMatch): string => pathAcl(path, '').slice(2, -2);
+  const ofHost = (host: string): string => `var(txn.sites) -m beg |${siteId({ ...route, host })}|`;
+  const excluded = [...(except ?? []).map(ofPath), ...(exceptHosts ?? []).map(ofHost)];
+  return [...(within ? [anyOf(within.map(ofPath))] : []), ...(excluded.length > 0 ? [`!${anyOf(excluded)}`] : [])];
 }
+
+/** Whether a map can hold a route. */
+const hasOnlyPath = ({ path, conditions, within, except, exceptHosts }: Route): boolean =>
+  path.type !== 'regex' && conditions.length === 0 && (within ?? except ?? exceptHosts) === undefined;
+
+/** `+.b.c` for `a.b.c` */
+export const oneLabelWildcard = (host: string): string => host.replace(/^[^.*]+/, '+');
 
 /** `a.b.c`, `*.b.c`, `*.c`, `*` */
 export function withLessSpecific(host: string): string[] {
@@ -137,7 +148,7 @@ function barePathRules(rounds: number): string[] {
 }
 
 export function routeLookup({ listeners, routes, boundaries }: Routing, backends: Backends): RouteLookup {
-  const sites = new Map<string, Site>(boundaries.map((site) => [siteId(site), site]));
+  const sites = new Map<string, Site & Pick<Route, 'isBelowWildcard'>>(boundaries.map((site) => [siteId(site), site]));
   const ends = new Set(sites.keys());
   const guarded = new Set<string>();
   const withRules = new Set<string>();
@@ -149,7 +160,7 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
     sites.set(id, route);
     if (isGuarded(route)) guarded.add(id);
     const rank = rankOf(route);
-    if (route.path.type !== 'regex' && route.conditions.length === 0 && route.except === undefined) {
+    if (hasOnlyPath(route)) {
       const key = `${id}:${pathKey(route.path)}`;
       if (!paths.has(key)) paths.set(key, `${isGuarded(route) ? '+' : ''}${rank}|${backends.nameOf(route.action)}`);
       continue;
@@ -173,7 +184,7 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
   let rounds = 2;
   for (const [id, site] of sites) {
     const { host } = site;
-    const all = withLessSpecific(host)
+    const all = (site.isBelowWildcard ? [host, oneLabelWildcard(host)] : withLessSpecific(host))
       .map((other) => `${other}@${socketName(site)}`)
       .filter((other) => sites.has(other));
     const chain = all.slice(0, all.findIndex((other) => ends.has(other)) + 1 || undefined);

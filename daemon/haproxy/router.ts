@@ -158,7 +158,8 @@ export class Router {
     if (this.#routings.size === 0 || this.#waitsForSource()) return;
 
     const { routings, closed, held } = await this.#withOpenPorts();
-    const routing = await this.#withExternalNames(mergeRoutings([...routings.values()]));
+    const { conflicts, problems: ofMerge, ...merged } = mergeRoutings([...routings.values()]);
+    const routing = await this.#withExternalNames({ ...merged, problems: [] });
     if (this.#stopped) return;
     const local: Problem[] = closed.map(({ listener: { owner, port }, why }) => ({
       owner,
@@ -181,7 +182,7 @@ export class Router {
     for (const route of routing.routes)
       for (const { problem } of externalNamesOf(route).map((name) => this.#names.get(name)))
         if (problem !== undefined) local.push({ owner: route.owner, reason: 'NameNotResolved', message: problem });
-    this.#tell(routings, [...local, ...routing.problems, ...this.#haproxy.rejections.problems]);
+    this.#tell(routings, ofMerge, [...local, ...routing.problems, ...this.#haproxy.rejections.problems]);
     const listening = new Set(failure === undefined ? routing.listeners.map(({ port }) => port) : this.#haproxy.ports);
     const portsOf = (listeners: readonly Listener[]): number[] =>
       [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
@@ -193,6 +194,7 @@ export class Router {
       ...(sockets.length > 0 && { sockets: [...new Set(sockets)].sort() }),
       unavailable: portsOf(closed.flatMap(({ source, listener }) => (source === 'gateway' ? listener : []))),
       rejected: this.#haproxy.rejections.owners.slice(0, maxReportedRejections),
+      ...(conflicts.length > 0 && { conflicts: conflicts.slice(0, maxReportedRejections) }),
       ...(challenges && failure === undefined && { challenges: challenges.map(digest) }),
     });
     if (failure !== undefined && !(failure instanceof NotInstalled)) throw failure;
@@ -272,15 +274,16 @@ export class Router {
   }
 
   /** Every node finds the same problems in the objects, so only the first Ready one records them. Each records its own. */
-  #tell(routings: ReadonlyMap<SourceName, Routing>, local: readonly Problem[]): void {
+  #tell(routings: ReadonlyMap<SourceName, Routing>, ofMerge: readonly Problem[], local: readonly Problem[]): void {
     const { nodeName } = this.#options;
     const earlier = servingNodes(this.#nodes.lister.list()).filter(({ name }) => name < nodeName);
     const common = [...routings].flatMap(([source, { problems }]) =>
       earlier.some(({ report }) => report?.ports[source] !== undefined) ? [] : problems,
     );
+    const isMergeTold = earlier.some(({ report }) => [...routings.keys()].every((source) => report?.ports[source]));
     const own = local.map((problem) => ({ ...problem, message: `node ${nodeName}: ${problem.message}` }));
     const current = new Set<string>();
-    for (const { owner, reason, message } of [...common, ...own]) {
+    for (const { owner, reason, message } of [...common, ...(isMergeTold ? [] : ofMerge), ...own]) {
       const key = `${ownerKey(owner)} ${owner.metadata?.uid} ${reason} ${message}`;
       if (!this.#told.has(key) && !current.has(key)) this.#recorder.event(owner, 'Warning', reason, message);
       current.add(key);

@@ -8,7 +8,7 @@ export interface Routing {
   /** Of routes whose host and path rank the same, those with conditions come first, and then the earlier one. */
   readonly routes: readonly Route[];
   /** A request that no route of its host matches tries the routes of less specific hosts, but not beyond one of these. */
-  readonly boundaries: readonly Site[];
+  readonly boundaries: readonly Boundary[];
   /** The first owner that asks for a name gets it. */
   readonly certificates: readonly Certificate[];
   readonly problems: readonly Problem[];
@@ -31,11 +31,17 @@ export function byAge({ metadata: a }: KubernetesObject, { metadata: b }: Kubern
   );
 }
 
+export const createdAt = ({ metadata }: Owner): number => Date.parse(metadata?.creationTimestamp ?? '') || 0;
+
+/** What the right to a host rests on. */
+export type Tenant = Pick<Route, 'owner' | 'admittedBy' | 'arrivedAt' | 'isLastResort'>;
+
+const hasHostSince = ({ owner, arrivedAt = 0 }: Tenant): number => Math.max(createdAt(owner), arrivedAt);
+
 /** Orders the routes of one host by their right to it. */
-export const bySeniority = (a: Route, b: Route): number =>
+export const bySeniority = (a: Tenant, b: Tenant): number =>
   Number(a.isLastResort === true) - Number(b.isLastResort === true) ||
-  byAge(a.youngerThan ?? a.owner, b.youngerThan ?? b.owner) ||
-  Number(a.youngerThan !== undefined) - Number(b.youngerThan !== undefined) ||
+  hasHostSince(a) - hasHostSince(b) ||
   byAge(a.owner, b.owner);
 
 /** The pause between rounds that translate this many routes. Without it, a stream of changes would keep the API's thread busy. */
@@ -73,6 +79,11 @@ export interface Site extends Socket {
   readonly host: string;
 }
 
+export interface Boundary extends Site {
+  /** The Ingress, or the listener's Gateway or ListenerSet. */
+  readonly owner?: Owner;
+}
+
 export const isHostName = (text: string): boolean =>
   text.length <= 253 && /^(\*\.)?[a-z0-9][a-z0-9-]*(\.[a-z0-9][a-z0-9-]*)*$/.test(text);
 
@@ -80,8 +91,14 @@ export interface Route extends Site {
   readonly owner: Owner;
   /** The namespace of the Gateway that it is attached to. */
   readonly admittedBy?: string | undefined;
-  /** An object that had the host before `owner`, although `owner` is older. */
-  readonly youngerThan?: Owner | undefined;
+  /** When its namespace first named the host: see `Arrivals`. */
+  readonly arrivedAt?: number | undefined;
+  /** The namespaces that its own shares the host with. */
+  readonly sharedWith?: readonly string[] | undefined;
+  /** The requests that no route of its host matches go on to the `+.` host. */
+  readonly isBelowWildcard?: boolean;
+  /** Other namespaces' more specific hosts, whose unmatched requests it does not get. */
+  readonly exceptHosts?: readonly string[] | undefined;
   /** Its owner has not named the host, so it yields to all other routes. */
   readonly isLastResort?: boolean;
   readonly path: PathMatch;
@@ -98,6 +115,9 @@ export interface Route extends Site {
    */
   readonly stream?: 'passthrough' | 'terminate';
 }
+
+/** Where an ACME server fetches HTTP-01 challenges, over HTTP and without credentials. */
+export const challengePath = /^\/\.well-known\/acme-challenge(\/[\w-]*)?$/;
 
 export const maxPathLength = 2000;
 
@@ -285,4 +305,6 @@ export interface Certificate extends Socket {
   readonly pem?: string;
   /** Server names; `*` for clients that ask for no known name. */
   readonly names: readonly string[];
+  /** For each name, as `arrivedAt` of a route. */
+  readonly arrivals?: Readonly<Record<string, number | undefined>>;
 }

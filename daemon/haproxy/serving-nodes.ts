@@ -7,6 +7,17 @@ export type SourceName = 'ingress' | 'gateway';
 /** Each node says in this annotation what its HAProxy serves. The leader writes statuses from it. */
 export const reportAnnotation = 'balsa.io/haproxy';
 
+/** An object that loses requests to an older one of another namespace. */
+export interface Conflict {
+  readonly key: string;
+  readonly message: string;
+  /** It gets no request at all. */
+  readonly isTotal: boolean;
+}
+
+export const conflictOf = ({ report }: ServingNode, key: string): Conflict | undefined =>
+  report?.conflicts?.find((conflict) => conflict.key === key);
+
 export interface NodeReport {
   /** The ports that are served, for each source of routes that the node has. */
   readonly ports: Partial<Record<SourceName, readonly number[]>>;
@@ -16,6 +27,7 @@ export interface NodeReport {
   readonly unavailable: readonly number[];
   /** The keys of the objects that HAProxy refuses. */
   readonly rejected: readonly string[];
+  readonly conflicts?: readonly Conflict[];
   /** The digests of the ACME challenges that are answered. */
   readonly challenges?: readonly string[];
 }
@@ -30,12 +42,13 @@ export interface ServingNode {
 function reportOf(text: string): NodeReport {
   const list = <T>(value: readonly T[] | undefined): readonly T[] => (Array.isArray(value) ? value : []);
   try {
-    const { ports, sockets, unavailable, rejected, challenges } = JSON.parse(text) as NodeReport;
+    const { ports, sockets, unavailable, rejected, conflicts, challenges } = JSON.parse(text) as NodeReport;
     return {
       ports: Object.fromEntries(Object.entries(ports).map(([source, served]) => [source, list(served)])),
       ...(sockets && { sockets: list(sockets) }),
       unavailable: list(unavailable),
       rejected: list(rejected),
+      ...(conflicts && { conflicts: list(conflicts).filter(({ message }) => typeof message === 'string') }),
       ...(challenges && { challenges: list(challenges) }),
     };
   } catch {

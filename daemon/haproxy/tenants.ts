@@ -1,139 +1,46 @@
-/** Keeps the routes and certificates of one namespace from taking what an older object of another namespace serves. */
-import { socketName } from './encoding.ts';
-import { isGuarded, pathKey, pathRank, withLessSpecific } from './route-lookup.ts';
+/** Merges the routings of Ingresses and Gateways, so that no namespace gets another's requests or replaces its certificates. */
+
+import { beforeUpgrade } from './host-record.ts';
 import {
-  byAge,
+  areStrangers,
+  groupBy,
+  isOlderWildcard,
+  nameOf,
+  namespaceOf,
+  type Settlement,
+  sharesWith,
+  sharingAdvice,
+  siteKey,
+  widerRoutes,
+  withoutTakeovers,
+} from './path-claims.ts';
+import {
   bySeniority,
   type Certificate,
-  type Owner,
-  type PathMatch,
+  ownerKey,
   type Problem,
   type Route,
   type Routing,
   type Site,
+  type Tenant,
 } from './routing.ts';
+import type { Conflict } from './serving-nodes.ts';
 
-/** A route, with what is compared of its path. */
-interface Claim {
-  readonly route: Route;
-  readonly key: string;
-  readonly rank: number;
-  readonly isCatchAll: boolean;
+/** The route of another namespace's wildcard that had a site before `first`, unless that wildcard agrees to `tenant`. */
+function objectingWildcard(
+  site: Site,
+  tenant: Tenant,
+  first: Tenant,
+  sites: ReadonlyMap<string, readonly Route[]>,
+): Route | undefined {
+  const wildcards = widerRoutes(site, sites).filter((route) => isOlderWildcard(route, first));
+  const agrees = (route: Route): boolean =>
+    [namespaceOf(route), route.admittedBy].includes(namespaceOf(tenant)) || sharesWith(route, tenant);
+  return wildcards.some(agrees) ? undefined : wildcards[0];
 }
 
-const namespaceOf = ({ owner }: { readonly owner: Owner }): string | undefined => owner.metadata?.namespace;
-const nameOf = ({ kind, metadata }: Owner): string => `${kind} ${metadata?.namespace}/${metadata?.name}`;
-
-/** The wildcards of an Ingress and of a Gateway's route compete for the same names. */
-const siteKey = (site: Site): string => `${site.host.replace('+', '*')} ${socketName(site)}`;
-
-/** Gateway API prescribes how the routes that a Gateway admits are merged, whatever their namespaces. */
-const areStrangers = (a: Route, b: Route): boolean =>
-  namespaceOf(a) !== namespaceOf(b) && (a.admittedBy === undefined || a.admittedBy !== b.admittedBy);
-
-const rootKey = pathKey({ type: 'prefix', value: '/' });
-
-/** An expression without what `safeRegex` has put around it. */
-const bodyOf = (source: string): string => source.slice(source.indexOf('(?:') + 3, source.lastIndexOf(')'));
-
-/** `/`, and expressions such as `/(.*)`. */
-function isCatchAll(path: PathMatch): boolean {
-  if (path.type !== 'regex') return pathKey(path) === rootKey;
-  const body = bodyOf(path.regex.source);
-  return body.includes('.*') && /^[/?().*|$^]+$/.test(body);
-}
-
-/** Whether all that a path matches starts with some text after the first slash. */
-function isBelowRoot(path: PathMatch): boolean {
-  if (path.type !== 'regex') return pathKey({ type: 'prefix', value: path.value }) !== rootKey;
-  const body = bodyOf(path.regex.source);
-  let depth = 0;
-  for (const character of body.replace(/\[[^\]]*\]/g, '')) {
-    if (character === '|' && depth === 0) return false;
-    depth += Number(character === '(') - Number(character === ')');
-  }
-  return /^\^?\/(?:\.?\w|\\x2e|\((?:\w+\|)*\w+\))(?![?*{])/.test(body);
-}
-
-const isLiteral = ({ route }: Claim): boolean => route.path.type !== 'regex';
-
-/** Whether `younger` cannot be served at all beside `older`. */
-function excludes(older: Claim, younger: Claim): boolean {
-  const { stream, host, path } = younger.route;
-  // A stream takes all of a host, and an Ingress's wildcard hides all of a route's.
-  if (stream || older.route.stream || (host.startsWith('+') && host !== older.route.host)) return true;
-  if (older.isCatchAll) return !isBelowRoot(path);
-  return isLiteral(older) && isLiteral(younger) ? younger.key.startsWith(older.key) : younger.key === older.key;
-}
-
-/** Whether `younger` could win some of the requests of `older`. */
-const mayOutrank = (older: Claim, younger: Claim): boolean =>
-  !older.isCatchAll &&
-  younger.rank >= older.rank &&
-  (!isLiteral(older) || !isLiteral(younger) || older.key.startsWith(younger.key));
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}
-
-/** A guarded expression that is refused as too wide still holds for the paths of its own namespace. */
-function confined<R extends Route>(guard: R, claims: readonly Claim[]): R[] {
-  const pathsOf = (isForeign: boolean): PathMatch[] =>
-    claims.flatMap(({ route, isCatchAll }) =>
-      !isCatchAll && areStrangers(route, guard) === isForeign ? route.path : [],
-    );
-  const [within, except] = [pathsOf(false), pathsOf(true)];
-  return within.length === 0 ? [] : [{ ...guard, within, except: except.length > 0 ? except : undefined }];
-}
-
-/** Drops or narrows the routes that would take requests from another namespace. Only a catch-all leaves the paths below it to others. */
-export function withoutTakeovers<R extends Route>(routes: readonly R[]): { routes: R[]; problems: Problem[] } {
-  const changed = new Map<R, R[]>();
-  const problems: Problem[] = [];
-  for (const site of groupBy(routes, siteKey).values()) {
-    const [first] = site as [R];
-    const isOneTenant =
-      site.every((route) => namespaceOf(route) === namespaceOf(first)) ||
-      site.every(({ admittedBy }) => admittedBy !== undefined && admittedBy === first.admittedBy);
-    if (isOneTenant) continue;
-    const claims: Claim[] = [];
-    const guards: R[] = [];
-    for (const route of site.sort(bySeniority)) {
-      const { owner, host, path } = route;
-      const claim = { route, key: pathKey(path), rank: pathRank(path), isCatchAll: isCatchAll(path) };
-      // A path stays with its namespace, also for that namespace's canaries.
-      const since = claims.findIndex(
-        (older) =>
-          older.key === claim.key &&
-          older.route.host === host &&
-          !route.stream &&
-          namespaceOf(older.route) === namespaceOf(route),
-      );
-      const foreign = claims
-        .slice(0, since < 0 ? undefined : since)
-        .filter((older) => areStrangers(older.route, route));
-      const winner = foreign.find((older) => excludes(older, claim));
-      if (winner === undefined) {
-        claims.push(claim);
-        const except = foreign.filter((older) => mayOutrank(older, claim)).map((older) => older.route.path);
-        changed.set(route, [{ ...route, except: except.length > 0 ? except : undefined }]);
-        continue;
-      }
-      changed.set(route, []);
-      if (winner.isCatchAll && !isLiteral(claim) && !claim.isCatchAll && isGuarded(route)) guards.push(route);
-      const what = (path.type === 'regex' ? bodyOf(path.regex.source) : path.value).slice(0, 200);
-      const message = `${nameOf(winner.route.owner)} already serves ${what} of host ${host.replace('+', '*')}`;
-      if (!route.isLastResort) problems.push({ owner, reason: 'PathConflict', message });
-    }
-    for (const guard of guards) changed.set(guard, confined(guard, claims));
-  }
-  return { routes: routes.flatMap((route) => changed.get(route) ?? route), problems };
-}
+/** The arrivals of Gateways are not recorded, so a wildcard from before an upgrade may have been served beside any. */
+const asGateway = (owner: Tenant['owner']): Tenant => ({ owner, arrivedAt: beforeUpgrade });
 
 /** A name's certificate comes from the namespace of its oldest route or certificate. Among Ingresses, the record of hosts has decided. */
 function ownCertificates(
@@ -142,18 +49,22 @@ function ownCertificates(
   problems: Problem[],
 ): Certificate[] {
   const named = groupBy(
-    certificates.flatMap((one) => one.names.map((host) => ({ ...one, host }))),
+    certificates.flatMap((one) => one.names.map((host) => ({ ...one, host, arrivedAt: one.arrivals?.[host] }))),
     siteKey,
   );
   return certificates.map((certificate) => {
     const { owner } = certificate;
     const names = certificate.names.filter((host) => {
       const key = siteKey({ ...certificate, host });
-      const rivals: Pick<Route, 'owner' | 'admittedBy'>[] = [
-        ...(host.startsWith('*') ? [] : (sites.get(key) ?? [])),
-        ...(named.get(key) ?? []),
-      ];
-      const first = rivals.reduce((a, b) => (byAge(b.owner, a.owner) < 0 ? b : a));
+      const rivals: Tenant[] = [...(host.startsWith('*') ? [] : (sites.get(key) ?? [])), ...(named.get(key) ?? [])];
+      const first = rivals.reduce((a, b) => (bySeniority(b, a) < 0 ? b : a));
+      const tenant = certificate.arrivals ? { owner, arrivedAt: certificate.arrivals[host] } : asGateway(owner);
+      const wildcard = objectingWildcard({ ...certificate, host }, tenant, first, sites);
+      if (wildcard && !sites.get(key)?.some(({ admittedBy }) => admittedBy === namespaceOf(tenant))) {
+        const message = `its certificate is not used for host ${host}, which ${nameOf(wildcard.owner)} had first. ${sharingAdvice(wildcard, tenant)}`;
+        problems.push({ owner, reason: 'HostConflict', message });
+        return false;
+      }
       if (owner.kind === 'Ingress' && first.owner.kind === 'Ingress') return true;
       if ([namespaceOf(first), first.admittedBy].includes(namespaceOf(certificate))) return true;
       // A namespace that attaches a route to a Gateway asks for its certificate.
@@ -170,33 +81,79 @@ function ownCertificates(
   });
 }
 
-/** The hosts whose unmatched requests would go on to nothing but other namespaces' wildcards and default backends. */
-function tenantBoundaries(sites: ReadonlyMap<string, readonly Route[]>): Site[] {
-  return [...sites.values()].flatMap((own) => {
-    const [site] = own as [Route];
-    const wider = withLessSpecific(site.host)
-      .slice(1)
-      .map((host) => sites.get(siteKey({ ...site, host })) ?? []);
-    const isWelcome = (other: Route): boolean => namespaceOf(other) === site.admittedBy || !areStrangers(site, other);
-    return wider.some((routes) => routes.some(isWelcome)) || wider.every(({ length }) => length === 0) ? [] : site;
+/**
+ * Decides where the requests go that no route of their host matches: on to older wildcards, and to the wider routes of the host's own
+ * namespace or Gateway, but to no others. `sites`: each from the oldest route.
+ */
+function withFallThrough(
+  { routes, keepers }: Settlement<Route>,
+  sites: ReadonlyMap<string, readonly Route[]>,
+  wanted: Routing['boundaries'],
+): Pick<Routing, 'routes' | 'boundaries'> {
+  const boundaries: Site[] = wanted.filter((boundary) => {
+    const { owner, host } = boundary;
+    if (keepers.has(siteKey(boundary))) return false;
+    if (owner === undefined) return true;
+    const first = sites.get(siteKey(boundary))?.find((route) => route.host === host);
+    if (owner.kind === 'Ingress') return first !== undefined && namespaceOf(first) === namespaceOf({ owner });
+    return first !== undefined || !objectingWildcard(boundary, asGateway(owner), { owner }, sites);
   });
+  const ends = new Set(boundaries.map(siteKey));
+  const exceptHosts = new Map<Route, string[]>();
+  const belowWildcard = new Set<Route>();
+  for (const [key, own] of sites) {
+    if (ends.has(key)) continue;
+    const [first] = own as [Route];
+    const older = keepers.get(key) ?? [];
+    if (older.some(({ host }) => host.startsWith('+'))) for (const route of own) belowWildcard.add(route);
+    const wider = widerRoutes(first, sites).filter(({ host }) => belowWildcard.has(first) || !host.startsWith('+'));
+    const foreign = wider.filter((other) =>
+      [first, ...older].every((one) => areStrangers(one, other) && namespaceOf(other) !== one.admittedBy),
+    );
+    if (foreign.length > 0 && foreign.length === wider.length) boundaries.push(first);
+    else
+      for (const route of foreign)
+        if (exceptHosts.get(route)?.push(first.host) === undefined) exceptHosts.set(route, [first.host]);
+  }
+  return {
+    boundaries,
+    routes: routes.map((route) =>
+      exceptHosts.has(route) || belowWildcard.has(route)
+        ? { ...route, exceptHosts: exceptHosts.get(route), isBelowWildcard: belowWildcard.has(route) }
+        : route,
+    ),
+  };
+}
+
+/** One for each object that has lost a route. */
+function conflictsOf({ routes, problems }: Settlement<Route>): Conflict[] {
+  const served = new Set(routes.map(({ owner }) => owner));
+  return [...groupBy(problems, ({ owner }) => ownerKey(owner))].map(([key, [first]]) => ({
+    key,
+    message: first!.message.slice(0, 1000),
+    isTotal: !served.has(first!.owner),
+  }));
 }
 
 /** One routing from those of several sources. Its problems are only the conflicts that the merge has found. */
-export function mergeRoutings(all: readonly Routing[]): Routing {
-  const { routes, problems } = withoutTakeovers(all.flatMap((one) => one.routes));
-  const sites = groupBy(routes, siteKey);
-  const isInUse = (site: Site): boolean =>
-    !site.host.startsWith('+') || sites.get(siteKey(site))?.some(({ host }) => host === site.host) === true;
+export function mergeRoutings(all: readonly Routing[]): Routing & { readonly conflicts: readonly Conflict[] } {
+  const settlement = withoutTakeovers(all.flatMap((one) => one.routes));
+  const problems = [...settlement.problems];
+  const sites = groupBy(settlement.routes, siteKey);
+  for (const site of sites.values()) site.sort(bySeniority);
   return {
     listeners: all.flatMap(({ listeners }) => listeners),
-    routes,
-    boundaries: [...all.flatMap(({ boundaries }) => boundaries).filter(isInUse), ...tenantBoundaries(sites)],
+    ...withFallThrough(
+      settlement,
+      sites,
+      all.flatMap(({ boundaries }) => boundaries),
+    ),
     certificates: ownCertificates(
       all.flatMap(({ certificates }) => certificates),
       sites,
       problems,
     ),
     problems,
+    conflicts: conflictsOf(settlement),
   };
 }

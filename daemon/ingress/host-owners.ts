@@ -1,12 +1,8 @@
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
-import { byAge } from '../haproxy/routing.ts';
+import { type Arrivals, hostArrivals, hostRecord, parseArrivals } from '../haproxy/host-record.ts';
+import { anyHost, byAge } from '../haproxy/routing.ts';
 
-/**
- * Where the leader records which namespace had each host first. The age of Ingresses cannot tell: an old one may be given a new
- * host.
- */
-export const hostRecord = { namespace: 'kube-system', name: 'balsa-ingress-hosts' } as const;
 export const hostRecordSelector = {
   namespace: hostRecord.namespace,
   fieldSelector: `metadata.name=${hostRecord.name}`,
@@ -17,12 +13,14 @@ export interface HostOwners {
   readonly exclusive: boolean;
   /** Host to namespace. */
   readonly hosts: ReadonlyMap<string, string>;
+  readonly arrivals?: Arrivals | undefined;
 }
 
 export function readHostRecord(record: ConfigMap | undefined): HostOwners {
   const lines = record?.data?.['hosts']?.split('\n') ?? [];
   return {
     exclusive: record?.data?.['exclusive'] === 'true',
+    arrivals: parseArrivals(record?.data?.['ingresses']),
     hosts: new Map(lines.map((line) => line.split(' ', 2) as [string, string])),
   };
 }
@@ -53,11 +51,15 @@ export function hostOwners(ingresses: readonly Ingress[], { exclusive, hosts: re
   return { exclusive, hosts };
 }
 
-/** For each host, the first of `ingresses` that names it in the host's namespace. */
-export function firstIngresses(ingresses: readonly Ingress[], { hosts }: HostOwners): Map<string, Ingress> {
-  const first = new Map<string, Ingress>();
-  for (const ingress of ingresses)
-    for (const host of hostsOf(ingress))
-      if (!first.has(host) && hosts.get(host) === ingress.metadata.namespace) first.set(host, ingress);
-  return first;
-}
+const servesAnyHost = ({ spec }: Ingress): boolean =>
+  spec.defaultBackend !== undefined || spec.rules?.some(({ host }) => !host) === true;
+
+export const ingressArrivals = (ingresses: readonly Ingress[], { arrivals }: HostOwners): Arrivals =>
+  hostArrivals(
+    ingresses.map((owner) => ({
+      owner,
+      hosts: [...hostsOf(owner), ...(servesAnyHost(owner) ? [anyHost] : [])],
+      isServed: Boolean(owner.status?.loadBalancer?.ingress?.length),
+    })),
+    arrivals,
+  );

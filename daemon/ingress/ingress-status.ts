@@ -1,18 +1,17 @@
-import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { isOurs, servingLabel } from '../apimachinery/ingress-class.ts';
 import { keyOf, splitKey } from '../apimachinery/object-key.ts';
-import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
-import { configmaps, ingressclasses, ingresses, nodes } from '../apimachinery/types/resources.ts';
+import { ingressclasses, ingresses, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
+import { formatArrivals, writeHostRecord } from '../haproxy/host-record.ts';
 import { onChange, type References } from '../haproxy/referenced-objects.ts';
 import { roundPauseMs } from '../haproxy/routing.ts';
-import { type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
+import { conflictOf, type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { type HostOwners, hostOwners, hostRecord, hostRecordData, readHostRecord } from './host-owners.ts';
+import { hostOwners, hostRecordData, readHostRecord } from './host-owners.ts';
 import { createOwnClass, syncNginxClass } from './ingress-classes.ts';
 import { IngressObjects } from './ingress-objects.ts';
 import { ingressRouting } from './routing.ts';
@@ -41,6 +40,7 @@ const addressesOf = (ingress: Ingress): string[] =>
 function servingAddresses(all: readonly ServingNode[], key: string): string[] {
   return all
     .filter(({ report }) => report === undefined || (report.ports.ingress?.length && !report.rejected.includes(key)))
+    .filter((node) => !conflictOf(node, key)?.isTotal)
     .flatMap(({ addresses }) => addresses)
     .sort();
 }
@@ -67,19 +67,6 @@ export async function withdrawFromIngresses(client: ApiClient): Promise<void> {
   await syncNginxClass(client, classes, false);
 }
 
-async function writeHostRecord(client: ApiClient, record: ConfigMap | undefined, owners: HostOwners): Promise<void> {
-  const data = hostRecordData(owners);
-  if (record === undefined ? owners.hosts.size === 0 && !owners.exclusive : isDeepStrictEqual(record.data, data))
-    return;
-  try {
-    if (record === undefined) await client.create(configmaps, { metadata: hostRecord, data });
-    else await client.update(configmaps, { ...record, data });
-  } catch (error) {
-    // The informer is behind, and brings another round.
-    if (!isApiError(error, 'Conflict') && !isApiError(error, 'AlreadyExists')) throw error;
-  }
-}
-
 /**
  * The cluster's part of ingress, run by the leader: keeps the IngressClasses and the record of hosts, and writes to each Ingress's
  * status the addresses of the nodes that serve it.
@@ -100,13 +87,16 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
     const read = objects.read();
     if (read === undefined || !nodeInformer.hasSynced()) return;
     const recorded = { ...readHostRecord(read.record), exclusive };
-    const { served } = ingressRouting({
+    const { served, arrivals } = ingressRouting({
       ingresses: read.ours,
       recorded,
       references: noReferences,
       httpPort: 80,
       httpsPort: 0,
     });
+    const data = { ...hostRecordData(hostOwners(read.ours, recorded)), ingresses: formatArrivals(arrivals) };
+    // Without a record, an address in a status would count as one from before an upgrade.
+    if (recorded.arrivals === undefined && arrivals.size > 0) return writeHostRecord(client, read.record, data);
     const serving = servingNodes(nodeInformer.lister.list());
     const before = wanted;
     wanted = new Map(
@@ -122,7 +112,7 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
     if (!hasOwnClass) await createOwnClass(client, objects.classes.lister.list());
     hasOwnClass = true;
     await syncNginxClass(client, objects.classes.lister.list(), options.servesNginxClass);
-    await writeHostRecord(client, read.record, hostOwners(read.ours, recorded));
+    if (read.record !== undefined || exclusive) await writeHostRecord(client, read.record, data);
   };
   const loop = new SyncLoop({
     sync,

@@ -1,12 +1,13 @@
 /** `ssl-passthrough` gives the TLS connections of a host to the backend of its path `/`. */
 import { isGuarded } from '../haproxy/route-lookup.ts';
-import { anyHost, byAge, ownerKey, type Problem, type Route } from '../haproxy/routing.ts';
+import { anyHost, bySeniority, ownerKey, type Problem, type Route } from '../haproxy/routing.ts';
 
 /** Returns the route to pass connections to, or why there is none. */
-function rootOf({ owner, host }: Route, ofHost: readonly Route[]): Route | string {
+function rootOf(asking: Route, ofHost: readonly Route[]): Route | string {
+  const { owner, host } = asking;
   if (host === anyHost) return 'it needs a rule with a host';
   const isOwn = (route: Route): boolean => route.owner.metadata?.namespace === owner.metadata?.namespace;
-  const older = ofHost.find((route) => !isOwn(route) && byAge(route.owner, owner) < 0);
+  const older = ofHost.find((route) => !isOwn(route) && bySeniority(route, asking) < 0);
   if (older) return `the older ${ownerKey(older.owner)} serves this host too`;
   const own = ofHost.filter(isOwn);
   const guarded = own.find((route) => isGuarded(route) || route.action.script?.refuses);

@@ -2,7 +2,7 @@
 import { classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
 import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
 import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
-import { InvalidValue, maxPathLength, type PathMatch } from '../haproxy/routing.ts';
+import { challengePath, InvalidValue, maxPathLength, type PathMatch } from '../haproxy/routing.ts';
 import { annotationsOf } from './annotations.ts';
 
 export interface WrittenPath {
@@ -11,9 +11,6 @@ export interface WrittenPath {
   readonly pathType: string | undefined;
   readonly backend: IngressBackend;
 }
-
-/** Where an ACME server fetches HTTP-01 challenges, over HTTP and without credentials. */
-export const challengePath = /^\/\.well-known\/acme-challenge(\/[\w-]*)?$/;
 
 export const looksLikeRegex = (text: string): boolean => /[(|*[?\\]|\.\+|\$$/.test(text);
 

@@ -1,5 +1,7 @@
 import { basicAuthSecretOf, classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
 import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
+import { type Arrivals, arrivalKey } from '../haproxy/host-record.ts';
+import { withoutTakeovers } from '../haproxy/path-claims.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
 import { isGuarded, pathKey } from '../haproxy/route-lookup.ts';
 import {
@@ -7,6 +9,7 @@ import {
   anyHost,
   byAge,
   type Condition,
+  challengePath,
   type Guards,
   InvalidValue,
   ownerKey,
@@ -15,26 +18,18 @@ import {
   type Routing,
   type Upstream,
 } from '../haproxy/routing.ts';
-import { withoutTakeovers } from '../haproxy/tenants.ts';
 import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.ts';
 import { destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
 import { annotationsOf, type Settings } from './annotations.ts';
 import { backendProtocol } from './backend-protocol.ts';
 import { canaryRoutes } from './canaries.ts';
 import { ingressCertificates, wwwTwin } from './certificates.ts';
-import { firstIngresses, type HostOwners, hostOwners, wildcardOf } from './host-owners.ts';
+import { type HostOwners, hostOwners, ingressArrivals, wildcardOf } from './host-owners.ts';
 import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
 import { template } from './nginx-variables.ts';
 import { passthroughRoutes } from './passthrough.ts';
 import { readPasswords } from './passwords.ts';
-import {
-  challengePath,
-  literalStart,
-  looksLikeRegex,
-  matchOfStart,
-  rewriteTargetOf,
-  type WrittenPath,
-} from './paths.ts';
+import { literalStart, looksLikeRegex, matchOfStart, rewriteTargetOf, type WrittenPath } from './paths.ts';
 import { withSnippets } from './snippets/rule-snippets.ts';
 import { traefikAnnotations } from './traefik.ts';
 import { hostKey, pathsOf, VirtualHosts } from './virtual-hosts.ts';
@@ -52,6 +47,7 @@ export interface IngressInput {
 export interface IngressRouting extends Routing {
   /** The keys of the Ingresses that are open and get some request. */
   readonly served: ReadonlySet<string>;
+  readonly arrivals: Arrivals;
 }
 
 interface Rule {
@@ -138,16 +134,17 @@ class RoutingBuilder {
 
     const rules = inMatchOrder([...this.#canaries, ...this.#rules.values()]);
     const ports = [httpPort, httpsPort].filter((port) => port > 0);
-    const firstOn = firstIngresses(main, this.#owners);
-    const { routes, problems: conflicts } = withoutTakeovers(
-      ports.flatMap((port) =>
-        rules.map((rule) => {
-          const first = firstOn.get(rule.host);
-          const youngerThan = first && byAge(rule.owner, first) < 0 ? first : undefined;
-          return { ...rule, port, host: rule.host.replace(/^\*\./, '+.'), youngerThan };
-        }),
-      ),
+    const arrivals = ingressArrivals(this.#ingresses, this.#input.recorded);
+    const wanted = ports.flatMap((port) =>
+      rules.map((rule) => ({
+        ...rule,
+        port,
+        host: rule.host.replace(/^\*\./, '+.'),
+        arrivedAt: arrivals.get(arrivalKey(rule.host, rule.owner)),
+      })),
     );
+    // The merge with Gateways' routes has the last word, and reports the conflicts.
+    const { routes } = withoutTakeovers(wanted);
     for (const { owner, action } of routes) if (action !== closed) this.#served.add(ownerKey(owner));
     const tls = httpsPort > 0 ? ingressCertificates(this.#ingresses, this.#owners, references, httpsPort) : undefined;
     const passed = passthroughRoutes(
@@ -156,11 +153,15 @@ class RoutingBuilder {
     );
     return {
       listeners: this.#ingresses.flatMap((owner) => ports.map((port) => ({ owner, port, tls: port === httpsPort }))),
-      routes: [...routes, ...passed.routes],
-      boundaries: routes,
-      certificates: tls?.certificates ?? [],
-      problems: [...this.#problems, ...conflicts, ...passed.problems, ...(tls?.problems ?? [])],
+      routes: [...wanted, ...passed.routes],
+      boundaries: wanted,
+      certificates: (tls?.certificates ?? []).map((one) => ({
+        ...one,
+        arrivals: Object.fromEntries(one.names.map((name) => [name, arrivals.get(arrivalKey(name, one.owner))])),
+      })),
+      problems: [...this.#problems, ...passed.problems, ...(tls?.problems ?? [])],
       served: this.#served,
+      arrivals,
     };
   }
 

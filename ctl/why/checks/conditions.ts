@@ -8,7 +8,7 @@ export type Condition = AnyCondition & { readonly observedGeneration?: number };
 
 /** The status that means trouble, by the end of a condition's type. Other types say nothing about health. */
 const badStatuses: readonly (readonly [RegExp, string])[] = [
-  [/(Degraded|Failed|Failure|Stalled|Error|Denied|Conflicted|NotReady)$/, 'True'],
+  [/(Degraded|Failed|Failure|Stalled|Error|Denied|Conflicted|PartiallyInvalid|NotReady)$/, 'True'],
   [/^(Ready|Available|Healthy|Synced|Established|NamesAccepted|AbleToScale|ScalingActive)$/, 'False'],
   [/^(Accepted|Programmed|ResolvedRefs)$/, 'False'],
 ];

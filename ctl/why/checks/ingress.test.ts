@@ -26,3 +26,11 @@ t.test('a conflict with a route counts while the route exists', async (t) => {
   t.ok(isRejected('PathConflict', message, [{ metadata: { name: 'shop' } }]));
   t.notOk(isRejected('PathConflict', message, []));
 });
+
+t.test('a conflict with a wildcard counts until the host is shared', async (t) => {
+  const key = 'balsa.io/share-hosts-with';
+  const message = `Ingress a/shop already serves / of host x.y. To share the host: kubectl annotate ${key}=b`;
+  const sharing = (names: string) => [{ metadata: { name: 'shop', annotations: { [key]: names } } }];
+  t.ok(isRejected('PathConflict', message, sharing('c')));
+  t.notOk(isRejected('PathConflict', message, sharing('c,b')));
+});

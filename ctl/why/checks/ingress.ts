@@ -85,10 +85,18 @@ function hasSamePolicies(_: Ingress, { facts }: Walk, event: Event): boolean {
 }
 
 function sharesHost(ingress: Ingress, { facts }: Walk, { message = '' }: Event): boolean {
-  const [, kind, namespace = '', name] = /\b(Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/.exec(message) ?? [];
-  if (kind !== undefined) {
-    const rivals = facts.listByName(`${kind.toLowerCase()}s.gateway.networking.k8s.io`, namespace);
-    return rivals?.some(({ metadata }) => metadata?.name === name) ?? true;
+  const [, kind, namespace = '', name] = /\b(Ingress|Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/.exec(message) ?? [];
+  const sharing = /(balsa\.io\/[\w-]+)=/.exec(message)?.[1];
+  if (kind !== undefined && (kind !== 'Ingress' || sharing)) {
+    const rivals: readonly KubernetesObject[] | undefined =
+      kind === 'Ingress'
+        ? facts.list(ingresses, { namespace })
+        : facts.listByName(`${kind.toLowerCase()}s.gateway.networking.k8s.io`, namespace);
+    const hasShared = ({ metadata }: KubernetesObject): boolean =>
+      (metadata?.annotations?.[sharing ?? ''] ?? '')
+        .split(/[\s,]+/)
+        .some((one) => one === '*' || one === ingress.metadata.namespace);
+    return rivals?.some((rival) => rival.metadata?.name === name && !hasShared(rival)) ?? true;
   }
   const hostsOf = ({ spec }: Ingress) => spec.rules?.map(({ host }) => host) ?? [];
   const hosts = hostsOf(ingress);

@@ -468,6 +468,13 @@ if (inPrivateNetwork(t, import.meta.url)) {
         'first.test default',
       ),
     );
+    const annotations = { 'balsa.io/share-hosts-with': 'other' };
+    await admin.patch(
+      ingresses,
+      { namespace: 'default', name: 'first' },
+      { metadata: { annotations } },
+      { type: 'merge' },
+    );
     const claim = [
       { op: 'add', path: '/spec/rules/0/host', value: 'first.test' },
       { op: 'add', path: '/spec/tls', value: [{ secretName: 'thief' }] },

@@ -52,6 +52,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('same/admin', guarded);
     const literal = await create('same/(a|b)', guarded);
     await create('regex/theirs', {}, { namespace: 'other', service: 'c', pathType: 'Prefix' });
+    // Ages are in seconds, and the catch-all must be the younger.
+    const nextSecond = Math.ceil((Date.now() + 1) / 1000) * 1000;
+    await until('the next second', async () => Date.now() >= nextSecond);
     await create('regex/(.*)', { 'rewrite-target': '/to/$1', 'x-forwarded-prefix': '/of/$1' });
     await create('regex/(admin|metrics)$', guarded);
     await create('regex/private', guarded, { pathType: 'Prefix' });

@@ -11,6 +11,10 @@ export interface Claim {
   readonly path: string;
   /** An HTTPRoute matches this many headers and query parameters. The schema allows 16 of each. */
   readonly conditions: number;
+  /** Whether it shares its host with all namespaces. */
+  readonly shares?: boolean;
+  /** It names the wildcard above the host. Only the oldest does. */
+  readonly isWildcard?: boolean;
 }
 
 export interface Probe {
@@ -37,8 +41,10 @@ const claim = (namespace: string): fc.Arbitrary<Claim> =>
       fc.constantFrom('/', '/a', ...paths),
       fc.constantFrom(...expressions),
       fc.constantFrom(0, 0, 1, 16),
+      fc.constantFrom(false, false, true),
+      fc.constantFrom(false, false, namespace === tenants[0]),
     )
-    .map(([wanted, type, path, expression, conditions]) => {
+    .map(([wanted, type, path, expression, conditions, shares, isWildcard]) => {
       const kind = type === 'default' || type === 'canary' ? 'Ingress' : wanted;
       return {
         namespace,
@@ -46,6 +52,8 @@ const claim = (namespace: string): fc.Arbitrary<Claim> =>
         type,
         path: { regex: expression, default: '/' }[type] ?? path,
         conditions: kind === 'Ingress' ? 0 : conditions,
+        shares,
+        isWildcard,
       };
     });
 
@@ -59,21 +67,39 @@ function covers({ type, path }: Claim, asked: string): boolean {
 
 const isCatchAll = ({ type, path }: Claim): boolean => type !== 'Exact' && (path === '/' || path === '/.*');
 
+/** Whether `older` leaves nothing to `younger`. */
+function refuses(older: Claim, younger: Claim): boolean {
+  const isSame =
+    older.path === younger.path &&
+    older.type === younger.type &&
+    (older.type !== 'regex' || older.kind === younger.kind);
+  if (older.shares) return !older.isWildcard && (isCatchAll(older) ? unanchored.includes(younger.path) : isSame);
+  return (
+    isSame || isCatchAll(older) || (older.type === 'Prefix' && younger.type !== 'regex' && covers(older, younger.path))
+  );
+}
+
+const specificity = ({ type, path }: Claim): number => (type === 'Exact' ? 9999 : path.length);
+
 /** The answers that are right: a namespace, or 404. */
 export function expected(claims: readonly Claim[], { path, isMarked }: Probe): (string | number)[] {
   const served: Claim[] = [];
-  for (const one of claims)
-    if (one.type !== 'canary' && !(served.some(isCatchAll) && unanchored.includes(one.path))) served.push(one);
+  for (const one of claims) if (one.type !== 'canary' && !served.some((older) => refuses(older, one))) served.push(one);
+  // A shared wildcard gives up a name with all its paths.
+  if (served.length > 1 && served[0].isWildcard && served[0].shares) served.shift();
   const matching = served.filter((one) => covers(one, path));
   const holds = ({ conditions }: Claim): boolean => isMarked || conditions === 0;
-  const first = matching.find((one) => !isCatchAll(one)) ?? matching[0];
-  if (first === undefined) return [404];
-  // What the oldest leaves unserved may go to any other that matches.
-  if (!holds(first)) return [404, ...matching.filter(holds).map(({ namespace }) => namespace)];
-  // An older catch-all that is an expression may outrank a path below it.
-  const [oldest] = matching;
-  return oldest.type === 'regex' && holds(oldest) ? [oldest.namespace, first.namespace] : [first.namespace];
+  // No request gets past the oldest that serves it and does not share.
+  const entitled = matching.slice(0, matching.findIndex((one) => !one.shares && holds(one)) + 1 || undefined);
+  const serving = entitled.filter(holds).sort((a, b) => specificity(b) - specificity(a));
+  const names = serving.map(({ namespace }) => namespace);
+  // What the conditions of an older route leave unserved may go to another, or to none.
+  if (names.length === 0 || entitled.some((one) => !one.shares && !holds(one)))
+    return [404, ...matching.filter(holds).map(({ namespace }) => namespace)];
+  return serving.some(({ type }) => type === 'regex') ? names : names.slice(0, 1);
 }
+
+export const sharing = (namespaces: string) => ({ 'balsa.io/share-hosts-with': namespaces });
 
 /** The first has the longest name and value that a query parameter may have. */
 export const marks = Array.from({ length: 16 }, (_, index) =>
@@ -82,7 +108,13 @@ export const marks = Array.from({ length: 16 }, (_, index) =>
 /** HAProxy refuses a request with a longer header name. */
 export const headerMarks = marks.with(0, { name: 'n'.repeat(255), value: `"' #$%{}\\`.padEnd(4096, 'v') });
 
-export function objectOf({ namespace, kind, type, path, conditions }: Claim, name: string, host: string) {
+export function objectOf(
+  { namespace, kind, type, path, conditions, shares, isWildcard }: Claim,
+  name: string,
+  exactHost: string,
+) {
+  const host = isWildcard ? exactHost.replace(/^[^.]+/, '*') : exactHost;
+  const shared = shares ? sharing('*') : {};
   if (kind === 'HTTPRoute') {
     const match = {
       path: { type: { Prefix: 'PathPrefix', regex: 'RegularExpression' }[type] ?? type, value: path },
@@ -92,7 +124,12 @@ export function objectOf({ namespace, kind, type, path, conditions }: Claim, nam
     };
     const backendRefs = Array(conditions || 1).fill({ name: 'app', port: 80, weight: 1_000_000 });
     const spec = { parentRefs: [{ name: 'own' }], hostnames: [host], rules: [{ matches: [match], backendRefs }] };
-    return { apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { namespace, name }, spec };
+    return {
+      apiVersion: 'gateway.networking.k8s.io/v1',
+      kind,
+      metadata: { namespace, name, annotations: shared },
+      spec,
+    };
   }
   const nginx = 'nginx.ingress.kubernetes.io';
   const annotations = {
@@ -107,7 +144,7 @@ export function objectOf({ namespace, kind, type, path, conditions }: Claim, nam
       : { rules: [{ host, http: { paths: [{ path, pathType, backend }] } }] };
   return {
     kind,
-    metadata: { namespace, name, annotations: annotations ?? {} },
+    metadata: { namespace, name, annotations: { ...annotations, ...shared } },
     spec: { ingressClassName: 'balsa', ...spec },
   };
 }

@@ -1,12 +1,23 @@
 import { Agent } from 'node:http';
 import fc from 'fast-check';
 import t from 'tap';
+import { gatewayControllerName } from '../../../daemon/apimachinery/gateway-api.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { gatewayCrds, resourceOf } from './gateway-crds.ts';
 import { ask, echo, startLab, until, upstreamAddress } from './lab.ts';
-import { type Claim, contests, expected, headerMarks, marks, objectOf, probes, tenants } from './tenant-model.ts';
+import {
+  type Claim,
+  contests,
+  expected,
+  headerMarks,
+  marks,
+  objectOf,
+  probes,
+  sharing,
+  tenants,
+} from './tenant-model.ts';
 
 const rounds = Number(process.env['BALSA_TEST_ROUNDS'] ?? 1);
 const firstSeed = Number(process.env['BALSA_TEST_SEED'] ?? 1);
@@ -27,6 +38,21 @@ if (inPrivateNetwork(t, import.meta.url)) {
     metadata: { namespace, name },
     spec: { gatewayClassName: 'balsa', listeners: [{ name: 'one', ...listener }] },
   });
+  const share = (object, namespaces: string) =>
+    admin.patch(
+      resourceFor(object),
+      object.metadata,
+      { metadata: { annotations: sharing(namespaces) } },
+      { type: 'merge' },
+    );
+  const statusOf = async (object) => (await admin.get(resourceFor(object), object.metadata)).status;
+  const answersTo = async (...urls: string[]) =>
+    (await Promise.all(urls.map((url) => ask(url)))).map(({ by }) => by).join();
+  const record = { namespace: 'kube-system', name: 'balsa-ingress-hosts' };
+  const recorded = (key: string, text: string) =>
+    until(`${text} in the record`, async () =>
+      (await admin.get(resources.configmaps, record)).data[key].includes(text),
+    );
   let count = 0;
   const applied = async (): Promise<void> => {
     const names = [`mark-${count++}`, `mark-${count++}`];
@@ -48,12 +74,47 @@ if (inPrivateNetwork(t, import.meta.url)) {
     metadata: { namespace: 'default', name: 'fallback' },
     spec: { ingressClassName: 'balsa', defaultBackend: { service: { name: 'none', port: { number: 80 } } } },
   });
+  // As an earlier release leaves them: served, and not in the record of hosts.
+  for (const [namespace, path] of Object.entries({ t1: '/', t2: '/a' })) {
+    const ingress = await create(plain(namespace, 'Ingress', 'upgraded', 'upgraded', path));
+    const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } };
+    await admin.update(resources.ingresses, { ...ingress, status }, { subresource: 'status' });
+  }
+  await eventually('the CRDs', () =>
+    create({
+      apiVersion: 'gateway.networking.k8s.io/v1',
+      kind: 'GatewayClass',
+      metadata: { name: 'balsa' },
+      spec: { controllerName: gatewayControllerName },
+    }),
+  );
+  const upgraded = await create(plain('t3', 'HTTPRoute', 'upgraded', 'upgraded', '/a/b'));
+  const parents = [
+    {
+      parentRef: { name: 'own' },
+      controllerName: gatewayControllerName,
+      conditions: [{ type: 'Accepted', status: 'True' }],
+    },
+  ];
+  await admin.update(resourceOf('HTTPRoute'), { ...upgraded, status: { parents } }, { subresource: 'status' });
   await lab.start();
+
+  await t.test(
+    'namespaces that split a host before an upgrade keep their paths, and no other joins them',
+    async (t) => {
+      await recorded('routes', 'upgraded t3');
+      await recorded('ingresses', 'upgraded t2');
+      await admin.create(resources.namespaces, { metadata: { name: 't4' } });
+      await create(plain('t4', 'Ingress', 'upgraded', 'upgraded', '/c'));
+      await applied();
+      t.equal(await answersTo('upgraded/', 'upgraded/a', 'upgraded/a/b', 'upgraded/c'), 't1,t2,t3,t1');
+    },
+  );
 
   for (let seed = firstSeed; seed < firstSeed + rounds; seed++)
     await t.test(`generated objects load, and requests go where the model says: seed ${seed}`, async (t) => {
       const all = fc.sample(contests, { seed, numRuns: hostsPerRound });
-      const hostOf = (index: number): string => `h${index}.s${seed}${`.${'x'.repeat(56)}`.repeat(index % 5)}.test`;
+      const hostOf = (index: number): string => `a.h${index}.s${seed}${`.${'x'.repeat(56)}`.repeat(index % 5)}.test`;
       const objects = all.flatMap((claims, index) =>
         claims.map((claim) => objectOf(claim, `o${index}`, hostOf(index))),
       );
@@ -140,11 +201,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create(withTls(plain('t2', 'Ingress', 'blog', 'a.blog.test'), {}));
     await create(attached(plain('t3', 'HTTPRoute', 'shop', 'a.shop.test', '/a/b')));
     await create(withTls(plain('t3', 'Ingress', 'thief', '*.wild.test'), { hosts: ['a.shop.test', '*.blog.test'] }));
-    await until('the record', async () =>
-      (
-        await admin.get(resources.configmaps, { namespace: 'kube-system', name: 'balsa-ingress-hosts' })
-      ).data.hosts.includes('a.blog.test t2'),
-    );
+    await recorded('hosts', 'a.blog.test t2');
     const move = [{ op: 'add', path: '/spec/rules/0/host', value: 'a.blog.test' }];
     await admin.patch(resources.ingresses, { namespace: 't1', name: 'aged' }, move, { type: 'json' });
     await applied();
@@ -155,8 +212,91 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(await lab.event('thief', 'PathConflict'), 'HTTPRoute t1/wild already serves');
   });
 
+  await t.test('whoever loses is told why, and is served once the host is shared', async (t) => {
+    const tls = { certificateRefs: [{ name: 'tls' }] };
+    await create(gateway('t1', 'site', { port: 443, protocol: 'HTTPS', hostname: 'site', tls }));
+    const owner = plain('t1', 'HTTPRoute', 'site');
+    owner.spec.parentRefs.push({ name: 'site' });
+    await create(owner);
+    const ingress = await create(plain('t2', 'Ingress', 'loser', 'site', '/a'));
+    const route = await create(plain('t2', 'HTTPRoute', 'total', 'site', '/b'));
+    const partial = plain('t3', 'HTTPRoute', 'partial', 'site', '/c');
+    partial.spec.hostnames.push('elsewhere');
+    await create(partial);
+    const conflictOf = async (object) =>
+      (await statusOf(object)).parents[0].conditions.find(({ reason }) => reason === 'PathConflict');
+    const message = /HTTPRoute t1\/site already serves .* -n t1 httproute site balsa.io\/share-hosts-with=t\d$/;
+    t.match(await lab.event('loser', 'PathConflict'), message);
+    t.match(await until('the status', () => conflictOf(route)), { type: 'Accepted', status: 'False', message });
+    t.match(await until('the status', () => conflictOf(partial)), { type: 'PartiallyInvalid', message });
+    await until('no address', async () => !(await statusOf(ingress))?.loadBalancer?.ingress);
+    await share(owner, 'other, t2');
+    await until(
+      'the statuses',
+      async () => (await statusOf(ingress)).loadBalancer.ingress && !(await conflictOf(route)),
+    );
+    await applied();
+    t.equal(await answersTo('site/', 'site/a', 'site/b', 'site/c'), 't1,t2,t2,t1');
+  });
+
+  await t.test('an old object takes nothing by a new wildcard or host', async (t) => {
+    const ingress = await create(plain('t1', 'Ingress', 'edited'));
+    const route = await create(plain('t1', 'HTTPRoute', 'edited'));
+    await create(plain('t2', 'Ingress', 'settled', 'a.edited.test'));
+    await recorded('ingresses', 'a.edited.test t2');
+    for (const [object, path, value] of [
+      [ingress, '/spec/rules/0/host', '*.edited.test'],
+      [route, '/spec/hostnames/0', 'a.edited.test'],
+    ])
+      await admin.patch(resourceFor(object), object.metadata, [{ op: 'replace', path, value }], { type: 'json' });
+    await applied();
+    t.equal(await answersTo('a.edited.test', 'b.edited.test'), 't2,t1');
+  });
+
+  await t.test("a wildcard keeps its names from others' certificates and listeners", async (t) => {
+    for (const [namespace, host] of Object.entries({ t1: '*.kept.test', t2: 'a.kept.test' })) {
+      const ingress = plain(namespace, 'Ingress', 'kept', host);
+      await create({ ...ingress, spec: { ...ingress.spec, tls: [{ secretName: 'tls', hosts: [host] }] } });
+    }
+    const tls = { certificateRefs: [{ name: 'tls' }] };
+    await create(gateway('t3', 'kept', { port: 443, protocol: 'HTTPS', hostname: 'b.kept.test', tls }));
+    await applied();
+    for (const host of ['a.kept.test', 'b.kept.test'])
+      t.match(await ask(host, { tls: true }), { by: 't1', certificate: 't1' }, host);
+  });
+
+  await t.test(
+    "beside another's `/`, a host's first namespace adds below its own paths, and answers challenges",
+    async (t) => {
+      const challenge = '/.well-known/acme-challenge';
+      await create(plain('t1', 'Ingress', 'split', 'split', '/a'));
+      const { metadata } = await create(plain('t2', 'Ingress', 'split'));
+      await until('the next second', async () => Date.now() > Date.parse(metadata.creationTimestamp) + 1000);
+      const guard = plain('t1', 'Ingress', 'split-admin', 'split', '/a/admin');
+      guard.metadata.annotations['nginx.ingress.kubernetes.io/whitelist-source-range'] = '192.0.2.1';
+      await create(guard);
+      for (const namespace of ['t1', 't3'])
+        await create(plain(namespace, 'Ingress', 'solver', 'split', `${challenge}/${namespace}`));
+      await applied();
+      t.equal(await answersTo('split/a/admin', `split${challenge}/t1`, `split${challenge}/t3`), '403,t1,t2');
+    },
+  );
+
+  await t.test("rules without a host lock nobody out, and get no requests for another's host", async (t) => {
+    const route = plain('t1', 'HTTPRoute', 'hostless', '', '/any');
+    route.spec.hostnames = [];
+    await create(route);
+    await create(plain('t1', 'HTTPRoute', 'named', 'named', '/a'));
+    await create(plain('t2', 'Ingress', 'named', 'named', '/any/b'));
+    await create(plain('t2', 'Ingress', 'hostless', ''));
+    await create(plain('t3', 'Ingress', 'hostless', '', '/c'));
+    await applied();
+    t.equal(await answersTo('named/any/b', 'named/b', 'named/c'), 't1,404,404');
+    t.equal(await answersTo('unknown/any', 'unknown/b', 'unknown/c'), 't1,t2,t3');
+  });
+
   await t.test("annotations hold for their own namespace's paths of a shared host", async (t) => {
-    await create(plain('t1', 'Ingress', 'shared'));
+    await share(await create(plain('t1', 'Ingress', 'shared')), 't2');
     for (const [name, path, annotations] of [
       ['root', '/blog', { 'app-root': '/blog' }],
       ['guard', '/.*/admin', { 'use-regex': 'true', 'whitelist-source-range': '192.0.2.1' }],
