@@ -108,9 +108,15 @@ function scopeAcls(route: Route, declarations: Set<string>): string[] {
   return [...(within ? [anyOf(within.map(ofPath))] : []), ...(excluded.length > 0 ? [`!${anyOf(excluded)}`] : [])];
 }
 
+/** With keys of over 2,000 bytes, the site included, a map of HAProxy's returns a shorter match than the longest. */
+const maxPathKeyLength = 1600;
+
 /** Whether a map can hold a route. */
 const hasOnlyPath = ({ path, conditions, within, except, exceptHosts }: Route): boolean =>
-  path.type !== 'regex' && conditions.length === 0 && (within ?? except ?? exceptHosts) === undefined;
+  path.type !== 'regex' &&
+  conditions.length === 0 &&
+  (within ?? except ?? exceptHosts) === undefined &&
+  pathKey(path).length <= maxPathKeyLength;
 
 /** `+.b.c` for `a.b.c` */
 export const oneLabelWildcard = (host: string): string => host.replace(/^[^.*]+/, '+');
