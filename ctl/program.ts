@@ -35,6 +35,7 @@ import { addStatus } from './commands/status.ts';
 import { addToken } from './commands/token.ts';
 import { addTop } from './commands/top.ts';
 import { addTrace } from './commands/trace.ts';
+import { addUndo } from './commands/undo.ts';
 import { addUpgrade } from './commands/upgrade.ts';
 import { addVolume } from './commands/volume.ts';
 import { addWhy } from './commands/why.ts';
@@ -74,6 +75,7 @@ for (const add of [
   addWhy,
   addEvents,
   addHistory,
+  addUndo,
   addTrace,
   addScale,
   addRollout,

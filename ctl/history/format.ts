@@ -1,10 +1,11 @@
 import { formatDuration } from '../../daemon/apimachinery/duration.ts';
-import type { HistoryRange } from '../../daemon/apimachinery/history.ts';
+import type { HistoryRange, RecordedChange } from '../../daemon/apimachinery/history.ts';
 import { paint } from '../output/colours.ts';
 import { formatBytes } from '../output/columns.ts';
 import { escapeControls } from '../output/terminal.ts';
 import type { Change, History } from './changes.ts';
-import { type DiffLine, diffLines } from './diff-lines.ts';
+import { diffLines } from './diff-lines.ts';
+import type { FieldChange } from './field-changes.ts';
 import { formatLocalTime } from './times.ts';
 
 /** Text of the cluster's that must not pass for a line of balsactl's own. */
@@ -15,7 +16,7 @@ export function formatRange({ since, retentionSeconds, maxBytes }: HistoryRange)
   return `since ${formatLocalTime(since)} (at most ${retention} and ${formatBytes(maxBytes)})`;
 }
 
-function heading({ revision, type, time, isTimeExact, manager, user }: Change): string {
+export function heading({ revision, type, time, isTimeExact, manager, user }: RecordedChange): string {
   const when = time === undefined ? 'time unknown' : `${formatLocalTime(time)}${isTimeExact ? '' : ' or earlier'}`;
   const who = `${manager ?? 'an unknown manager'}${user === undefined || user === manager ? '' : ` as ${user}`}`;
   return oneLine(`${when}  revision ${revision}  ${type.toLowerCase()} by ${who}`);
@@ -32,16 +33,18 @@ function remarks({ type, unreadable, missed, diff }: Change): string[] {
 
 const colours = { '+': 'green', '-': 'red' } as const;
 
-export function formatHistory(name: string, history: Omit<History, 'isKnown'>, withColour: boolean): string {
-  const diffLine = ({ sign, text }: DiffLine): string => {
+export const formatDiff = (diff: readonly FieldChange[], withColour: boolean): string[] =>
+  diffLines(diff).map(({ sign, text }) => {
     const line = oneLine(`  ${sign} ${text}`);
     return withColour && sign !== ' ' ? paint(colours[sign], line) : line;
-  };
+  });
+
+export function formatHistory(name: string, history: Omit<History, 'isKnown'>, withColour: boolean): string {
   const blocks = history.changes.map((change) =>
     [
       withColour ? paint('yellow', heading(change)) : heading(change),
       ...remarks(change).map((remark) => `  (${oneLine(remark)})`),
-      ...diffLines(change.diff ?? []).map(diffLine),
+      ...formatDiff(change.diff ?? [], withColour),
     ].join('\n'),
   );
   const title = `${blocks.length === 0 ? 'No changes' : 'Changes'} of ${oneLine(name)} ${formatRange(history)}`;

@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Service } from '../../daemon/apimachinery/types/core-v1.ts';
 
-type Path = readonly string[];
+export type Path = readonly string[];
 
 const inMetadata = (...fields: string[]): Path[] => fields.map((field) => ['metadata', field]);
 const annotations = (...keys: string[]): Path[] => keys.map((key) => ['metadata', 'annotations', key]);
@@ -17,10 +17,12 @@ const setByCluster: readonly Path[] = [
   ...annotations('pv.kubernetes.io/bind-completed', 'pv.kubernetes.io/bound-by-controller'),
 ];
 
-const jobUidLabels = ['controller-uid', 'batch.kubernetes.io/controller-uid'].flatMap((label) => [
-  ['metadata', 'labels', label],
-  ['spec', 'template', 'metadata', 'labels', label],
-]);
+export const jobUidLabels: readonly Path[] = ['controller-uid', 'batch.kubernetes.io/controller-uid'].flatMap(
+  (label) => [
+    ['metadata', 'labels', label],
+    ['spec', 'template', 'metadata', 'labels', label],
+  ],
+);
 
 /** What the cluster has allocated to one incarnation of an object, and refuses for another. */
 function allocated(object: KubernetesObject): readonly Path[] {

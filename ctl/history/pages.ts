@@ -6,6 +6,7 @@ export type GetText = (path: string) => Promise<string>;
 
 export interface PageOptions {
   readonly showSecrets?: boolean | undefined;
+  readonly showManagedFields?: boolean;
   /** Only changes before this revision. */
   readonly before?: number | undefined;
 }
@@ -31,6 +32,7 @@ export async function* historyPages(get: GetText, path: string, options: PageOpt
     const query = new URLSearchParams({ history: 'true' });
     if (before !== undefined) query.set('before', String(before));
     if (options.showSecrets === true) query.set('showSecrets', 'true');
+    if (options.showManagedFields === true) query.set('showManagedFields', 'true');
     const text = await get(`${path}?${query}`).catch((error: unknown) => {
       // A server with history answers with an empty one for an object that never was.
       throw isNotFound(error) ? new NoHistoryError() : error;

@@ -1,9 +1,11 @@
 import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
 import { readHistory } from './changes.ts';
+import { fieldChanges } from './field-changes.ts';
 import { formatHistory, formatRange, oneLine } from './format.ts';
 import { asManifest } from './manifest.ts';
 import { objectPath } from './object-path.ts';
@@ -30,8 +32,16 @@ function notFound(message: string): void {
   process.exitCode = exitCodes.notFound;
 }
 
+async function fieldsAddedSince(get: GetText, path: string, old: KubernetesObject): Promise<string[]> {
+  const { state } = await stateAt(get, path, { revision: Number.POSITIVE_INFINITY });
+  if (state?.object === undefined) return [];
+  return fieldChanges(asManifest(old), asManifest(state.object))
+    .filter(({ before }) => before === undefined)
+    .map((change) => change.path);
+}
+
 async function printState(get: GetText, path: string, name: string, request: HistoryRequest): Promise<void> {
-  const { state, lastRevision, range, warnings } = await stateAt(get, path, request.at!, request.showSecrets);
+  const { state, lastRevision, range, warnings } = await stateAt(get, path, request.at!, request);
   warn(warnings);
   if (state === undefined)
     return notFound(`${name} did not exist then, as far as the history ${formatRange(range)} tells`);
@@ -43,6 +53,11 @@ async function printState(get: GetText, path: string, name: string, request: His
   }
   if (object.kind === 'Secret' && object.apiVersion === 'v1' && !request.showSecrets)
     warn(['the values are hidden, so this cannot be applied: add --show-secrets']);
+  const added = request.isFull ? [] : await fieldsAddedSince(get, path, object);
+  if (added.length > 0)
+    warn([
+      `applying this may keep what was added since: ${added.join(', ')}. balsactl undo with --to ${revision} restores it exactly`,
+    ]);
   const shown = request.isFull ? object : asManifest(object);
   process.stdout.write(request.asJson ? `${stringifyExact(shown, 2)}\n` : writeYaml(shown));
 }

@@ -1,5 +1,5 @@
 import type { HistoryRange, ObjectState, RecordedChange } from '../../daemon/apimachinery/history.ts';
-import { type GetText, historyPages } from './pages.ts';
+import { type GetText, historyPages, type PageOptions } from './pages.ts';
 import { formatLocalTime, type Moment } from './times.ts';
 
 export interface StateAt {
@@ -21,10 +21,10 @@ function doubtsAbout(next: RecordedChange | undefined, moment: Moment): string[]
 }
 
 /** Returns an object as it was. Throws if the history does not reach back to that moment. */
-export async function stateAt(get: GetText, path: string, moment: Moment, showSecrets = false): Promise<StateAt> {
+export async function stateAt(get: GetText, path: string, moment: Moment, options: PageOptions = {}): Promise<StateAt> {
   let next: RecordedChange | undefined;
   let time: number | undefined;
-  for await (const page of historyPages(get, path, { showSecrets })) {
+  for await (const page of historyPages(get, path, options)) {
     const { changes, previous, since } = page;
     time ??= 'agoMs' in moment ? Date.parse(page.now) - moment.agoMs : 'time' in moment ? moment.time : undefined;
     const isMade = (change: RecordedChange): boolean =>

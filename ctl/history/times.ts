@@ -1,7 +1,7 @@
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
-/** What `--at` names. Times are milliseconds since 1970. */
+/** What `--at` or `--to` names. Times are milliseconds since 1970. */
 export type Moment = { readonly revision: number } | { readonly time: number } | { readonly agoMs: number };
 
 const clock = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d(?:\.\d+)?))?$/;
@@ -11,10 +11,10 @@ const dateAndClock = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[
 const isDate = (date: string): boolean => new Date(date).toJSON()?.startsWith(date) === true;
 
 /** A time without a zone is local, and one without a date is the last such time before `now`. */
-export function parseMoment(text: string, now: Date = new Date()): Moment {
+export function parseMoment(text: string, now: Date = new Date(), flag = '--at'): Moment {
   if (/^[1-9]\d{0,14}$/.test(text)) return { revision: Number(text) };
   const [, duration] = /^((?:\d+[smhd])+)(?: ago)?$/.exec(text) ?? [];
-  if (duration !== undefined) return { agoMs: flagSeconds('--at', duration) * 1000 };
+  if (duration !== undefined) return { agoMs: flagSeconds(flag, duration) * 1000 };
   const [, hours, minutes, seconds = '0'] = clock.exec(text) ?? [];
   if (hours !== undefined) {
     const time = new Date(now);
@@ -26,7 +26,7 @@ export function parseMoment(text: string, now: Date = new Date()): Moment {
   const time = date !== undefined && isDate(date) ? Date.parse(`${date}T${rest}`) : Number.NaN;
   if (!Number.isNaN(time)) return { time };
   throw new UsageError(
-    `--at ${text}: expected a revision such as 1234, a duration ago such as 8h, or a time such as 22:30 or 2026-01-31T22:30:00Z`,
+    `${flag} ${text}: expected a revision such as 1234, a duration ago such as 8h, or a time such as 22:30 or 2026-01-31T22:30:00Z`,
   );
 }
 

@@ -45,3 +45,23 @@ export interface HistoryPage extends HistoryRange {
   /** What makes this history incomplete. */
   readonly warnings: readonly string[];
 }
+
+export interface DeletedObject {
+  readonly group: string;
+  readonly resource: string;
+  /** Absent: its CRD is not installed. */
+  readonly served?: { readonly version: string; readonly kind: string };
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** The answer to `GET <namespace or CRD>?history=deleted&after=<revision>&before=<revision>[&afterTime=<ms>]`. */
+export interface DeletedContents {
+  readonly kind: 'DeletedContents';
+  readonly items: readonly DeletedObject[];
+  /** What makes the list incomplete. */
+  readonly warnings: readonly string[];
+}
+
+/** The field manager of `balsactl undo`. It owns no field: the `managedFields` that it sends are stored as they are. */
+export const undoManager = 'balsactl-undo';

@@ -59,7 +59,7 @@ const ctlLayers: Layers = {
   'program.ts': 'anything',
   commands: 'anything',
 
-  console: [...belowFeatures, 'why', 'history', 'daemon/api/table'],
+  console: [...belowFeatures, 'why', 'history', 'undo', 'daemon/api/table'],
   // These two run the daemon's own rules, so that their verdict cannot differ from the daemon's.
   why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy')],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
@@ -67,6 +67,7 @@ const ctlLayers: Layers = {
   kubeconfig: belowFeatures,
   upgrade: belowFeatures,
   trace: [...belowFeatures, 'history'],
+  undo: [...belowFeatures, 'history', 'daemon/cluster'],
   history: [...belowFeatures, 'daemon/cluster'],
 
   objects: ['output', 'command-line', ...clientSide],

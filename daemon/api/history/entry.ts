@@ -69,17 +69,20 @@ export async function encodeBlock(entries: readonly Entry[]): Promise<Buffer> {
   return Buffer.concat([checksumOf(compressed), compressed]);
 }
 
-/** Returns the entries of `key`; undefined if the block is damaged. */
-export async function decodeBlock(block: Buffer, key: string): Promise<Entry[] | undefined> {
+/** Returns the entries whose key and version are wanted; undefined if the block is damaged. */
+export async function decodeBlock(
+  block: Buffer,
+  isWanted: (key: string, version: number) => boolean,
+): Promise<Entry[] | undefined> {
   const compressed = block.subarray(checksumBytes);
   if (!checksumOf(compressed).equals(block.subarray(0, checksumBytes))) return undefined;
   const plain = await promisify(brotliDecompress)(compressed, { chunkSize: 128 * 1024 });
   let end = plain.indexOf('\n') + 1;
   const entries: Entry[] = [];
   for (const row of JSON.parse(plain.toString('utf8', 0, end)) as Row[]) {
-    const [rowKey, revision, createRevision, version, length, seenAt, write] = row;
+    const [key, revision, createRevision, version, length, seenAt, write] = row;
     end += length;
-    if (rowKey !== key) continue;
+    if (!isWanted(key, version)) continue;
     entries.push({
       key,
       revision,

@@ -1,4 +1,5 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { secretHider } from '../../apimachinery/hide-secrets.ts';
 import type { HistoryPage, ObjectState } from '../../apimachinery/history.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { nextTurn } from '../../lib/time-slices.ts';
@@ -15,8 +16,8 @@ import { badRequest, forbidden } from '../status-errors.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
 import { decodeKeyValue, registryPrefix } from '../watchcache/watch-caches.ts';
 import { changeOf, type DecodedEntry } from './changes.ts';
+import { deletedContents } from './deleted-contents.ts';
 import { type Entry, entryOf } from './entry.ts';
-import { secretHider } from './hide-secrets.ts';
 import { encodeRecords, type PeerOptions, peerRecords } from './peers.ts';
 import { type HistoryRecorder, type RecorderOptions, unrecordedStorages } from './recorder.ts';
 import { mergeRecords } from './timeline.ts';
@@ -60,7 +61,8 @@ export class HistoryHandler {
       if (!identity.groups.includes('system:masters') || before === undefined)
         throw forbidden(request, request.name, 'history=records is for other servers; use history=true');
       text = encodeRecords(await this.#parts.recorder.read(key, before));
-    } else text = await this.#page(context, row, key, before);
+    } else if (info.query.get('history') === 'deleted') text = await deletedContents(this.#parts, context, row);
+    else text = await this.#page(context, row, key, before);
     sendBytes(exchange, 200, commonHeaders(exchange, context.warnings), 'application/json', Buffer.from(text));
   }
 
@@ -75,7 +77,10 @@ export class HistoryHandler {
     const { kvs, revision } = await store.range({ key: storeKeyOf(key) });
     const current = kvs[0] === undefined ? undefined : entryOf(key, kvs[0]);
     const before = Math.min(asked ?? Number.POSITIVE_INFINITY, revision + 1);
-    const [own, others] = await Promise.all([recorder.read(key, before), peerRecords(peers, info.path, before)]);
+    const [own, others] = await Promise.all([
+      recorder.read(key, before),
+      peerRecords(peers, `${info.path}?history=records&before=${before}`),
+    ]);
     const isClusterWide = await authorizer.allows({ identity, verb: 'get', resource: { ...request, namespace: '' } });
     const visibleFrom = isClusterWide ? 0 : await this.#creationOf(request.namespace);
     const now = Date.now();
@@ -90,7 +95,9 @@ export class HistoryHandler {
 
     const isHidden = row.storage === 'secrets' && !isTrue(info.query.get('showSecrets'));
     const hide = isHidden ? secretHider() : <State>(state: State): State => state;
-    const shown = (state: ObjectState): string => stringifyExact(hide(withoutManagedFields(state)));
+    const hasManagedFields = isTrue(info.query.get('showManagedFields'));
+    const shown = (state: ObjectState): string =>
+      stringifyExact(hide(hasManagedFields ? state : withoutManagedFields(state)));
     let last = timeline.previous && (await this.#decode(row, timeline.previous));
     const previous = last === undefined ? '' : `,"previous":${shown(last.state)}`;
     const changes: string[] = [];

@@ -267,6 +267,64 @@ t.test('any server knows what another has written; one without history is named'
   t.match(mixed.warnings, [/127.0.0.3 keeps no history/]);
 });
 
+t.test("a namespace's deleted objects: from disk and from other servers, for those who may list them", async (t) => {
+  const directory = t.testdir();
+  const store = new MemoryStore();
+  const first = await start(t, store, { directory: join(directory, '1') });
+  const revisions: number[] = [];
+  for (const [path, name] of [
+    [maps, 'early'],
+    [maps, 'a'],
+    [secrets, 'b'],
+    [maps.replace('default', 'kube-system'), 'c'],
+    [maps, 'late'],
+  ]) {
+    revisions.push(revisionOf(await first.http.post(path, { metadata: { name } })));
+    await first.http.delete(`${path}/${name}`);
+  }
+  await first.stop();
+  const one = await start(t, store, { directory: join(directory, '1') });
+  const { http, as } = await start(
+    t,
+    store,
+    { directory: join(directory, '2') },
+    { host: '127.0.0.2', port: one.port },
+  );
+  const deleted = async (headers = {}, query = '') =>
+    (
+      await http.get(
+        `/api/v1/namespaces/default?history=deleted&after=${revisions[1]}&before=${revisions[4]}${query}`,
+        headers,
+      )
+    ).body;
+  const all = await deleted();
+  t.same(
+    [all.items.map(({ served, name }) => `${served.kind} ${name}`), all.warnings],
+    [['ConfigMap a', 'Secret b'], []],
+  );
+  t.same((await deleted({}, `&afterTime=${Date.now() + 1}`)).items, []);
+
+  const grant = async (verb: string, name: string) => {
+    const roles = '/apis/rbac.authorization.k8s.io/v1/clusterrole';
+    await http.post(`${roles}s`, {
+      metadata: { name },
+      rules: [{ apiGroups: [''], resources: [name], verbs: [verb] }],
+    });
+    await http.post(`${roles}bindings`, {
+      metadata: { name },
+      roleRef: { kind: 'ClusterRole', name },
+      subjects: [{ kind: 'User', name: 'ann' }],
+    });
+  };
+  await grant('get', 'namespaces');
+  await until(async () => /takes the right to list/.test((await deleted(as('ann'))).message));
+  await grant('list', 'configmaps');
+  await until(async () => (await deleted(as('ann'))).kind === 'DeletedContents');
+  t.match(await deleted(as('ann'), '&records=true'), { items: { length: 1 }, warnings: [/secrets are left out/] });
+  await one.stop();
+  t.match((await deleted()).warnings.join(), 'objects may be missing');
+});
+
 t.test('values reach the disk encrypted, and a removed key harms only its revisions', async (t) => {
   const directory = t.testdir();
   const history = { directory: join(directory, 'history') };

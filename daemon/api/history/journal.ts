@@ -107,6 +107,13 @@ export class Journal {
     for (const segment of [...this.#segments].reverse()) yield* segment.read(key, before);
   }
 
+  /** As `Segment.deletions`, over the segments that end after a position. */
+  async *deletions(after: Position, before: number): AsyncIterable<Entry[] | undefined> {
+    // The index has a segment's end in whole seconds.
+    const segments = this.#segments.filter(({ to }) => to.revision > after.revision && to.at + 1000 >= after.at);
+    for (const segment of segments) yield* segment.deletions(after.revision, before);
+  }
+
   /** The next append begins a new segment. */
   async close(): Promise<void> {
     const segment = this.#open?.segment;

@@ -26,12 +26,12 @@ export function encodeRecords(records: Records): string {
 
 const nothing = (warning: string): Records => ({ entries: [], isCut: false, spans: [], warnings: [warning] });
 
-/** Asks the other servers what they have recorded of the object at `path`. One that cannot tell becomes a warning. */
-export async function peerRecords(peers: PeerOptions, path: string, before: number): Promise<Records[]> {
+/** Asks the other servers what they have recorded at `path`, which has its query. One that cannot tell becomes a warning. */
+export async function peerRecords(peers: PeerOptions, path: string): Promise<Records[]> {
   const agent = liveAgent(peers.tls, { keepAlive: false });
   const ask = async (host: string): Promise<Records> => {
     try {
-      const target = { host, port: peers.port(), agent, path: `${path}?history=records&before=${before}` };
+      const target = { host, port: peers.port(), agent, path };
       const { code, text } = await getText(target, limits);
       if (![200, 400, 404].includes(code)) throw new Error(`HTTP ${code}`);
       const answer = code === 200 ? (JSON.parse(text) as RecordsJson) : undefined;

@@ -9,7 +9,7 @@ import type { WriteObserver } from '../registry/object-store.ts';
 import { registryPrefix } from '../watchcache/watch-caches.ts';
 import { type Entry, entryOf, mergeEntry, timeOf, type WriteRecord } from './entry.ts';
 import { Journal, type JournalLimits, type Transition } from './journal.ts';
-import type { Span } from './segment.ts';
+import type { Position, Span } from './segment.ts';
 
 export interface RecorderOptions extends JournalLimits {
   readonly directory: string;
@@ -41,6 +41,7 @@ const blockBytes = 512 * 1024;
 const maxPendingBytes = 32 * 2 ** 20;
 const maxUnmatchedWrites = 50_000;
 const pageLimit = { entries: 200, bytes: 2 ** 20 };
+const damaged = 'a part of the history on disk is damaged';
 
 interface Pending extends Transition {
   readonly flush: number;
@@ -117,8 +118,7 @@ export class HistoryRecorder implements WriteObserver {
     const pending = this.#pending
       .filter(({ entry }) => entry.key === key)
       .map(({ entry, previous }) => [this.#withWrite(entry), ...(previous === undefined ? [] : [previous])]);
-    const present = { revision: this.#seen, at: Date.now() };
-    const spans = journal === undefined ? [] : [...journal.spans, { from: journal.end, to: present }];
+    const spans = this.#spans();
     async function* newestFirst(): AsyncIterable<Entry[] | undefined> {
       yield* pending.reverse();
       if (journal !== undefined) yield* journal.read(key, before);
@@ -126,7 +126,7 @@ export class HistoryRecorder implements WriteObserver {
     let bytes = 0;
     let isCut = false;
     for await (const entries of newestFirst()) {
-      if (entries === undefined) warnings.add('a part of the history on disk is damaged');
+      if (entries === undefined) warnings.add(damaged);
       const wanted = (entries ?? []).filter(({ revision }) => revision < before);
       for (const entry of wanted) {
         mergeEntry(known, entry);
@@ -137,6 +137,26 @@ export class HistoryRecorder implements WriteObserver {
       if (isCut) break;
     }
     return { entries: [...known.values()], isCut, spans, warnings: [...warnings] };
+  }
+
+  /** Returns the deletions of the wanted keys after a position and before a revision. It reads every block of that period. */
+  async deletions(isWanted: (key: string) => boolean, after: Position, before: number): Promise<Records> {
+    await this.#catchUp(before - 1);
+    const matches = ({ key, version, revision, seenAt = after.at }: Entry): boolean =>
+      version === 0 && revision > after.revision && revision < before && seenAt >= after.at && isWanted(key);
+    const warnings = new Set(this.problem === undefined ? [] : [this.problem]);
+    const entries = this.#pending.map(({ entry }) => entry).filter(matches);
+    for await (const block of this.#journal?.deletions(after, before) ?? []) {
+      if (block === undefined) warnings.add(damaged);
+      else entries.push(...block.filter(matches));
+    }
+    return { entries, isCut: false, spans: this.#spans(), warnings: [...warnings] };
+  }
+
+  #spans(): Span[] {
+    const journal = this.#journal;
+    const present = { revision: this.#seen, at: Date.now() };
+    return journal === undefined ? [] : [...journal.spans, { from: journal.end, to: present }];
   }
 
   async #catchUp(revision: number): Promise<void> {

@@ -136,6 +136,28 @@ export class Segment implements Span {
     for (let row = rows.length - rowWords; row >= 0; row -= rowWords) {
       if (rows[row] === hash && (rows[row + 3] === 0 || this.from.revision + rows[row + 3]! < before)) found.push(row);
     }
+    yield* this.#decode(rows, found, (other) => other === key);
+  }
+
+  /** Returns the deletions of all keys, in the blocks that can have some between two revisions. */
+  async *deletions(after: number, before: number): AsyncIterable<Entry[] | undefined> {
+    const rows = await this.#rows();
+    const found: number[] = [];
+    let reached = this.from.revision;
+    for (let row = 0; row < rows.length && reached < before; row += rowWords) {
+      if (rows[row] !== 0 || rows[row + 1] === 0) continue;
+      reached = this.from.revision + rows[row + 3]!;
+      // The row before the end of an append points to its block, if it wrote one.
+      if (reached > after && rows[row - rowWords]) found.push(row - rowWords);
+    }
+    yield* this.#decode(rows, found, (_key, version) => version === 0);
+  }
+
+  async *#decode(
+    rows: Uint32Array,
+    found: readonly number[],
+    isWanted: (key: string, version: number) => boolean,
+  ): AsyncIterable<Entry[] | undefined> {
     // The segment may expire meanwhile.
     const file = found.length === 0 ? undefined : await open(this.#blocks).catch(ifMissing(undefined));
     if (file === undefined) return;
@@ -143,7 +165,7 @@ export class Segment implements Span {
       for (const row of found) {
         const block = Buffer.alloc(Math.min(rows[row + 2]!, this.bytes));
         await file.read(block, 0, block.length, rows[row + 1]!);
-        yield await decodeBlock(block, key);
+        yield await decodeBlock(block, isWanted);
       }
     } finally {
       await file.close();

@@ -24,7 +24,7 @@ export interface Timeline {
   readonly gaps: readonly Span[];
 }
 
-function coverageOf(spans: readonly Span[]): { start: Position | undefined; gaps: Span[] } {
+export function coverageOf(spans: readonly Span[]): { start: Position | undefined; gaps: Span[] } {
   const [first, ...others] = [...spans].sort((a, b) => a.from.revision - b.from.revision || a.from.at - b.from.at);
   const gaps: Span[] = [];
   let end = first?.to;

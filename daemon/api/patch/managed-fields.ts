@@ -1,4 +1,5 @@
 import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
+import { undoManager } from '../../apimachinery/history.ts';
 import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
@@ -72,6 +73,10 @@ export function trackUpdate(
     sent !== old?.metadata?.managedFields &&
     sent.length > 0 &&
     sent.every(isReadable);
+  if (isTaken && write.manager === undoManager) {
+    metadata.managedFields = encodeManagers(decodeManagers(sent));
+    return;
+  }
   const source = isReset ? undefined : isTaken ? sent : old?.metadata?.managedFields;
   if (old !== undefined && (source === undefined || source.length === 0)) {
     delete metadata.managedFields;

@@ -66,7 +66,7 @@ import { drain } from './drain.ts';
 import { importImages, listImages, removeImage } from './images.ts';
 import { demoteMember, promoteMember, removeMember, transferLeader } from './members.ts';
 import { type NodeRemoval, removeNode } from './node-removal.ts';
-import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects } from './objects.ts';
+import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects, writeObject } from './objects.ts';
 import { exec, portForward } from './pod-streams.ts';
 import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-caller.ts';
 import { changeSettings, listSettings } from './settings.ts';
@@ -155,6 +155,7 @@ function controlHandlers(options: ControlServerOptions, adapters: CallAdapters):
     }),
     apply: streaming(applyObjects),
     patch: unary(patchObject),
+    write: unary(writeObject),
     delete: unary(async (caller, request) => ({ objects: await deleteObjects(caller, request) })),
     logs: streaming(async function* (caller, request, signal) {
       for await (const chunk of podLogs(caller, request, signal)) yield { chunk };

@@ -9,6 +9,8 @@ import {
   type PatchRequest,
   PatchRequest_Type,
   type PatchResponse,
+  type WriteRequest,
+  type WriteResponse,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
@@ -137,6 +139,16 @@ export async function patchObject(caller: RestCaller, request: PatchRequest): Pr
     body: Buffer.from(request.patch).toString('utf8'),
   });
   return { object: objectName(resource, request.name), body: Buffer.from(JSON.stringify(value)) };
+}
+
+export async function writeObject(caller: RestCaller, { path, replace, body }: WriteRequest): Promise<WriteResponse> {
+  if (!/^\/apis?\/[!-~]+$/.test(path)) throw apiError('BadRequest', 'path: expected one below /api/ or /apis/');
+  const answer = await caller.stream({
+    method: replace ? 'PUT' : 'POST',
+    path,
+    body: Buffer.from(body).toString('utf8'),
+  });
+  return { body: Buffer.concat(await answer.body.toArray()) };
 }
 
 export async function deleteObjects(caller: RestCaller, request: DeleteRequest): Promise<string[]> {

@@ -9,7 +9,7 @@ import { sendRequest } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 
 export interface RestRequest {
-  readonly method: 'GET' | 'PATCH' | 'DELETE' | 'POST';
+  readonly method: 'GET' | 'PATCH' | 'DELETE' | 'POST' | 'PUT';
   readonly path: string;
   readonly query?: Readonly<Record<string, string | undefined>>;
   readonly accept?: string;

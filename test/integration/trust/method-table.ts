@@ -50,6 +50,14 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Control/Raw', admits: writers, request: { path: '/api/v1/secrets' } },
   { method: 'Control/Apply', admits: writers, request: { documents: configMap, namespace: 'default' } },
   { method: 'Control/Patch', admits: writers, request: { ...object, type: 1, patch: Buffer.from('{}') } },
+  {
+    method: 'Control/Write',
+    admits: writers,
+    request: {
+      path: '/api/v1/namespaces/default/configmaps?dryRun=All',
+      body: Buffer.from('{"metadata":{"name":"written"}}'),
+    },
+  },
   { method: 'Control/Delete', admits: writers, request: { ...object, resource: 'secrets' } },
   { method: 'Control/Logs', admits: writers, request: pod },
   {

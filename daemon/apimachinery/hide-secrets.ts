@@ -1,5 +1,5 @@
-import type { ObjectState } from '../../apimachinery/history.ts';
-import type { Secret } from '../../apimachinery/types/core-v1.ts';
+import type { ObjectState } from './history.ts';
+import type { Secret } from './types/core-v1.ts';
 
 /** Annotations in which tools keep a copy of the whole object. */
 const copies: ReadonlySet<string> = new Set([
@@ -12,7 +12,9 @@ const copies: ReadonlySet<string> = new Set([
  * Returns a function that replaces the values of a Secret, to be called with its states in order. A placeholder changes when its value
  * does, and tells nothing else of it. It is not base64, so a hidden Secret cannot be applied by mistake.
  */
-export function secretHider(): <State extends ObjectState>(state: State) => State {
+export function secretHider(
+  changed: (revision: number) => string = (revision) => `changed in revision ${revision}`,
+): <State extends ObjectState>(state: State) => State {
   let last = new Map<string, { readonly value: string; readonly placeholder: string }>();
   return (state) => {
     const before = last;
@@ -23,7 +25,7 @@ export function secretHider(): <State extends ObjectState>(state: State) => Stat
         Object.entries(values).map(([key, value]) => {
           if (only?.has(key) === false) return [key, value];
           const known = before.get(`${field}/${key}`);
-          const fresh = known === undefined ? '(hidden)' : `(hidden, changed in revision ${state.revision})`;
+          const fresh = known === undefined ? '(hidden)' : `(hidden, ${changed(state.revision)})`;
           const placeholder = known?.value === value ? known.placeholder : fresh;
           last.set(`${field}/${key}`, { value, placeholder });
           return [key, placeholder];

@@ -1,0 +1,35 @@
+import type { Command } from 'commander';
+import { withServer } from '../client/call.ts';
+import { parseMoment } from '../history/times.ts';
+import { parseReference } from '../objects/objects.ts';
+import { jsonOption, type OutputFlags } from '../output/output.ts';
+
+interface UndoFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly to?: string;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+/** `balsactl undo <object> [--to <when>]`. */
+export function addUndo(program: Command): void {
+  program
+    .command('undo <resource> [name]')
+    .description('take back the last change or the deletion of an object, as in undo namespace/shop')
+    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .option('--to <when>', 'restore the state at a revision, a duration ago (8h) or a time (22:30)')
+    .option('--dry-run', 'only show what would change')
+    .option('-y, --yes', 'do not ask')
+    .addOption(jsonOption())
+    .action(async (resource: string, name: string | undefined, flags: UndoFlags) => {
+      const request = {
+        reference: parseReference(resource, name, flags.namespace),
+        to: flags.to === undefined ? undefined : parseMoment(flags.to, new Date(), '--to'),
+        isDryRun: flags.dryRun === true,
+        isConfirmed: flags.yes === true,
+        asJson: flags.output === 'json',
+      };
+      const { runUndo } = await import('../undo/run.ts');
+      await withServer(program, (client) => runUndo(client, request));
+    });
+}

@@ -1,0 +1,104 @@
+import { status } from '@grpc/grpc-js';
+import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import { undoManager } from '../../daemon/apimachinery/history.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
+import { collectionPath, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import type { ControlClient, WriteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../client/call.ts';
+import { rawText } from '../client/raw.ts';
+import { type GetText, isNotFound } from '../history/pages.ts';
+
+export type ApiObject = KubernetesObject & { metadata: ObjectMeta; status?: unknown };
+
+/** The Kubernetes API, with the caller's rights. Errors have gRPC's codes. */
+export interface UndoApi {
+  readonly get: GetText;
+  /** Replaces the object at `path` if `object` has a resource version, and else creates it. */
+  write(path: string, object: ApiObject, isDryRun?: boolean): Promise<ApiObject>;
+}
+
+export const hasCode = (error: unknown, ...codes: status[]): boolean =>
+  codes.includes((error as { code: status }).code);
+
+export const messageOf = (error: unknown): string => (error as { details?: string }).details ?? errorMessage(error);
+
+/** The error is not about one object, so the next request would fail too. */
+export const isOutage = (error: unknown): boolean =>
+  hasCode(error, status.UNAVAILABLE, status.CANCELLED, status.UNAUTHENTICATED);
+
+export const undoApi = (client: ControlClient): UndoApi => ({
+  get: (path) => rawText(client, path),
+  async write(path, object, isDryRun = false) {
+    const replace = object.metadata.resourceVersion !== undefined;
+    const query = `fieldManager=${undoManager}${isDryRun ? '&dryRun=All' : ''}`;
+    const request = {
+      path: `${replace ? path : path.slice(0, path.lastIndexOf('/'))}?${query}`,
+      replace,
+      body: Buffer.from(stringifyExact(object)),
+    };
+    const { body } = await call<WriteResponse>((done) => client.write(request, done)).catch((error: unknown) => {
+      throw hasCode(error, status.UNIMPLEMENTED)
+        ? new Error('the server runs an older balsad: upgrade it to use undo')
+        : error;
+    });
+    return parseExact(body.toString('utf8')) as ApiObject;
+  },
+});
+
+/** Returns undefined if there is nothing at `path`. */
+export async function read<T = ApiObject>(api: UndoApi, path: string): Promise<T | undefined> {
+  try {
+    return parseExact(await api.get(path)) as T;
+  } catch (error) {
+    if (isNotFound(error)) return undefined;
+    throw error;
+  }
+}
+
+export const readIfAllowed = <T = ApiObject>(api: UndoApi, path: string): Promise<T | undefined | 'forbidden'> =>
+  read<T>(api, path).catch((error: unknown) => {
+    if (hasCode(error, status.PERMISSION_DENIED)) return 'forbidden' as const;
+    throw error;
+  });
+
+export const apiRoot = (apiVersion: string): string => `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}`;
+
+export const resourcesOf = async (api: UndoApi, apiVersion: string): Promise<readonly APIResource[]> =>
+  (await read<APIResourceList>(api, apiRoot(apiVersion)))?.resources ?? [];
+
+/** An object that need not exist. */
+export interface Subject {
+  readonly path: string;
+  /** Such as `deployment.apps/web`. */
+  readonly name: string;
+  /** Such as `balsactl undo deployment.apps/web -n shop`. */
+  readonly command: string;
+  /** Its status is an ordinary field: the resource has no status subresource. */
+  readonly hasPlainStatus: boolean;
+}
+
+export async function subjectOf(
+  api: UndoApi,
+  served: ServedResource,
+  namespace: string,
+  objectName: string,
+): Promise<Subject> {
+  const { group, version, kind, resource, namespaced } = served;
+  const name = `${kind.toLowerCase()}${group === '' ? '' : `.${group}`}/${objectName}`;
+  const isStatus = (one: APIResource): boolean => one.name === `${resource}/status`;
+  return {
+    path: `${collectionPath(served, namespace)}/${encodeURIComponent(objectName)}`,
+    name,
+    command: `balsactl undo ${name}${namespaced && namespace !== 'default' ? ` -n ${namespace}` : ''}`,
+    // Only a custom resource can have one, and its group has a dot.
+    hasPlainStatus: group.includes('.') && !(await resourcesOf(api, `${group}/${version}`)).some(isStatus),
+  };
+}
+
+/** Such as `Pod` or `Job.batch`: a custom resource may have the kind of a built-in one. */
+export const groupKind = ({ apiVersion = '', kind = '' }: Pick<KubernetesObject, 'apiVersion' | 'kind'>): string =>
+  apiVersion.includes('/') ? `${kind}.${apiVersion.split('/')[0]}` : kind;
+
+export const crdKind = 'CustomResourceDefinition.apiextensions.k8s.io';

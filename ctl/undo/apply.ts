@@ -1,0 +1,97 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { isOutage, messageOf, read, resourcesOf, type UndoApi } from './api.ts';
+import { valueAt } from './cluster-fields.ts';
+import { planContents } from './contents.ts';
+import { withPresentOwners } from './owners.ts';
+import type { UndoPlan } from './plan.ts';
+import type { Step } from './step.ts';
+import { writeStep } from './write-step.ts';
+
+const crdTimeoutMs = 30_000;
+const crdPollMs = 100;
+
+export interface UndoResult {
+  readonly object: string;
+  readonly outcome: 'restored' | 'failed';
+  /** What the plan did not foresee. */
+  readonly notes: readonly string[];
+  readonly error?: string;
+}
+
+function failure({ subject }: Step, error: unknown): UndoResult {
+  if (isOutage(error)) throw error;
+  return { object: subject.name, outcome: 'failed', notes: [], error: messageOf(error) };
+}
+
+/** Gives an object the owners that were restored after it. */
+async function addOwners(api: UndoApi, step: Step, uid: string | undefined): Promise<void> {
+  const present = await read(api, step.subject.path);
+  if (present === undefined || present.metadata.uid !== uid) return;
+  const { ownerReferences = [], managedFields } = (await withPresentOwners(api, step.old, present)).object.metadata;
+  if (ownerReferences.length <= (present.metadata.ownerReferences?.length ?? 0)) return;
+  await writeStep(api, {
+    ...step,
+    present,
+    old: { ...present, metadata: { ...present.metadata, ownerReferences, managedFields } },
+  });
+}
+
+async function* applySteps(
+  api: UndoApi,
+  { subject, preview }: UndoPlan,
+  steps: readonly Step[],
+): AsyncIterable<UndoResult> {
+  const withoutOwners = new Map<Step, string | undefined>();
+  for (const step of steps) {
+    const object = step.subject.name;
+    try {
+      const { stored, notes, lacksOwners } = await writeStep(api, step);
+      if (lacksOwners) withoutOwners.set(step, stored.metadata.uid);
+      yield {
+        object,
+        outcome: 'restored',
+        notes: notes.map((note) => `${object}: ${note}`).filter((note) => !preview.notes.includes(note)),
+      };
+    } catch (error) {
+      yield failure(step, error);
+      // The later steps need the namespace, or the volume: a StatefulSet without its claim would start on an empty one.
+      if (step.subject === subject || step.isReservation) return;
+    }
+  }
+  for (const [step, uid] of withoutOwners) {
+    try {
+      await addOwners(api, step, uid);
+    } catch (error) {
+      yield failure(step, error);
+    }
+  }
+}
+
+async function untilServed(api: UndoApi, { subject, earlier }: UndoPlan): Promise<void> {
+  const { group, names, versions } = valueAt(earlier.object, 'spec') as {
+    group: string;
+    names: { plural: string };
+    versions: { name: string; served: boolean }[];
+  };
+  const apiVersion = `${group}/${versions.find(({ served }) => served)?.name}`;
+  const deadline = performance.now() + crdTimeoutMs;
+  while (!(await resourcesOf(api, apiVersion)).some(({ name }) => name === names.plural)) {
+    if (performance.now() > deadline)
+      throw new Error(`${subject.name} is restored but not served, so its objects are not: see its conditions`);
+    await delay(crdPollMs);
+  }
+}
+
+/** Makes the plan's writes, and returns a result for each. A refused object does not stop the others; a lost connection throws. */
+export async function* applyUndo(api: UndoApi, plan: UndoPlan): AsyncIterable<UndoResult> {
+  for await (const result of applySteps(api, plan, plan.steps)) {
+    if (!plan.hasLateContents || result.outcome === 'failed') {
+      yield result;
+      continue;
+    }
+    await untilServed(api, plan);
+    const { steps, notes } = await planContents(api, plan.subject, plan.earlier);
+    yield { ...result, notes: [...new Set([...result.notes, ...notes])] };
+    yield* applySteps(api, plan, steps);
+  }
+}

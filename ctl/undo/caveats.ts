@@ -1,0 +1,90 @@
+// What an undo of one object cannot do, or does besides.
+import { isConditionTrue, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
+import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { own } from '../../daemon/lib/own-keys.ts';
+import { type ApiObject, groupKind } from './api.ts';
+import { isTokenSecret, valueAt } from './cluster-fields.ts';
+import { controllerOf, ownerName } from './owners.ts';
+
+type Caveat = string | false | undefined;
+
+export function hasFinished(object: ApiObject): boolean {
+  if (groupKind(object) === 'Pod') return isPodTerminal(object as Pod);
+  return (
+    groupKind(object) === 'Job.batch' &&
+    ['Complete', 'Failed'].some((type) => isConditionTrue((object as Job).status?.conditions, type))
+  );
+}
+
+const deletesClaims = (set: ApiObject, when: string): boolean =>
+  valueAt(set, 'spec', 'persistentVolumeClaimRetentionPolicy', when) === 'Delete';
+const deletesData = (volume: ApiObject): boolean =>
+  valueAt(volume, 'spec', 'persistentVolumeReclaimPolicy') === 'Delete';
+
+const onCreate: Readonly<Record<string, (old: ApiObject) => Caveat>> = {
+  'Job.batch': (old) => !valueAt(old, 'spec', 'suspend') && 'runs again from the start',
+  PersistentVolume: () => 'only the object comes back, not data that was deleted with it',
+  Pod: () => 'starts again, without its logs and the files in its containers and emptyDir volumes',
+  Secret: (old) => isTokenSecret(old) && 'gets a new token',
+  Service: (old) => valueAt(old, 'spec', 'type') === 'LoadBalancer' && 'may get another external address',
+  ServiceAccount: ({ metadata }) => metadata.name !== 'default' && 'its earlier tokens stay invalid',
+};
+
+function keeps(old: ApiObject, present: ApiObject, ...path: string[]): Caveat {
+  const [was, is] = [old, present].map((object) => valueAt(object, ...path));
+  return was !== undefined && was !== is && `${path.join('.')} stays ${is ?? 'unset'}, and was ${was}`;
+}
+
+const onUpdate: Readonly<Record<string, (old: ApiObject, wanted: ApiObject, present: ApiObject) => Caveat>> = {
+  PersistentVolume: (old, wanted) => keeps(old, wanted, 'spec', 'claimRef', 'name'),
+  PersistentVolumeClaim: (old, wanted) => keeps(old, wanted, 'spec', 'volumeName'),
+  Pod: (old, wanted) => keeps(old, wanted, 'spec', 'nodeName'),
+  Service: (old, wanted) => keeps(old, wanted, 'spec', 'clusterIP'),
+  'StatefulSet.apps': (old, _wanted, present) =>
+    deletesClaims(old, 'whenScaled') &&
+    valueAt(old, 'spec', 'replicas') !== valueAt(present, 'spec', 'replicas') &&
+    'with whenScaled: Delete, removed replicas lose their data, and added ones start without any',
+};
+
+export function caveatsOf(old: ApiObject, wanted: ApiObject, present: ApiObject | undefined): string[] {
+  const kind = groupKind(old);
+  const caveat = present === undefined ? own(onCreate, kind)?.(old) : own(onUpdate, kind)?.(old, wanted, present);
+  return caveat ? [caveat] : [];
+}
+
+/** What follows from restoring an object without the others around it. */
+export function caveatsAlone(wanted: ApiObject, present: ApiObject | undefined): string[] {
+  const kind = groupKind(wanted);
+  const release = wanted.metadata.annotations?.['meta.helm.sh/release-name'];
+  const controller = controllerOf(wanted);
+  const caveats: Caveat[] = [
+    release && `the Helm release ${release} is not rolled back, and its next upgrade sets the chart's values again`,
+    controller && `${ownerName(controller)} controls it, and may change it again`,
+    !present &&
+      kind === 'StatefulSet.apps' &&
+      deletesClaims(wanted, 'whenDeleted') &&
+      'its claims were deleted with it: if their volumes were retained, undo the claims first',
+    !present &&
+      kind === 'HelmChart.helm.cattle.io' &&
+      'the chart is installed again, without the data that its uninstall deleted',
+  ];
+  return caveats.filter((caveat): caveat is string => Boolean(caveat));
+}
+
+/** Returns why `old` must not be restored, if so. */
+export function refusalOf(old: ApiObject, present: ApiObject | undefined): string | undefined {
+  const kind = groupKind(old);
+  const controller = controllerOf(old);
+  if (present === undefined) {
+    if (kind === 'Node') return 'a node registers itself. Once it is back, undo restores its labels and taints';
+    return kind === 'Pod' && controller
+      ? `${ownerName(controller)} creates its own pods: undo the workload instead`
+      : undefined;
+  }
+  const isReleased =
+    kind === 'PersistentVolume' && ['Released', 'Failed'].includes(valueAt(present, 'status', 'phase') as string);
+  return isReleased && deletesData(old) && !deletesData(present)
+    ? 'its claim is gone, so the reclaim policy Delete would delete its data. Undo the claim first'
+    : undefined;
+}

@@ -1,0 +1,64 @@
+// Finds a deleted claim's volume, so that the claim comes back with its data if that still exists.
+import { status } from '@grpc/grpc-js';
+import { copyJson } from '../../daemon/apimachinery/json-value.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
+import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
+import { type ApiObject, hasCode, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
+import type { Steps } from './step.ts';
+
+function whyUnusable(volume: PersistentVolume | undefined | 'forbidden', { metadata }: ApiObject): string | undefined {
+  if (volume === undefined) return 'is deleted';
+  if (volume === 'forbidden')
+    return 'is not readable with your rights (if it was retained, have an administrator run this undo instead)';
+  const { claimRef, persistentVolumeReclaimPolicy } = volume.spec;
+  if (claimRef !== undefined && (claimRef.namespace !== metadata.namespace || claimRef.name !== metadata.name))
+    return `belongs to the claim ${claimRef.namespace}/${claimRef.name}`;
+  const isReclaimed =
+    Boolean(claimRef?.uid) && persistentVolumeReclaimPolicy === 'Delete' && volume.status?.phase !== 'Failed';
+  return isReclaimed || volume.metadata.deletionTimestamp !== undefined ? 'is being deleted' : undefined;
+}
+
+/** Without the UID, `claimRef` reserves the volume for the next claim of that name. */
+async function reserve(api: UndoApi, subject: Subject, volume: PersistentVolume): Promise<Steps> {
+  const { uid, resourceVersion: _, ...claimRef } = volume.spec.claimRef ?? {};
+  const notes = [`gets ${subject.name} again, with the data that is on it now`];
+  if (!uid) return { steps: [], notes };
+  const wanted = { ...volume, spec: { ...volume.spec, claimRef } };
+  try {
+    await api.write(subject.path, wanted, true);
+  } catch (error) {
+    if (hasCode(error, status.PERMISSION_DENIED))
+      return {
+        steps: [],
+        notes: [`stays Pending until an administrator removes spec.claimRef.uid from ${subject.name}`],
+      };
+    if (!hasCode(error, status.ABORTED)) throw error;
+  }
+  return { steps: [{ subject, old: wanted, present: volume, wanted, isReservation: true }], notes };
+}
+
+/** Returns the claim to create, and the steps before that. `last` is its last state, which knows its volume. */
+export async function planClaim(
+  api: UndoApi,
+  old: ApiObject,
+  last: ApiObject,
+): Promise<Steps & { readonly object: ApiObject }> {
+  const { volumeName } = (last as PersistentVolumeClaim).spec;
+  if (!volumeName) return { object: old, steps: [], notes: [] };
+  const object = copyJson(old) as PersistentVolumeClaim;
+  object.spec.volumeName = volumeName;
+  const isNamedByUser = last.metadata.annotations?.[boundByController] === undefined;
+  if (!isNamedByUser) object.metadata.annotations = { ...object.metadata.annotations, [boundByController]: 'yes' };
+  const subject = await subjectOf(api, persistentvolumes, '', volumeName);
+  const volume = await readIfAllowed<PersistentVolume>(api, subject.path);
+  const problem = whyUnusable(volume, old);
+  if (problem === undefined) return { object, ...(await reserve(api, subject, volume as PersistentVolume)) };
+  if (!isNamedByUser) delete object.spec.volumeName;
+  const outcome = isNamedByUser ? 'stays Pending until that volume is available' : 'asks for a new volume';
+  return {
+    object,
+    steps: [],
+    notes: [`its data does not come back: ${subject.name} ${problem}. The claim ${outcome}`],
+  };
+}

@@ -1,0 +1,155 @@
+// Plans the return of what was deleted with a namespace or a CRD.
+import type { DeletedContents, DeletedObject } from '../../daemon/apimachinery/history.ts';
+import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
+import { formatLocalTime } from '../history/times.ts';
+import {
+  type ApiObject,
+  crdKind,
+  groupKind,
+  isOutage,
+  messageOf,
+  read,
+  type Subject,
+  subjectOf,
+  type UndoApi,
+} from './api.ts';
+import { hasFinished } from './caveats.ts';
+import { changesTo, valueAt } from './cluster-fields.ts';
+import { type EarlierState, type FixedMoment, NoEarlierStateError, stateAtMoment } from './earlier-state.ts';
+import { controllerOf } from './owners.ts';
+import { type Candidate, planObject } from './plan-object.ts';
+import type { Steps } from './step.ts';
+
+const parallelReads = 8;
+
+/**
+ * What pods need or are confined by comes before them, and claims before a StatefulSet makes new ones. An operator finds its Secrets
+ * before it can generate others. A new quota refuses everything until its usage is counted.
+ */
+const order = [
+  ...[
+    'ServiceAccount',
+    'Role.rbac.authorization.k8s.io',
+    'RoleBinding.rbac.authorization.k8s.io',
+    'Secret',
+    'ConfigMap',
+  ],
+  ...['NetworkPolicy.networking.k8s.io', 'PersistentVolumeClaim', 'Service', 'Pod', 'LimitRange'],
+  ...['built-in', 'custom', 'ResourceQuota'],
+];
+/** No controller can make the content of these again. */
+const dataKinds = ['Secret', 'ConfigMap', 'PersistentVolumeClaim'];
+
+const isBuiltIn = ({ apiVersion = '' }: { apiVersion?: string }): boolean =>
+  !apiVersion.includes('.') || apiVersion.includes('.k8s.io/');
+
+function rankOf({ earlier: { object } }: Candidate): number {
+  const kind = groupKind(object);
+  return order.indexOf(order.includes(kind) ? kind : isBuiltIn(object) ? 'built-in' : 'custom');
+}
+
+export const isDefaultAccount = (object: ApiObject): boolean =>
+  groupKind(object) === 'ServiceAccount' && object.metadata.name === 'default';
+
+export const hasContents = (object: ApiObject): boolean => ['Namespace', crdKind].includes(groupKind(object));
+
+export const toFlag = (moment: FixedMoment): string =>
+  `--to ${'revision' in moment ? moment.revision : formatLocalTime(moment.time)}`;
+
+function isMadeByController(object: ApiObject, all: readonly Candidate[]): boolean {
+  const kind = groupKind(object);
+  const { name } = object.metadata;
+  if (kind === 'ConfigMap' && name === 'kube-root-ca.crt') return true;
+  if (kind === 'Endpoints')
+    return all.some(
+      ({ subject, earlier }) => subject.name === `service/${name}` && valueAt(earlier.object, 'spec', 'selector'),
+    );
+  const controller = controllerOf(object);
+  if (controller === undefined) return false;
+  if (kind === 'Pod' || (kind === 'PersistentVolumeClaim' && groupKind(controller) === 'Pod')) return true;
+  return isBuiltIn(controller) && !dataKinds.includes(kind);
+}
+
+/** Returns why an object is left as it is, if so. */
+function whyLeft({ subject, earlier, present }: Candidate): string | undefined {
+  const { object, revision, deletion } = earlier;
+  const command = `${subject.command} --to ${revision}`;
+  if (present === undefined) {
+    // A namespace's deletion fails the pods that still run, so a pod's last state does not tell.
+    const last = groupKind(object) === 'Pod' ? object : (deletion?.last ?? object);
+    return hasFinished(last) ? `stays deleted, because it had finished. To run it again: ${command}` : undefined;
+  }
+  // An undo that was cut off can leave an object without its owners.
+  const differs = changesTo(subject, object, present).some(({ path }) => !path.startsWith('metadata.ownerReferences'));
+  return differs && !isDefaultAccount(object)
+    ? `exists with other content, and is kept. To overwrite it: ${command}`
+    : undefined;
+}
+
+export async function listContents(
+  api: UndoApi,
+  { path }: Subject,
+  { moment, revision, deletion }: EarlierState,
+): Promise<DeletedContents> {
+  const after = 'revision' in moment ? `after=${moment.revision}` : `after=${revision}&afterTime=${moment.time}`;
+  const contents = await read<DeletedContents>(
+    api,
+    `${path}?history=deleted&${after}&before=${deletion!.revision + 1}`,
+  );
+  if (contents?.kind !== 'DeletedContents') throw new Error('the server runs an older balsad: upgrade it to use undo');
+  return contents;
+}
+
+/** Objects of a CRD can have the same name in several namespaces. */
+export const inNamespace = (name: string, namespace: string): string =>
+  namespace === '' ? name : `${name} in ${namespace}`;
+
+/** Returns a note if the object cannot be read, and undefined if it did not exist at the container's moment. */
+async function readCandidate(
+  api: UndoApi,
+  item: DeletedObject,
+  container: EarlierState,
+): Promise<Candidate | string | undefined> {
+  const { group, resource, served, namespace, name } = item;
+  if (served === undefined)
+    return `${resource}.${group} stay deleted: their CRD is not installed. Undo or install it, then repeat this undo`;
+  let subject = await subjectOf(api, { group, resource, ...served, namespaced: namespace !== '' }, namespace, name);
+  if (groupKind(container.object) === crdKind) subject = { ...subject, name: inNamespace(subject.name, namespace) };
+  try {
+    const earlier = await stateAtMoment(api, subject, container.moment);
+    if (!earlier.isTerminating || isMadeByController(earlier.object, []))
+      return { subject, earlier, present: await read(api, subject.path) };
+    return `${subject.name}: stays deleted, because its own deletion had begun. To restore it: ${subject.command}`;
+  } catch (error) {
+    if (isOutage(error)) throw error;
+    return error instanceof NoEarlierStateError ? undefined : `${subject.name}: stays deleted: ${messageOf(error)}`;
+  }
+}
+
+export async function planContents(api: UndoApi, subject: Subject, container: EarlierState): Promise<Steps> {
+  const { items, warnings } = await listContents(api, subject, container);
+  const reads = new KeyedSemaphore(parallelReads);
+  const found = await Promise.all(
+    items.map((item) => reads.run('', undefined, () => readCandidate(api, item, container))),
+  );
+  const all = found.filter((one) => typeof one === 'object').sort((a, b) => rankOf(a) - rankOf(b));
+  const notes = [...warnings, ...found.filter((one) => typeof one === 'string')];
+  const later = found.filter((one) => one === undefined).length;
+  if (later > 0 && container.undoes === undefined)
+    notes.push(
+      `objects that were created after that moment stay deleted (${later}); without --to, undo restores the last state`,
+    );
+
+  const chosen: Candidate[] = [];
+  for (const candidate of all.filter(({ earlier }) => !isMadeByController(earlier.object, all))) {
+    const why = whyLeft(candidate);
+    if (why === undefined) chosen.push(candidate);
+    else notes.push(`${candidate.subject.name}: ${why}`);
+  }
+  const coming = new Set([container, ...chosen.map(({ earlier }) => earlier)].map(({ object }) => object.metadata.uid));
+  const plans = await Promise.all(chosen.map((one) => reads.run('', undefined, () => planObject(api, one, coming))));
+  return {
+    steps: plans.flatMap(({ steps }) => steps),
+    notes: [...notes, ...chosen.flatMap(({ earlier }) => earlier.warnings), ...plans.flatMap((plan) => plan.notes)],
+  };
+}

@@ -1,0 +1,6 @@
+// Plans and applies an undo, for `balsactl undo` and the console. Of a plan, only `preview` may be shown: the rest has Secrets' values.
+
+export { type UndoApi, undoApi } from './api.ts';
+export { applyUndo, type UndoResult } from './apply.ts';
+export { planUndo, type UndoPlan, type UndoPreview } from './plan.ts';
+export type { PlannedChange } from './step.ts';

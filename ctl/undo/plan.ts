@@ -1,0 +1,135 @@
+import { status } from '@grpc/grpc-js';
+import type { RecordedChange } from '../../daemon/apimachinery/history.ts';
+import { objectPath } from '../history/object-path.ts';
+import type { Moment } from '../history/times.ts';
+import type { ObjectReference } from '../objects/objects.ts';
+import {
+  type ApiObject,
+  crdKind,
+  groupKind,
+  hasCode,
+  isOutage,
+  messageOf,
+  read,
+  type Subject,
+  subjectOf,
+  type UndoApi,
+} from './api.ts';
+import { caveatsAlone } from './caveats.ts';
+import { valueAt } from './cluster-fields.ts';
+import { hasContents, inNamespace, listContents, planContents } from './contents.ts';
+import { type EarlierState, stateAtMoment, stateBeforeLastChange } from './earlier-state.ts';
+import { type Candidate, planObject } from './plan-object.ts';
+import { changeOf, type PlannedChange, type Step, type Steps } from './step.ts';
+import { writeStep } from './write-step.ts';
+
+export interface UndoPreview {
+  /** Such as `deployment.apps/web`. */
+  readonly object: string;
+  /** Of the state that comes back. */
+  readonly revision: number;
+  /** The change that is taken back, without its object. Absent if a moment was named. */
+  readonly undoes?: RecordedChange | undefined;
+  /** In the order of the writes. Empty: there is nothing to do. */
+  readonly changes: readonly PlannedChange[];
+  /** What does not come back, and what else follows. */
+  readonly notes: readonly string[];
+}
+
+export interface UndoPlan extends Candidate {
+  readonly preview: UndoPreview;
+  readonly steps: readonly Step[];
+  /** The contents can be read only once the steps have restored their CRD. */
+  readonly hasLateContents: boolean;
+}
+
+function refuseTerminating({ name, command }: Subject, present: ApiObject | undefined): void {
+  if (present?.metadata.deletionTimestamp === undefined) return;
+  const hasData = ['Namespace', 'PersistentVolumeClaim'].includes(groupKind(present));
+  const advice = hasData
+    ? '. A volume keeps its data only if its persistentVolumeReclaimPolicy is Retain before its claim goes'
+    : '';
+  throw new Error(
+    `${name} is terminating, which cannot be stopped: repeat the undo once it is gone. ${command.replace('undo', 'why')} shows what it waits for${advice}`,
+  );
+}
+
+function wayOut({ subject, earlier, present }: Candidate, error: unknown): string {
+  const { namespace } = earlier.object.metadata;
+  if (messageOf(error) === `namespaces "${namespace}" not found`)
+    return `. Create the namespace, or restore all of it: balsactl undo namespace/${namespace}`;
+  const isImmutable =
+    hasCode(error, status.INVALID_ARGUMENT) && /immutable|Forbidden: |(may not|cannot) change/.test(messageOf(error));
+  // Deleting these would delete data.
+  const holdsData = hasContents(earlier.object) || groupKind(earlier.object).startsWith('PersistentVolume');
+  return present !== undefined && isImmutable && !holdsData
+    ? `. To replace the object, delete it and run: ${subject.command} --to ${earlier.revision}`
+    : '';
+}
+
+/** Plans the object that was named, and has the server check its write in a dry run. */
+async function planNamed(api: UndoApi, candidate: Candidate): Promise<Steps> {
+  const { name } = candidate.subject;
+  const { steps, notes } = await planObject(api, candidate);
+  const own = steps.at(-1);
+  if (own === undefined) {
+    const isBack = candidate.earlier.undoes?.type === 'Deleted';
+    return { steps, notes: isBack ? [...notes, `${name} was created again, and undo deletes nothing`] : notes };
+  }
+  const tried = await writeStep(api, own, true).catch((error: unknown) => {
+    if (isOutage(error) || hasCode(error, status.PERMISSION_DENIED)) throw error;
+    throw new Error(`${name} cannot be restored: ${messageOf(error)}${wayOut(candidate, error)}`);
+  });
+  return {
+    steps,
+    notes: [...notes, ...[...tried.notes, ...caveatsAlone(own.wanted, own.present)].map((note) => `${name}: ${note}`)],
+  };
+}
+
+/** Names the objects of a CRD that is not installed. */
+async function lateChanges(
+  api: UndoApi,
+  subject: Subject,
+  earlier: EarlierState,
+): Promise<Pick<UndoPreview, 'changes' | 'notes'>> {
+  const { items, warnings } = await listContents(api, subject, earlier);
+  const kind = String(valueAt(earlier.object, 'spec', 'names', 'kind')).toLowerCase();
+  return {
+    changes: items.map(({ group, name, namespace }) => ({
+      object: inNamespace(`${kind}.${group}/${name}`, namespace),
+      action: 'create',
+      diff: [],
+    })),
+    notes: [
+      ...warnings,
+      ...(items.length === 0 ? [] : ['what these objects owned stays deleted, unless their controller makes it again']),
+    ],
+  };
+}
+
+/** Works out what going back to `to`, or to before the last change, would do. Changes nothing; throws if it cannot be done. */
+export async function planUndo(api: UndoApi, reference: ObjectReference, to?: Moment): Promise<UndoPlan> {
+  const { served } = await objectPath(api.get, reference);
+  const subject = await subjectOf(api, served, reference.namespace || 'default', reference.name);
+  const present = await read(api, subject.path);
+  refuseTerminating(subject, present);
+  const earlier = await (to === undefined
+    ? stateBeforeLastChange(api, subject, present)
+    : stateAtMoment(api, subject, to));
+  const parts = [await planNamed(api, { subject, earlier, present })];
+  const isCrd = groupKind(earlier.object) === crdKind;
+  const late = isCrd && present === undefined ? await lateChanges(api, subject, earlier) : undefined;
+  if (hasContents(earlier.object) && late === undefined) {
+    const alone = { steps: [], notes: [`${subject.name} was not deleted since, so its objects stay as they are`] };
+    parts.push(earlier.deletion === undefined ? alone : await planContents(api, subject, earlier));
+  }
+  const steps = parts.flatMap((part) => part.steps);
+  const preview = {
+    object: subject.name,
+    revision: earlier.revision,
+    undoes: earlier.undoes,
+    changes: [...steps.map(changeOf), ...(late?.changes ?? [])],
+    notes: [...new Set([...earlier.warnings, ...parts.flatMap(({ notes }) => notes), ...(late?.notes ?? [])])],
+  };
+  return { subject, earlier, present, preview, steps, hasLateContents: Boolean(late?.changes.length) };
+}

@@ -1,0 +1,96 @@
+import { createInterface } from 'node:readline';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { exitCodes } from '../command-line/exit-codes.ts';
+import { formatDiff, heading, oneLine } from '../history/format.ts';
+import type { Moment } from '../history/times.ts';
+import type { ObjectReference } from '../objects/objects.ts';
+import { coloured } from '../output/colours.ts';
+import { type UndoApi, undoApi } from './api.ts';
+import { applyUndo, type UndoResult } from './apply.ts';
+import { toFlag } from './contents.ts';
+import { NoEarlierStateError } from './earlier-state.ts';
+import { planUndo, type UndoPlan, type UndoPreview } from './plan.ts';
+
+export interface UndoRequest {
+  readonly reference: ObjectReference;
+  readonly to: Moment | undefined;
+  readonly isDryRun: boolean;
+  readonly isConfirmed: boolean;
+  readonly asJson: boolean;
+}
+
+const noteLine = (note: string): string => `Note: ${oneLine(note)}`;
+
+/** The contents of a namespace or a CRD are only named: their diffs would be whole objects. */
+function formatPreview({ object, revision, undoes, changes, notes }: UndoPreview, withColour: boolean): string {
+  const title =
+    changes.length === 0
+      ? [`Nothing to restore: ${oneLine(object)} is as in revision ${revision}`]
+      : [
+          `Restoring ${oneLine(object)} to revision ${revision}`,
+          ...(undoes ? [`Taking back: ${heading(undoes)}`] : []),
+        ];
+  const lines = changes.flatMap((change) => [
+    `${change.action} ${oneLine(change.object)}`,
+    ...(change.action === 'update' || change.object === object ? formatDiff(change.diff, withColour) : []),
+  ]);
+  const blocks = [title, lines, notes.map(noteLine)].filter((block) => block.length > 0);
+  return `${blocks.map((block) => block.join('\n')).join('\n\n')}\n`;
+}
+
+/** Throws unless the answer on standard input is yes. */
+async function confirm(): Promise<void> {
+  const prompt = createInterface({ input: process.stdin, terminal: false });
+  process.stderr.write('Restore? [y/N] ');
+  const { value: answer } = await prompt[Symbol.asyncIterator]().next();
+  prompt.close();
+  if (answer === undefined || !process.stdin.isTTY) process.stderr.write('\n');
+  // An open pipe would keep the process alive.
+  process.stdin.destroy();
+  if (answer === undefined) throw new Error('no answer, so nothing was changed: --yes restores without asking');
+  if (!/^y(es)?$/i.test(answer.trim())) throw new Error('cancelled, nothing was changed');
+}
+
+async function apply(api: UndoApi, plan: UndoPlan, output: NodeJS.WriteStream): Promise<UndoResult[]> {
+  const results: UndoResult[] = [];
+  let isComplete = false;
+  try {
+    for await (const result of applyUndo(api, plan)) {
+      results.push(result);
+      const { object, notes, error } = result;
+      if (error === undefined) output.write(`${[`${oneLine(object)} restored`, ...notes.map(noteLine)].join('\n')}\n`);
+      else process.stderr.write(`balsactl: ${oneLine(`${object} is not restored: ${error}`)}\n`);
+    }
+    isComplete = results.every(({ outcome }) => outcome === 'restored');
+    return results;
+  } finally {
+    if (!isComplete) {
+      process.exitCode = exitCodes.refused;
+      process.stderr.write(
+        `The undo is incomplete. To see what is left and try again: ${oneLine(plan.subject.command)} ${toFlag(plan.earlier.moment)}\n`,
+      );
+    }
+  }
+}
+
+/** Does what `balsactl undo` was asked. */
+export async function runUndo(client: ControlClient, request: UndoRequest): Promise<void> {
+  const api = undoApi(client);
+  const plan = await planUndo(api, request.reference, request.to).catch((error: unknown) => {
+    if (!(error instanceof NoEarlierStateError)) throw error;
+    process.stderr.write(`balsactl: ${oneLine(error.message)}\n`);
+    process.exitCode = exitCodes.notFound;
+    return undefined;
+  });
+  if (plan === undefined) return;
+  const output = request.asJson ? process.stderr : process.stdout;
+  output.write(formatPreview(plan.preview, coloured(output)));
+  let results: UndoResult[] = [];
+  if (!request.isDryRun && plan.steps.length > 0) {
+    output.write('\n');
+    if (!request.isConfirmed) await confirm();
+    results = await apply(api, plan, output);
+  }
+  if (request.asJson) process.stdout.write(`${stringifyExact({ ...plan.preview, results }, 2)}\n`);
+}

@@ -1,0 +1,89 @@
+import { status } from '@grpc/grpc-js';
+import { copyJson, equalJson } from '../../daemon/apimachinery/json-value.ts';
+import type { PersistentVolume, Service } from '../../daemon/apimachinery/types/core-v1.ts';
+import { type ApiObject, groupKind, hasCode, messageOf, read, type UndoApi } from './api.ts';
+import { refusalOf } from './caveats.ts';
+import { changesTo, restored, valueAt } from './cluster-fields.ts';
+import { isDefaultAccount } from './contents.ts';
+import { withPresentOwners } from './owners.ts';
+import type { Step } from './step.ts';
+
+/** A write conflicts when the status changes between its read and itself. */
+const maxAttempts = 10;
+
+export interface Written {
+  readonly stored: ApiObject;
+  /** How it differs from the earlier state. */
+  readonly notes: readonly string[];
+  readonly lacksOwners: boolean;
+}
+
+/** Removes the address or node port that `refusal` names, so that the server allocates another. Returns what it was. */
+function dropRefusedAllocation({ spec }: Service, refusal: string): string | undefined {
+  const { clusterIP, healthCheckNodePort } = spec;
+  if (clusterIP !== undefined && refusal.includes('failed to allocate IP')) {
+    delete spec.clusterIP;
+    delete spec.clusterIPs;
+    return `the cluster IP ${clusterIP}`;
+  }
+  const port = Number(/odePort: Invalid value: (\d+): provided port/.exec(refusal)?.[1]);
+  const holders = (spec.ports ?? []).filter(({ nodePort }) => nodePort === port);
+  for (const holder of holders) delete holder.nodePort;
+  if (healthCheckNodePort === port) delete spec.healthCheckNodePort;
+  return holders.length > 0 || healthCheckNodePort === port ? `the node port ${port}` : undefined;
+}
+
+async function send(
+  api: UndoApi,
+  { subject }: Step,
+  wanted: ApiObject,
+  isDryRun: boolean,
+): Promise<Omit<Written, 'lacksOwners'>> {
+  const sent = copyJson(wanted);
+  const notes: string[] = [];
+  for (;;) {
+    try {
+      const stored = await api.write(subject.path, sent, isDryRun);
+      const altered = changesTo(subject, sent, stored)
+        .map(({ path }) => path)
+        .filter((path) => notes.length === 0 || !/(odePort|clusterIPs?)$/.test(path));
+      if (altered.length > 0) notes.push(`the server's admission or schema changes ${altered.join(', ')}`);
+      return { stored, notes };
+    } catch (error) {
+      const dropped =
+        groupKind(sent) === 'Service' ? dropRefusedAllocation(sent as Service, messageOf(error)) : undefined;
+      if (dropped === undefined) throw error;
+      notes.push(`${dropped} is not available, so it gets another`);
+    }
+  }
+}
+
+/** Whether the diff that was shown still holds. */
+function isAsPlanned({ subject, present, old, isReservation }: Step, now: ApiObject | undefined): boolean {
+  // A controller gives every new namespace this account.
+  if (present === undefined) return now === undefined || isDefaultAccount(old);
+  if (now === undefined || now.metadata.uid !== present.metadata.uid || now.metadata.deletionTimestamp !== undefined)
+    return false;
+  if (isReservation && !equalJson(valueAt(now, 'spec'), valueAt(present, 'spec'))) return false;
+  return changesTo(subject, present, now).length === 0;
+}
+
+/** Writes one step. Throws if someone has changed the object since the plan; what the cluster sets may have changed. */
+export async function writeStep(api: UndoApi, step: Step, isDryRun = false): Promise<Written> {
+  const { subject, old } = step;
+  for (let attempt = 1; ; attempt++) {
+    const now = await read(api, subject.path);
+    if (!isAsPlanned(step, now)) throw new Error('it has changed since the diff was made, and is left as it is');
+    const refusal = refusalOf(old, now);
+    if (refusal !== undefined) throw new Error(refusal);
+    const { object, missing } = await withPresentOwners(api, old, now);
+    const wanted = step.isReservation
+      ? { ...now!, spec: (old as PersistentVolume).spec }
+      : restored(subject, object, now);
+    try {
+      return { ...(await send(api, step, wanted, isDryRun)), lacksOwners: missing.length > 0 };
+    } catch (error) {
+      if (!hasCode(error, status.ABORTED) || attempt === maxAttempts) throw error;
+    }
+  }
+}

@@ -1,0 +1,303 @@
+// balsactl undo on a test cluster.
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { connect } from '../../../ctl/client/connection.ts';
+import { parseReference } from '../../../ctl/objects/objects.ts';
+import { applyUndo, planUndo, undoApi } from '../../../ctl/undo/index.ts';
+import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
+import { until } from '../../../daemon/lib/testing/eventually.ts';
+import { startCluster } from '../../../sdk/test-cluster/index.ts';
+import { pages, root } from '../../docs/pages.ts';
+
+const resources = { ...descriptors };
+const directory = t.testdir();
+const cluster = await startCluster();
+const control = connect({ kubeconfig: cluster.kubeconfigPath });
+t.teardown(() => {
+  control.close();
+  return cluster.stop();
+});
+const api = undoApi(control);
+
+function balsactl(words: string, input = ''): Promise<{ code: number; out: string; err: string }> {
+  const options = { cwd: directory, env: { TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath } };
+  return new Promise((resolve) =>
+    execFile(process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')], options, (error, out, err) =>
+      resolve({ code: Number(error?.code ?? 0), out, err }),
+    ).stdin.end(input),
+  );
+}
+
+const plan = (target: string, to?, through = api) => planUndo(through, parseReference(target, undefined, ''), to);
+async function apply(planned, through = api) {
+  const results = [];
+  for await (const result of applyUndo(through, planned)) results.push(result);
+  return results;
+}
+/** Returns the notes, and throws if a write fails. */
+async function undo(target: string, to?): Promise<string> {
+  const planned = await plan(target, to);
+  const results = await apply(planned);
+  for (const { object, error } of results) if (error !== undefined) throw new Error(`${object}: ${error}`);
+  return [planned.preview, ...results].flatMap(({ notes }) => notes).join('\n');
+}
+
+const key = (resource: string, name: string) => ({
+  name,
+  ...(resources[resource].namespaced && { namespace: 'default' }),
+});
+const patch = (resource: string, name: string, change: object) =>
+  cluster.client.patch(resources[resource], key(resource, name), change, { type: 'merge' });
+async function remove(resource: string, name: string) {
+  await cluster.client.delete(resources[resource], key(resource, name), { propagationPolicy: 'Background' });
+  await cluster.waitFor(`${resource}/${name}`, 'deleted');
+}
+const object = (type: string, name: string, fields = {}, metadata = {}) => ({
+  apiVersion: type.split('/').slice(0, -1).join('/') || 'v1',
+  kind: type.split('/').at(-1),
+  metadata: { name, ...metadata },
+  ...fields,
+});
+const at = ({ metadata }) => ({ revision: Number(metadata.resourceVersion) });
+const ownedBy = ({ apiVersion, kind, metadata: { name, uid } }) => ({
+  ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
+});
+const containers = [{ name: 'main', image: 'example.com/main:1' }];
+const web = object('apps/v1/Deployment', 'web', {
+  spec: {
+    selector: { matchLabels: { app: 'web' } },
+    template: { metadata: { labels: { app: 'web' } }, spec: { containers } },
+  },
+});
+const job = object('batch/v1/Job', 'migrate', { spec: { template: { spec: { containers, restartPolicy: 'Never' } } } });
+const service = (name: string, spec = {}) =>
+  object('Service', name, { spec: { type: 'NodePort', selector: { app: 'web' }, ports: [{ port: 80 }], ...spec } });
+const crd = object('apiextensions.k8s.io/v1/CustomResourceDefinition', 'widgets.example.com', {
+  spec: {
+    group: 'example.com',
+    scope: 'Namespaced',
+    names: { plural: 'widgets', kind: 'Widget' },
+    versions: [
+      {
+        name: 'v1',
+        served: true,
+        storage: true,
+        schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+      },
+    ],
+  },
+});
+const shop = { namespace: 'shop' };
+const inShop = (one) => ({ ...one, metadata: { ...one.metadata, ...shop } });
+
+t.test("the guide's example, the question and the exit codes", async (t) => {
+  const [manifest, session] = pages.find(({ path }) => path === 'docs/guide/undo.md').blocks;
+  writeFileSync(join(directory, 'limits.yaml'), manifest.text);
+  const shape = (text: string) => text.replace(/\d+| as \S+/g, '').trim();
+  for (const example of session.text.split(/^\$ balsactl /m).slice(1)) {
+    const [command, ...expected] = example.split('\n');
+    t.equal(shape((await balsactl(command)).out), shape(expected.join('\n')), command);
+  }
+  const before = await cluster.get('cm/limits');
+  t.match(await balsactl('undo cm/limits'), { code: 1, out: '+   maintenance', err: '--yes' });
+  t.match(await balsactl('undo cm/limits', 'n\n'), { code: 1, err: 'cancelled' });
+  t.match(JSON.parse((await balsactl('undo cm/limits --dry-run -y -o json')).out), { changes: [{ action: 'update' }] });
+  t.same(await cluster.get('cm/limits'), before);
+  t.match(await balsactl('undo cm/limits', 'y\n'), { code: 0 });
+  t.same((await cluster.get('cm/limits')).metadata.labels, { maintenance: 'always' }, 'an undo of an undo');
+  t.match(await balsactl(`history cm/limits --at ${at(before).revision}`), { err: 'added since: metadata.labels' });
+  t.match(await balsactl('undo cm/never'), { code: 3 });
+});
+
+t.test('content and field managers come back, and no value of a Secret is shown', async (t) => {
+  await cluster.apply(object('Secret', 'key', { data: { a: 'b2xk', same: 'c2FtZQ==' } }));
+  const old = await cluster.get('secret/key');
+  await t.rejects(plan('secret/key'), /has no earlier state/);
+  for (const harm of [
+    () => patch('secrets', 'key', { data: { a: 'bmV3', b: 'bmV3' } }),
+    () => remove('secrets', 'key'),
+  ]) {
+    await harm();
+    const { preview } = await plan('secret/key');
+    t.notMatch(JSON.stringify(preview), /b2xk|bmV3|c2FtZQ/);
+    t.match(preview.changes[0].diff[0].path, /^data/);
+    await undo('secret/key');
+    const now = await cluster.get('secret/key');
+    t.strictSame([now.data, now.metadata.managedFields], [old.data, old.metadata.managedFields]);
+  }
+  t.match(await undo('secret/key'), 'undo deletes nothing');
+  await t.rejects(plan('secret/key', { revision: at(old).revision - 1 }), /did not exist then/);
+  await patch('secrets', 'key', { immutable: true });
+  await t.rejects(plan('secret/key'), /immutable.*delete it and run: balsactl undo secret\/key --to \d+/);
+});
+
+t.test("a user's change after the diff stops the undo, and a controller's does not", async (t) => {
+  await cluster.apply(web);
+  await cluster.waitFor('deployment/web', 'Available');
+  await patch('deployments', 'web', { spec: { template: { metadata: { labels: { bad: 'yes' } } } } });
+  await cluster.waitFor(
+    'deployment/web',
+    ({ metadata }) => metadata.annotations['deployment.kubernetes.io/revision'] === '2',
+  );
+  const planned = await plan('deployment/web');
+  t.same(planned.preview.changes[0].diff, [{ path: 'spec.template.metadata.labels.bad', before: 'yes' }]);
+  await patch('deployments', 'web', { spec: { minReadySeconds: 1 } });
+  t.match(await apply(planned), [{ outcome: 'failed', error: 'has changed since' }]);
+  await patch('deployments', 'web', { spec: { minReadySeconds: null } });
+  t.match(await apply(planned), [{ outcome: 'restored' }]);
+  const [{ metadata }] = await cluster.get('pods');
+  await remove('deployments', 'web');
+  await cluster.waitFor(`pod/${metadata.name}`, 'deleted');
+  await t.rejects(plan(`pod/${metadata.name}`), /creates its own pods/);
+});
+
+t.test('a Service keeps the addresses that are free, and a Job gets a new selector', async (t) => {
+  await cluster.apply(service('a'), job);
+  const { spec } = await cluster.get('service/a');
+  await remove('services', 'a');
+  t.equal(await undo('service/a'), '');
+  t.same((await cluster.get('service/a')).spec, spec);
+  await remove('services', 'a');
+  await cluster.apply(service('b', spec));
+  t.match(await undo('service/a'), /^.*cluster IP.*\n.*node port \d+ is not available, so it gets another$/);
+  await remove('jobs', 'migrate');
+  t.equal(await undo('job/migrate'), 'job.batch/migrate: runs again from the start');
+  await cluster.waitFor('job/migrate', 'Complete');
+});
+
+t.test('an owner that is gone is dropped, and a terminating object is refused', async (t) => {
+  await cluster.apply(object('ConfigMap', 'parent'));
+  await cluster.apply(
+    object('ConfigMap', 'child', {}, { ...ownedBy(await cluster.get('cm/parent')), finalizers: ['example.com/hold'] }),
+  );
+  await remove('configmaps', 'parent');
+  await cluster.waitFor('cm/child', ({ metadata }) => metadata.deletionTimestamp !== undefined);
+  await t.rejects(plan('cm/child'), /is terminating/);
+  await patch('configmaps', 'child', { metadata: { finalizers: null } });
+  t.match(await undo('cm/child'), 'loses its owner configmap/parent');
+  t.match((await cluster.get('cm/child')).metadata, { ownerReferences: undefined, finalizers: ['example.com/hold'] });
+  await undo('cm/parent');
+  await undo('cm/child');
+  t.has((await cluster.get('cm/child')).metadata, ownedBy(await cluster.get('cm/parent')));
+});
+
+t.test('a claim gets its retained volume, and says when the data is gone', async (t) => {
+  const common = { accessModes: ['ReadWriteOnce'], storageClassName: 'manual' };
+  await cluster.apply(
+    object('PersistentVolume', 'disk', {
+      spec: {
+        ...common,
+        capacity: { storage: '1Gi' },
+        hostPath: { path: '/disk' },
+        persistentVolumeReclaimPolicy: 'Delete',
+      },
+    }),
+    object('PersistentVolumeClaim', 'data', { spec: { ...common, resources: { requests: { storage: '1Gi' } } } }),
+  );
+  const phase = (target: string, wanted: string) => cluster.waitFor(target, ({ status }) => status.phase === wanted);
+  await phase('pvc/data', 'Bound');
+  await t.rejects(plan('pvc/data'), /has no earlier state/, 'the binding is not a change to undo');
+  await patch('persistentvolumes', 'disk', { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  await remove('persistentvolumeclaims', 'data');
+  await phase('pv/disk', 'Released');
+  await t.rejects(plan('pv/disk'), /would delete its data/);
+  const tenant = {
+    ...api,
+    get: (path) => (path.includes('/persistentvolumes/') ? Promise.reject({ code: 7 }) : api.get(path)),
+  };
+  t.match((await plan('pvc/data', undefined, tenant)).preview.notes, [/not readable with your rights/]);
+  t.match(await undo('pvc/data'), /^.*gets persistentvolume\/disk again.*$/);
+  await phase('pvc/data', 'Bound');
+  await remove('persistentvolumeclaims', 'data');
+  await remove('persistentvolumes', 'disk');
+  t.match((await plan('pvc/data')).preview.notes, [/its data does not come back.*asks for a new volume/]);
+  await undo('pv/disk');
+  await phase('pv/disk', 'Available');
+  await undo('pvc/data');
+  await phase('pvc/data', 'Bound');
+});
+
+t.test('a namespace comes back with its contents, also if the undo is cut off after each write', async (t) => {
+  await cluster.apply(crd, object('Namespace', 'shop'));
+  await cluster.apply(
+    ...[
+      web,
+      job,
+      service('web'),
+      object('ServiceAccount', 'default', { imagePullSecrets: [{ name: 'registry' }] }),
+      object('Pod', 'bare', { spec: { containers } }),
+      object('ConfigMap', 'earlier'),
+      object('example.com/v1/Widget', 'db', { status: { size: 1 } }),
+    ].map(inShop),
+  );
+  await cluster.apply(
+    inShop(object('Secret', 'password', { data: { a: 'b2xk' } }, ownedBy(await cluster.get('widget/db', shop)))),
+  );
+  await cluster.apply(inShop(object('ResourceQuota', 'quota', { spec: { hard: { services: '1' } } })));
+  const before = at(await cluster.waitFor('job/migrate', 'Complete', shop));
+  const { revision } = at(await cluster.get('quota/quota', shop));
+  await cluster.client.delete(resources.configmaps, { ...shop, name: 'earlier' });
+  await remove('namespaces', 'shop');
+
+  const { preview } = await plan('namespace/shop');
+  t.same(
+    preview.changes.map((change) => change.object).join(' '),
+    'namespace/shop serviceaccount/default secret/password service/web pod/bare deployment.apps/web widget.example.com/db resourcequota/quota',
+  );
+  t.match(preview.notes.join(), 'job.batch/migrate: stays deleted, because it had finished');
+  for (let round = 0; round <= preview.changes.length; round++) {
+    let isCut = false;
+    const write = async (path, body) => {
+      if (isCut) throw Object.assign(new Error('cut off'), { code: 14 });
+      const stored = await api.write(path, body);
+      isCut = stored.metadata.resourceVersion !== body.metadata.resourceVersion;
+      return stored;
+    };
+    await apply(await plan('namespace/shop'), { ...api, write }).catch(({ code }) => t.equal(code, 14));
+  }
+  t.same((await plan('namespace/shop')).preview.changes, []);
+  t.has(await cluster.get('secret/password', shop), {
+    data: { a: 'b2xk' },
+    metadata: ownedBy(await cluster.get('widget/db', shop)),
+  });
+  t.same((await cluster.get('sa/default', shop)).imagePullSecrets, [{ name: 'registry' }]);
+  await cluster.waitFor('deployment/web', 'Available', shop);
+  await cluster.waitFor('pod/bare', 'Ready', shop);
+
+  await cluster.client.patch(
+    resources.secrets,
+    { ...shop, name: 'password' },
+    { data: { a: 'bmV3' } },
+    { type: 'merge' },
+  );
+  t.match(
+    await undo('namespace/shop', { revision: Math.max(revision, before.revision) }),
+    'secret/password: exists with other content',
+  );
+  t.ok(await cluster.get('cm/earlier', shop));
+});
+
+t.test('a CRD comes back with its objects, and then the namespace that needs it', async (t) => {
+  await cluster.apply(object('example.com/v1/Widget', 'other', { status: { size: 2 } }));
+  await remove('namespaces', 'shop');
+  await remove('customresourcedefinitions', crd.metadata.name);
+  await until(async () => /their CRD is not installed/.test((await plan('ns/shop')).preview.notes.join()));
+  await undo(`crd/${crd.metadata.name}`);
+  t.same((await cluster.get('widget/other')).status, { size: 2 });
+  await undo('ns/shop');
+  t.has((await cluster.get('secret/password', shop)).metadata, ownedBy(await cluster.get('widget/db', shop)));
+});
+
+t.test('history that is gone restores nothing', async (t) => {
+  await remove('configmaps', 'limits');
+  await t.rejects(plan('cm/limits', { agoMs: 3_600_000 }), /reaches back only to/);
+  await balsactl('compact');
+  await until(() =>
+    plan('cm/limits').then(
+      () => false,
+      ({ message }) => /does not exist/.test(message),
+    ),
+  );
+});
