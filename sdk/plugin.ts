@@ -69,8 +69,17 @@ export interface ReconcileContext<T> extends PluginContext {
   ): Promise<O>;
   /** Replaces the status, unless it is the same. */
   setStatus(status: T extends { status?: infer Status } ? Status : never): Promise<void>;
-  /** Reconciles the object again after this time, even if nothing changes. */
+  /** Reconciles the object again after this time at the latest. A time that has passed counts as one second. */
   requeueAfter(seconds: number): void;
+}
+
+/** Objects that a controller reads but does not own. */
+export interface Watched {
+  readonly resource: Resource;
+  readonly namespace?: string;
+  readonly name?: string;
+  /** As for `kubectl --selector`. */
+  readonly labelSelector?: string;
 }
 
 export interface Controller<R extends Resource = Resource> {
@@ -78,17 +87,31 @@ export interface Controller<R extends Resource = Resource> {
   readonly resource: R;
   /** What `apply` may write. A change to an owned object reconciles its owner. */
   readonly owns?: readonly Resource[];
+  /** A change to one of these reconciles every object of `resource`. The plug-in may read them. */
+  readonly watches?: readonly Watched[];
   /** For one call of `reconcile`. Default: 60. */
   readonly timeoutSeconds?: number;
   /** Runs on the leader for each object that is new or has changed. After an error it runs again, with back-off. */
   reconcile(object: ObjectOf<R>, context: ReconcileContext<ObjectOf<R>>): MaybePromise<void>;
 }
 
-export type Verb = 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete' | 'deletecollection';
+export type Verb =
+  | 'get'
+  | 'list'
+  | 'watch'
+  | 'create'
+  | 'update'
+  | 'patch'
+  | 'delete'
+  | 'deletecollection'
+  | 'bind'
+  | 'escalate'
+  | 'approve'
+  | 'sign';
 
 /** A right in all namespaces. */
 export interface Permission {
-  readonly resource: Resource;
+  readonly resource: Resource | Pick<Resource, 'group' | 'resource'>;
   readonly subresource?: string;
   readonly verbs: readonly Verb[];
   /** Default: objects of any name. */

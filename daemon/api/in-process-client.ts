@@ -345,7 +345,7 @@ export class InProcessClient implements ApiClient {
       dryRun: options.dryRun === true,
       fieldManager: options.fieldManager ?? this.identity.name,
       fieldValidation: options.fieldValidation ?? 'Ignore',
-      warn: () => undefined,
+      warn: options.onWarning ?? (() => undefined),
       fence: this.#fence,
     };
   }

@@ -47,6 +47,8 @@ export interface PluginHooks {
   schedule(pod: Pod, nodes: readonly Node[]): Promise<SchedulingAnswer>;
   /** Records that an answer could not be used. */
   reportBadAnswer(hook: AdmissionHookName, message: string): void;
+  /** Records that a part of an answer was ignored. */
+  reportWarning(hook: AdmissionHookName, message: string): void;
 }
 
 export interface LoadedPlugins {

@@ -54,6 +54,8 @@ export interface WriteOptions {
   readonly dryRun?: boolean;
   readonly fieldManager?: string;
   readonly fieldValidation?: 'Ignore' | 'Warn' | 'Strict';
+  /** Gets the API's warnings. Only within balsad's own process. */
+  readonly onWarning?: (text: string) => void;
 }
 
 export type PatchType = 'json' | 'merge' | 'strategic' | 'apply';

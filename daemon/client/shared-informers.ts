@@ -1,6 +1,7 @@
 import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
 import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
+import type { BackoffLimits } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
@@ -12,8 +13,10 @@ import { listAndWatch, type Retry } from './list-and-watch.ts';
 export interface SharedInformersOptions {
   readonly clock?: Clock;
   readonly random?: () => number;
+  readonly backoff?: BackoffLimits;
   /** Makes `start` reject instead of waiting any longer: a resource may stay unreadable, or too large, for days. */
   readonly signal?: AbortSignal;
+  readonly onHandlerError?: (resource: Resource, error: unknown) => void;
 }
 
 /** Delay between failed attempts: up to as much again is added as jitter. */
@@ -40,6 +43,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #random: () => number;
+  readonly #settings: SharedInformersOptions;
   readonly #handlers = new Set<InformerHandler<T>>();
   readonly #abort = new AbortController();
   readonly synced: Promise<void>;
@@ -60,6 +64,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     this.#logger = logger;
     this.#clock = settings.clock ?? systemClock;
     this.#random = settings.random ?? Math.random;
+    this.#settings = settings;
     this.lister = new IndexedCache<T>();
     this.synced = new Promise((resolve) => {
       this.#markSynced = resolve;
@@ -109,7 +114,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
       onSet: (object) => this.#set(object),
       onDelete: (object) => this.#delete(object),
       onError: (error, step) => this.#failed(error, step),
-      backoff: retryBackoff,
+      backoff: this.#settings.backoff ?? retryBackoff,
       jitter: this.#random,
       clock: this.#clock,
       signal,
@@ -198,6 +203,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
       handle();
     } catch (error) {
       logger.error({ resource: this.#resource.resource, err: error }, 'informer handler failed');
+      this.#settings.onHandlerError?.(this.#resource, error);
     }
   }
 }

@@ -16,6 +16,8 @@ import { isNamespaceDeleted } from './namespace-errors.ts';
 export interface WorkQueue {
   add(key: string): void;
   addAfter(key: string, delayMs: number): void;
+  /** Cancels the key's pending `addAfter`. */
+  cancelDelayed(key: string): void;
   /** As `add`, but while the thread is saturated the key waits for `batchMs`, so that one reconcile covers many changes. */
   addBatched(key: string, batchMs?: number): void;
   /** Adds after an exponential delay (5 ms to 1000 s) that grows with each failure of this key. */
@@ -158,6 +160,11 @@ class KeyedWorkQueue implements WorkQueue {
       this.add(key);
     });
     this.#waiting.set(key, { at, cancel });
+  }
+
+  cancelDelayed(key: string): void {
+    this.#waiting.get(key)?.cancel();
+    this.#waiting.delete(key);
   }
 
   addBatched(key: string, batchMs = 1000): void {

@@ -12,6 +12,12 @@ export interface Fault {
 export const describeFault = ({ message, location }: Fault): string =>
   location === '' ? message : `${location}: ${message}`;
 
+export const maxFaultLength = 2000;
+
+/** Adds to the message of a timeout what was failing meanwhile. */
+export const withCause = (message: string, cause: Fault | undefined): string =>
+  cause === undefined ? message : `${message}: ${cause.message}`;
+
 export class PluginError extends Error {
   override readonly name = 'PluginError';
   readonly fault: Fault;

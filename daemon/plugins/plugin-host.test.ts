@@ -111,6 +111,42 @@ await t.test('files load however they were saved, and errors name the true line'
   );
 });
 
+await t.test('CommonJS files and packages load, are saved, and are refused if others can write them', async (t) => {
+  const directory = new PluginDirectory(t, {
+    'p.ts': validator(
+      `if (map.metadata.name === 'fail') a.fail(); if (map.metadata.name === 'open') require('open');` +
+        `return [a.n, b, typed, hidden, part, version.n, require('./lib/b').b, os.EOL.length, umd, await a.later()].join();`,
+      `import a from './a.cjs'; import { b } from './lib/b'; import { typed } from './lib/c.cts'; import { hidden } from 'old';` +
+        `import part from 'old/part'; import version from 'old/v.json'; import os = require('os'); import './lib/umd.js'; import './lib/own';`,
+    ),
+    'a.cjs': `exports.n = require('./lib/n').n; require('./lib/b.js'); // require('./lib/bad.json')
+exports.fail = () => require('./missing'); exports.later = async () => (await import('old')).hidden;`,
+    'lib/n.json': '{"n": 7}',
+    'lib/bad.json': '{',
+    'lib/b.js': "module.exports = { b: require('../a.cjs').n + 1 };",
+    'lib/c.cts': 'export const typed: number = 9;',
+    'lib/own.ts': "function require(text: string) {} require('./bad.json');",
+    'lib/umd.js': "if (typeof module === 'object') module.exports = 'umd'; else globalThis.umd = 'umd';",
+    'node_modules/old/index.js': "module.exports = (() => ({ hidden: 'h', get optional() { throw new Error(); } }))();",
+    'node_modules/old/part.js': "module.exports = 'p';",
+    'node_modules/old/v.json': '{"n": 2}',
+    'node_modules/open/index.js': '',
+  });
+  chmodSync(join(directory.path, 'node_modules/open/index.js'), 0o666);
+  const first = await start(t, directory);
+  t.strictSame(
+    first.host.status().map(({ name, error }) => [name, error]),
+    [['p', '']],
+  );
+  await first.host.stop();
+  chmodSync(join(directory.path, 'lib/n.json'), 0o666);
+  const { ask, problem } = await start(t, directory);
+  t.match(problem('p'), /^outdated lib\/n.json: others may write/);
+  t.equal(await ask('p'), '7,8,9,h,p,2,8,1,umd,h');
+  t.match(await ask('p', 'fail'), /^failed: a.cjs:2: cannot find .\/missing/);
+  t.match(await ask('p', 'open'), /^failed: p.ts:5: others may write/);
+});
+
 await t.test('a plug-in whose hook throws is restarted, and no other call fails meanwhile', async (t) => {
   const body = `if (map.metadata.name === 'bad') { state = 'spoiled'; throw new Error('oops'); } return state;`;
   const { ask, status } = await start(t, new PluginDirectory(t, { 'a.ts': validator(body, "let state = 'fresh';") }));

@@ -13,8 +13,9 @@ import { every } from '../lib/periodic.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
 import { type ClientSource, serveApiCalls } from './api-calls.ts';
 import { CallTimeoutError, Channel } from './channel.ts';
-import { type Fault, locate, PluginError } from './fault.ts';
+import { type Fault, locate, PluginError, withCause } from './fault.ts';
 import {
+  type Heartbeat,
   type HostMethods,
   heartbeatMs,
   type Manifest,
@@ -31,6 +32,8 @@ export interface PluginProcessOptions {
   readonly clientFor: ClientSource;
   /** Told of errors that the process survives. */
   readonly onFault: (fault: Fault) => void;
+  /** An admission or scheduler call has ended; without a fault, in success. */
+  readonly onCalled: (hook: string, fault?: Fault) => void;
   /** An admission or scheduler hook has thrown. */
   readonly onHookThrew: () => void;
   readonly logger: Logger;
@@ -65,8 +68,8 @@ export class PluginProcess {
   #silentMs = 0;
   #loggedLines = 0;
   #stderr = '';
-  /** The `file:line` that allocates the most, and that of the hook called last: where a fault is that has no stack. */
-  #allocator = '';
+  #heartbeat: Heartbeat = { allocator: '' };
+  /** The `file:line` of the hook called last: where a fault is that has no stack. */
   #lastHook = '';
   #cause: Fault | undefined;
   #isRetired = false;
@@ -82,10 +85,15 @@ export class PluginProcess {
     if (this.#socket === undefined) throw new Error('cannot start its process: too many open files or processes');
     for (const emitter of [child, ...child.stdio]) if (emitter) guardListeners(options.logger, emitter);
     const methods: HostMethods = {
-      ...serveApiCalls(options.clientFor, () => this.#channel, this.#ending.signal),
-      alive: ({ allocator }) => {
+      ...serveApiCalls(
+        options.clientFor,
+        () => this.#channel,
+        this.#ending.signal,
+        (message) => options.onFault({ message, location: `${options.settings.name}.ts` }),
+      ),
+      alive: (heartbeat) => {
         this.#silentMs = 0;
-        this.#allocator = allocator;
+        this.#heartbeat = heartbeat;
       },
       reading: ({ path, stamp }) => void this.stamps.set(path, stamp),
       failed: options.onFault,
@@ -130,6 +138,10 @@ export class PluginProcess {
     return Math.round(usedMemoryMiB(this.#child.pid ?? 0) ?? 0);
   }
 
+  get lastingFault(): Fault | undefined {
+    return this.#heartbeat.lastingFault;
+  }
+
   compile(path: string): Promise<Program> {
     return this.#loading(this.#channel.call('compile', path, compileTimeoutMs), compileTimeoutMs);
   }
@@ -146,7 +158,7 @@ export class PluginProcess {
 
   admit(hook: AdmissionHookName, question: AdmissionQuestion): Promise<AdmissionAnswer> {
     const { hooks, timeoutSeconds } = this.#manifest!;
-    return this.#asking(hooks[hook] ?? '', this.#channel.call(hook, question, timeoutSeconds * 1000));
+    return this.#asking(hook, hooks[hook] ?? '', this.#channel.call(hook, question, timeoutSeconds * 1000));
   }
 
   schedule(pod: Pod, all: readonly Node[]): Promise<SchedulingAnswer> {
@@ -158,7 +170,7 @@ export class PluginProcess {
     if (nodes.length !== this.#sentNodes.size || nodes.some((node) => typeof node !== 'string'))
       this.#sentNodes = new Map(all.map((node) => [node.metadata.name!, node]));
     const answer = this.#channel.call('schedule', { pod, nodes }, timeoutSeconds * 1000);
-    return this.#asking(hooks.filter ?? hooks.score ?? '', answer);
+    return this.#asking('schedule', hooks.filter ?? hooks.score ?? '', answer);
   }
 
   /** Starts the controller for a term, or stops it. */
@@ -188,17 +200,22 @@ export class PluginProcess {
     }
   }
 
-  #asking<T>(location: string, answer: Promise<T>): Promise<T> {
+  #asking<T>(hook: string, location: string, answer: Promise<T>): Promise<T> {
     this.#lastHook = location;
-    return answer.catch((error: unknown) => {
+    const succeed = (result: T): T => {
+      this.#options.onCalled(hook);
+      return result;
+    };
+    return answer.then(succeed, (error: unknown) => {
       const message =
         error instanceof CallTimeoutError
-          ? `no answer within ${this.#manifest!.timeoutSeconds} s`
+          ? withCause(`no answer within ${this.#manifest!.timeoutSeconds} s`, this.#heartbeat.informerFault)
           : errorMessage(error);
       const fault = error instanceof PluginError ? error.fault : { message, location };
       // The end of the process is reported once, and not for each call.
       if (!this.#ending.signal.aborted) {
         this.#options.onFault(fault);
+        this.#options.onCalled(hook, fault);
         if (error instanceof PluginError) this.#options.onHookThrew();
       }
       throw new PluginError(fault);
@@ -213,7 +230,7 @@ export class PluginProcess {
     this.#loggedLines = 0;
     const timeoutSeconds = this.#manifest?.timeoutSeconds ?? Number.POSITIVE_INFINITY;
     const interrupt = (message: string, location = ''): void => this.#end({ message, location }, 'SIGINT');
-    if (this.memoryMiB > this.memoryLimitMiB) interrupt(this.#memoryMessage(), this.#allocator);
+    if (this.memoryMiB > this.memoryLimitMiB) interrupt(this.#memoryMessage(), this.#heartbeat.allocator);
     else if (this.#silentMs > timeoutSeconds * 1000 + 2 * heartbeatMs)
       interrupt(`blocked its process for more than ${timeoutSeconds} s`);
     else if (this.#socket!.writableLength > maxBacklogLength)
@@ -242,7 +259,7 @@ export class PluginProcess {
     const cause =
       this.#cause ??
       (isOutOfMemory
-        ? { message: this.#memoryMessage(), location: this.#allocator }
+        ? { message: this.#memoryMessage(), location: this.#heartbeat.allocator }
         : { message: `its process ended with ${exit}`, location: '' });
     const { directory, name } = this.#options.settings;
     const paths = [...this.stamps.keys(), ...Object.keys(this.#program?.files ?? {})];

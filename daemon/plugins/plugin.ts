@@ -17,7 +17,8 @@ import { RestartTimer } from '../lib/supervisor/restart-timer.ts';
 import { guarded } from '../lib/uncaught-errors.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { checkCrd, ForeignCrdError, grantPermissions, identityOf, installCrd } from './cluster-objects.ts';
-import { describeFault, type Fault, PluginError } from './fault.ts';
+import { FailureHistory } from './failure-history.ts';
+import { describeFault, type Fault, maxFaultLength, PluginError } from './fault.ts';
 import { PluginProcess } from './plugin-process.ts';
 import { defaultMemoryLimitMiB, type Manifest, stampOf } from './protocol.ts';
 import type { SavedVersions, Version } from './saved-versions.ts';
@@ -81,6 +82,7 @@ export class Plugin implements PluginHooks {
   #loadFault: Fault | undefined;
   #installFault: Fault | undefined;
   #lastFault: (Fault & { readonly time: number }) | undefined;
+  #failures = new FailureHistory();
   #restarts = 0;
   #isStopped = false;
 
@@ -124,11 +126,17 @@ export class Plugin implements PluginHooks {
   }
 
   reportBadAnswer(hook: AdmissionHookName, message: string): void {
-    this.#record({ message, location: this.manifest?.hooks[hook] ?? '' }, 'a hook of the plug-in failed');
+    const fault = { message, location: this.manifest?.hooks[hook] ?? '' };
+    this.#failures.answeredBadly(hook, fault);
+    this.#record(fault, 'a hook of the plug-in failed');
+  }
+
+  reportWarning(hook: AdmissionHookName, message: string): void {
+    this.#record({ message, location: this.manifest?.hooks[hook] ?? '' }, "a part of the plug-in's answer is ignored");
   }
 
   status(): PluginStatus {
-    const problem = this.#loadFault ?? this.#installFault;
+    const problem = this.#loadFault ?? this.#installFault ?? this.#lastingFault();
     const fault =
       this.#process === undefined && this.#version !== undefined ? this.#lastFault : (problem ?? this.#lastFault);
     return {
@@ -139,7 +147,9 @@ export class Plugin implements PluginHooks {
       digest: this.#version?.program.digest ?? '',
       restarts: this.#restarts,
       memoryMib: this.#process?.memoryMiB ?? 0,
-      error: fault?.message ?? '',
+      error: String(fault?.message ?? '')
+        .slice(0, maxFaultLength)
+        .replace(/\s+/g, ' '),
       errorLocation: fault?.location ?? '',
       errorUnixSeconds: BigInt(Math.floor((this.#lastFault?.time ?? 0) / 1000)),
     };
@@ -221,7 +231,12 @@ export class Plugin implements PluginHooks {
     if (this.#version === undefined) return this.#loadFault === undefined ? 'loading' : 'failed';
     if (this.#process === undefined) return 'restarting';
     if (this.#loadFault !== undefined) return 'outdated';
-    return this.#installFault === undefined ? 'running' : 'degraded';
+    if (this.#installFault !== undefined) return 'degraded';
+    return this.#lastingFault() === undefined ? 'running' : 'failing';
+  }
+
+  #lastingFault(): Fault | undefined {
+    return this.#process?.lastingFault ?? this.#failures.lastingFault;
   }
 
   #rejectAsDown(): Promise<never> {
@@ -231,7 +246,7 @@ export class Plugin implements PluginHooks {
 
   #record(fault: Fault, what: string): void {
     if (this.#isStopped) return;
-    const message = String(fault.message).slice(0, 2000);
+    const message = String(fault.message).slice(0, maxFaultLength);
     this.#lastFault = { message, location: String(fault.location), time: Date.now() };
     this.#logger.warn({ location: fault.location, err: message }, what);
   }
@@ -258,6 +273,9 @@ export class Plugin implements PluginHooks {
       onFault: (fault) => {
         if (this.#process === started) this.#record(fault, 'a hook of the plug-in failed');
       },
+      onCalled: (hook, fault) => {
+        if (this.#process === started) this.#failures.called(hook, fault);
+      },
       onHookThrew: () => {
         if (this.#process !== started || isBeingReplaced) return;
         isBeingReplaced = true;
@@ -271,6 +289,7 @@ export class Plugin implements PluginHooks {
       this.#processes.delete(started);
       if (this.#process !== started) return;
       this.#process = undefined;
+      this.#failures.crashed(fault);
       this.#record(fault, 'the plug-in has failed and will be restarted');
       this.#retry('restart', () => this.#restart(1), performance.now() - since);
     });
@@ -373,6 +392,7 @@ export class Plugin implements PluginHooks {
       this.#timers.restart.reset();
       this.#timers.replace.reset();
       this.#lastFault = undefined;
+      this.#failures = new FailureHistory();
     }
     this.#process?.retire();
     this.#process = started;

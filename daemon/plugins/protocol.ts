@@ -23,13 +23,18 @@ export const heartbeatMs = 500;
 export const stampOf = (status: Stats | undefined): string =>
   status === undefined ? '' : `${status.ino} ${status.size} ${status.mtimeMs} ${status.ctimeMs}`;
 
+export interface ProgramFile {
+  readonly code: string;
+  /** The absolute paths of its relative specifiers. */
+  readonly imports: Readonly<Record<string, string>>;
+  readonly isCommonJs?: boolean;
+}
+
 /** A plug-in with the files that it imports, as JavaScript whose lines are those of the sources. */
 export interface Program {
   readonly entry: string;
-  /** By absolute path. `imports` maps the relative specifiers to such paths. */
-  readonly files: Readonly<
-    Record<string, { readonly code: string; readonly imports: Readonly<Record<string, string>> }>
-  >;
+  /** By absolute path. */
+  readonly files: Readonly<Record<string, ProgramFile>>;
   /** Of the sources; the same on every server that has the same files. */
   readonly digest: string;
 }
@@ -86,10 +91,18 @@ interface ApiCall {
   readonly resource: Resource;
 }
 
+export interface Heartbeat {
+  /** The `file:line` that holds the most new memory, once half of the limit is used. */
+  readonly allocator: string;
+  /** Of an informer or a reconcile that keeps failing. */
+  readonly lastingFault?: Fault | undefined;
+  /** Of an informer for which admission and scheduler hooks may be waiting. */
+  readonly informerFault?: Fault | undefined;
+}
+
 /** What the process asks of balsad, or tells it. */
 export type HostMethods = {
-  /** `allocator`: the `file:line` that holds the most new memory, once half of the limit is used. */
-  alive(message: { allocator: string }): void;
+  alive(heartbeat: Heartbeat): void;
   /** Sent before a file is read or found missing. */
   reading(file: { path: string; stamp: string }): void;
   /** An error that the process survives. */

@@ -4,7 +4,7 @@ import { describeFault } from './fault.ts';
 /** A row of `balsactl plugin list`. The control API's message `Plugin` describes the fields. */
 export interface PluginStatus {
   readonly name: string;
-  readonly state: 'loading' | 'running' | 'restarting' | 'outdated' | 'degraded' | 'failed';
+  readonly state: 'loading' | 'running' | 'failing' | 'restarting' | 'outdated' | 'degraded' | 'failed';
   readonly hooks: string[];
   readonly failurePolicy: string;
   readonly digest: string;

@@ -3,11 +3,10 @@
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import { relative } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
-import { inspect } from 'node:util';
 import type { AdmissionHookName, AdmissionQuestion } from '../../daemon/apimachinery/plugin-hooks.ts';
 import { every } from '../../daemon/lib/periodic.ts';
 import { Channel } from '../../daemon/plugins/channel.ts';
-import { type Fault, locate, PluginError } from '../../daemon/plugins/fault.ts';
+import { type Fault, locate, maxFaultLength, PluginError, withCause } from '../../daemon/plugins/fault.ts';
 import {
   type HostMethods,
   heartbeatMs,
@@ -16,32 +15,48 @@ import {
   type ProcessSettings,
   type Program,
 } from '../../daemon/plugins/protocol.ts';
-import { createInformers } from '../client.ts';
-import type { Plugin, PluginContext } from '../plugin.ts';
+import type { Controller, Plugin, PluginContext } from '../plugin.ts';
 import { largestAllocator } from './allocations.ts';
 import { compile, lineAt } from './compile.ts';
 import { startController } from './controller.ts';
+import { errorText } from './error-text.ts';
 import { evaluate } from './evaluate.ts';
 import { admit, resolveNodes, schedule } from './hooks.ts';
+import { reportingInformers } from './informers.ts';
 import { DefinitionError, manifestOf, pluginOf } from './manifest.ts';
 import { RemoteClients } from './remote-client.ts';
+import { Retries } from './retries.ts';
+
+interface RunningController {
+  readonly term: number;
+  stop(): void;
+  lastingFault(): Fault | undefined;
+}
 
 const settings: ProcessSettings = JSON.parse(process.argv[2]!);
 const { directory } = settings;
 const clients = new RemoteClients(() => channel, settings.identity);
 const client = clients.client();
-const context: PluginContext = { client, informers: createInformers(client) };
+const informerRetries = new Retries();
+const context: PluginContext = { client, informers: reportingInformers(client, informerRetries, report) };
 let files: Program['files'] = {};
 let plugin: Plugin = {};
 let manifest: Manifest | undefined;
-let controller: { readonly term: number; readonly stop: () => void } | undefined;
+let controller: RunningController | undefined;
 let hasEnded = false;
 
 function faultOf(error: unknown, fallback = ''): Fault {
   if (error instanceof PluginError) return error.fault;
-  if (!(error instanceof Error)) return { message: `threw ${inspect(error)}`, location: fallback };
-  const message = ['Error', 'ApiError'].includes(error.name) ? error.message : `${error.name}: ${error.message}`;
-  return { message, location: locate(String(error.stack), Object.keys(files), directory) || fallback };
+  // The `require` of an ES module is on a line that its source lacks.
+  const stack = error instanceof Error ? String(error.stack).replace(/^ +at require \(.*/gm, '') : '';
+  return { message: errorText(error), location: locate(stack, Object.keys(files), directory) || fallback };
+}
+
+function report(what: string, error: unknown, fallback = `${settings.name}.ts`): Fault {
+  const { message, location } = faultOf(error, fallback);
+  const fault = { message: `${what}: ${message}`.slice(0, maxFaultLength), location };
+  channel.notify('failed', fault);
+  return fault;
 }
 
 /** Returns `file:line` of the first place in the plug-in's files at which `indexIn` finds something. */
@@ -92,6 +107,21 @@ const admissionMethod = (hook: AdmissionHookName) => (question: AdmissionQuestio
   }
 };
 
+function runController(declared: Controller, term: number): RunningController {
+  const location = manifest?.hooks.reconcile ?? '';
+  const fenced = clients.client(term);
+  const [lists, reconciles] = [new Retries(), new Retries()];
+  const stop = startController(declared, {
+    name: settings.name,
+    client: fenced,
+    informers: reportingInformers(fenced, lists, report),
+    onDone: (key) => reconciles.succeeded(key),
+    onError: (key, error) => reconciles.failed(key, report(`reconcile of ${key}`, error, location)),
+    onTimeout: (message) => exitWith({ message: withCause(message, lists.oldest(0)), location }),
+  });
+  return { term, stop, lastingFault: () => lists.oldest() ?? reconciles.oldest() };
+}
+
 const methods: ProcessMethods = {
   ...clients.handlers,
   ping: () => undefined,
@@ -121,19 +151,7 @@ const methods: ProcessMethods = {
   lead(term) {
     if (controller?.term === term) return;
     controller?.stop();
-    controller = undefined;
-    if (term === null || plugin.controller === undefined) return;
-    const location = manifest?.hooks.reconcile ?? '';
-    const stop = startController(plugin.controller, {
-      name: settings.name,
-      client: clients.client(term),
-      onError(key, error) {
-        const fault = faultOf(error, location);
-        channel.notify('failed', { ...fault, message: `reconcile of ${key}: ${fault.message}` });
-      },
-      onTimeout: (message) => exitWith({ message, location }),
-    });
-    controller = { term, stop };
+    controller = term === null || plugin.controller === undefined ? undefined : runController(plugin.controller, term);
   },
 };
 
@@ -161,5 +179,6 @@ process.on('exit', (code) => reportEnd(faultOf(new Error(`called process.exit(${
 every(heartbeatMs, { keepsAlive: true }, () => {
   const isLarge = manifest !== undefined && process.memoryUsage.rss() > (manifest.memoryLimitMiB / 2) * 2 ** 20;
   const allocator = isLarge ? locate(largestAllocator(Object.keys(files)), Object.keys(files), directory) : '';
-  channel.notify('alive', { allocator });
+  const lastingFault = informerRetries.oldest() ?? controller?.lastingFault();
+  channel.notify('alive', { allocator, lastingFault, informerFault: informerRetries.oldest(0) });
 });

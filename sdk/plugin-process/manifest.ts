@@ -78,7 +78,24 @@ const selector: Check = (value, path) => {
     throw new DefinitionError(path, `is not valid: ${(error as Error).message}`);
   }
 };
-const verbs = oneOf('get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection');
+const verbs = oneOf(
+  'get',
+  'list',
+  'watch',
+  'create',
+  'update',
+  'patch',
+  'delete',
+  'deletecollection',
+  'bind',
+  'escalate',
+  'approve',
+  'sign',
+);
+const watch = fields({ resource, namespace: text, name: text, labelSelector: text }, ['resource']);
+/** RBAC also knows resources that have no objects, such as `signers`. */
+const ruleResource: Check = (value, path) =>
+  resource(isObject(value) ? { version: '', kind: '', ...value } : value, path);
 
 const checkPlugin = fields(
   {
@@ -97,12 +114,22 @@ const checkPlugin = fields(
     ),
     scheduler: fields({ filter: hook, score: hook, weight: between(1, 100) }, ['filter', 'score']),
     controller: fields(
-      { resource, owns: listOf(resource, 0), timeoutSeconds: between(1, 3600), reconcile: hook },
+      {
+        resource,
+        owns: listOf(resource, 0),
+        watches: listOf(watch, 0),
+        timeoutSeconds: between(1, 3600),
+        reconcile: hook,
+      },
       ['resource'],
       ['reconcile'],
     ),
     permissions: listOf(
-      fields({ resource, subresource: text, verbs: listOf(verbs), names: listOf(text) }, ['resource'], ['verbs']),
+      fields(
+        { resource: ruleResource, subresource: text, verbs: listOf(verbs), names: listOf(text) },
+        ['resource'],
+        ['verbs'],
+      ),
       0,
     ),
     failurePolicy: oneOf('Fail', 'Ignore'),
@@ -123,7 +150,7 @@ export function pluginOf(exports: Readonly<Record<string, unknown>>): Plugin {
 
 export const crdOf = (resource: Resource): Manifest['crd'] => (resource as Partial<CustomResource>).crd;
 
-function neededBy({ resource, owns = [] }: Controller): Permission[] {
+function neededBy({ resource, owns = [], watches = [] }: Controller): Permission[] {
   const read = ['get', 'list', 'watch'] as const;
   const all = [...read, 'create', 'update', 'patch', 'delete'] as const;
   const own: Permission[] =
@@ -136,6 +163,7 @@ function neededBy({ resource, owns = [] }: Controller): Permission[] {
   return [
     ...own,
     ...owns.map((owned) => ({ resource: owned, verbs: all })),
+    ...watches.map(({ resource, name }) => ({ resource, verbs: read, names: name === undefined ? undefined : [name] })),
     { resource: events, verbs: ['create', 'patch'] },
   ];
 }

@@ -6,13 +6,16 @@ import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import type { Channel } from '../../daemon/plugins/channel.ts';
 import { type HostMethods, type ProcessMethods, plainApiMethods } from '../../daemon/plugins/protocol.ts';
+import { argumentsOf, checkSelection, misuseOf } from './client-arguments.ts';
 
 /** Further requests wait here, where they count towards the plug-in's memory and not balsad's. */
 const maxRequests = 16;
 
 /** Makes the error again where it is awaited, so that its stack has the plug-in's line. */
-const rethrown = (error: unknown): Error =>
-  error instanceof ApiError ? new ApiError(error.status) : new Error(errorMessage(error));
+function rethrown(error: unknown, misuse?: string): Error {
+  const message = errorMessage(error) + (misuse === undefined ? '' : `; ${misuse}`);
+  return error instanceof ApiError ? new ApiError({ ...error.status, message }) : new Error(message);
+}
 
 function plain(resource: Resource): Resource {
   if (typeof resource?.resource !== 'string')
@@ -44,10 +47,8 @@ export class RemoteClients {
     const methods = plainApiMethods.map((method) => [
       method,
       (resource: Resource, ...given: unknown[]) => {
-        // JSON would turn an undefined argument into null.
-        const args = given.slice(0, given.findLastIndex((each) => each !== undefined) + 1);
-        const call = { term, method, resource: plain(resource), args };
-        return this.#request(() => this.#channel().call('api', call));
+        const call = { term, method, resource: plain(resource), args: argumentsOf(method, resource, given) };
+        return this.#request(() => this.#channel().call('api', call), misuseOf(method, resource, given));
       },
     ]);
     return {
@@ -58,15 +59,16 @@ export class RemoteClients {
     } satisfies Record<string, unknown> & { list: Method; watch: Method };
   }
 
-  async #request<T>(send: () => Promise<T>): Promise<T> {
+  async #request<T>(send: () => Promise<T>, misuse?: string): Promise<T> {
     try {
       return await this.#requests.run('', undefined, send);
     } catch (error) {
-      throw rethrown(error);
+      throw rethrown(error, misuse);
     }
   }
 
   async #list(term: number | undefined, resource: Resource, options: WatchOptions): Promise<object> {
+    checkSelection('list', options);
     const list = this.#nextId++;
     const items: KubernetesObject[] = [];
     this.#lists.set(list, items);
@@ -78,11 +80,9 @@ export class RemoteClients {
     }
   }
 
-  async *#watch(
-    term: number | undefined,
-    resource: Resource,
-    { signal, ...options }: WatchOptions,
-  ): AsyncGenerator<unknown> {
+  async *#watch(term: number | undefined, resource: Resource, given: WatchOptions): AsyncGenerator<unknown> {
+    checkSelection('watch', given);
+    const { signal, ...options } = given;
     if (signal?.aborted) return;
     const watch = this.#nextId++;
     const events: unknown[] = [];

@@ -38,22 +38,26 @@ function withoutManagedFields(object: KubernetesObject | undefined): KubernetesO
 const viewOf = (request: AdmissionRequest, shown: ResourceDescriptor): ObjectView =>
   objectView(request.subresource === 'scale' ? { ...request, subresource: '' } : request, shown);
 
-/** Decodes only the changed fields if it can. Throws, and changes nothing, if one has a wrong type. */
+/** Decodes only the changed fields if it can, and returns the unknown ones. Throws, and changes nothing, if one has a wrong type. */
 function applyChanges(
   request: AdmissionRequest,
   shown: ResourceDescriptor,
   view: ObjectView,
   changes: JsonObject,
-): void {
+): readonly string[] {
   const { row } = request;
   const { definition } = row.handle;
   const object = request.object as JsonObject & KubernetesObject;
   const managedFields = object.metadata?.managedFields;
+  let unknown: readonly string[];
   if (shown !== row || customSchema(definition) !== undefined || Object.values(changes).includes(null)) {
     const fields = Object.entries({ ...view.show(object), ...changes });
-    view.take(Object.fromEntries(fields.filter(([, value]) => value !== null)));
+    const changed = Object.fromEntries(fields.filter(([, value]) => value !== null));
+    unknown = decodeObject(shown.handle.definition, changed).unknownFields;
+    view.take(changed);
   } else {
-    const decoded = decodeObject<JsonObject>(definition, changes).object;
+    const { object: decoded, unknownFields } = decodeObject<JsonObject>(definition, changes);
+    unknown = unknownFields;
     for (const name of Object.keys(changes)) {
       // The writer holds on to the metadata object.
       if (name === 'metadata') replaceFields(object.metadata as JsonObject, decoded[name] as JsonObject);
@@ -63,6 +67,14 @@ function applyChanges(
     row.defaults?.(object);
   }
   if (managedFields !== undefined) object.metadata!.managedFields = managedFields;
+  return unknown;
+}
+
+function warnOfUnknownFields(plugin: PluginHooks, request: AdmissionRequest, fields: readonly string[]): void {
+  if (fields.length === 0) return;
+  const message = `mutate: ${fields.map((field) => `unknown field ${JSON.stringify(field)} is ignored`).join(', ')}`;
+  plugin.reportWarning('mutate', message);
+  request.warn(`plug-in ${JSON.stringify(plugin.name)}: ${message}`);
 }
 
 function replaceFields(target: JsonObject, source: JsonObject | undefined): void {
@@ -129,7 +141,7 @@ export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugin
       const changes = (await ask(plugin, 'mutate', request, view))?.changes;
       if (changes === undefined) continue;
       try {
-        applyChanges(request, shown, view, changes);
+        warnOfUnknownFields(plugin, request, applyChanges(request, shown, view, changes));
         isChanged = true;
       } catch (error) {
         const cause = `mutate made an invalid object: ${errorMessage(error)}`;

@@ -38,6 +38,9 @@ export const stepTimeoutMs = ({ action }: UpgradeStep): number =>
 
 /** Rows for a HelmChart, a manifest or an image archive. Like a failing pod, they say nothing about the node or its release. */
 const workloadRow = /^(helm|manifests|kubelet)\//;
+/** Nor does a plug-in that runs: one bad object can make it fail. */
+const isFailingPlugin = (name: string, message: string): boolean =>
+  name.startsWith('plugins/') && message.startsWith('failing:');
 
 const ownInstallation = (): Installation => ({
   release: /^(.*\/release-\w{6})\/app\/balsad\.js$/.exec(fileURLToPath(import.meta.url))?.[1],
@@ -124,7 +127,9 @@ export class NodeUpgrader {
     const { release } = this.#installation;
     const problems = this.#options
       .components()
-      .filter(({ name, state }) => state !== 'running' && !workloadRow.test(name))
+      .filter(
+        ({ name, state, message }) => state !== 'running' && !workloadRow.test(name) && !isFailingPlugin(name, message),
+      )
       .map(({ name, state, message }) => `${name} is ${state}${message && `: ${message}`}`);
     const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
     const described = NodeRelease.create({ version, architecture, refusal, problems });

@@ -84,7 +84,10 @@ export function createCluster(
     'plugins-loaded': row({
       needs: ['plugins', 'plugin-controllers'],
       start({ plugins }) {
-        const broken = plugins?.components().find(({ state }) => state === 'unhealthy');
+        // One that is `failing` has loaded, and a test may be about that.
+        const broken = plugins
+          ?.components()
+          .find(({ state, message }) => state === 'unhealthy' && !message.startsWith('failing:'));
         if (broken !== undefined) throw new Error(`plug-in ${broken.name}: ${broken.message}`);
       },
     }),

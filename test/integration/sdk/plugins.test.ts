@@ -242,7 +242,7 @@ await t.test('the controller example owns its objects and reports their status',
   await eventOf('d', 'ReconcileFailed', /the Deployment d exists and does not belong to this Website/);
   t.match(
     (await balsactl('plugin', 'list')).stdout,
-    /website +running .* website.ts:23: reconcile of default\/d: the Deployment d exists/,
+    /website +(running|failing) .* website.ts:23: reconcile of default\/d: the Deployment d exists/,
   );
   await merge(deployments, 'd', { metadata: { labels: null } });
   await client.delete(deployments, metadataOf('d'));
