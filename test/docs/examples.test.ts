@@ -20,7 +20,9 @@ const examples: Snippet[] = [
   ...pages.flatMap(({ blocks }) =>
     blocks.filter(({ language, text }) => /^ya?ml$/.test(language) || text.startsWith('apiVersion:')),
   ),
-  ...projectFiles('docs/examples').map((at) => ({ at, text: readFileSync(join(root, at), 'utf8') })),
+  ...projectFiles('docs/examples')
+    .filter((at) => !at.endsWith('.ts'))
+    .map((at) => ({ at, text: readFileSync(join(root, at), 'utf8') })),
 ];
 
 /** Kinds that are files for balsad rather than objects of the API, with their parsers. */

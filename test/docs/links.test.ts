@@ -93,7 +93,9 @@ t.test('every page is reachable from the README', async (t) => {
 
 t.test("users' pages name no source files", async (t) => {
   const sources = new Set(
-    projectFiles().flatMap((file) => (/^(?!examples\/).*\.(ts|mjs|cc|h|proto)$/.test(file) ? basename(file) : [])),
+    projectFiles().flatMap((file) =>
+      /^(?!(docs\/)?examples\/).*\.(ts|mjs|cc|h|proto)$/.test(file) ? basename(file) : [],
+    ),
   );
   const isSource = (word: string) =>
     sources.has(basename(word)) || /^(daemon|ctl|sdk|console|examples|native|scripts|test)\//.test(word);
