@@ -36,8 +36,8 @@ export function addWhy(program: Command): void {
     .command('why <resource> [name]')
     .description('find out why an object does not work, and what to do next')
     .option('-n, --namespace <name>', 'namespace (default: default)')
-    .option('--from <[namespace/]pod>', 'also check that NetworkPolicies let this pod connect to it')
-    .option('--passive', "only read: do not look into a Service's pods for the ports that they listen on")
+    .option('--from <[namespace/]pod>', 'also check that this pod can connect to it')
+    .option('--passive', 'only read the API: run nothing in pods, and make no connection or request')
     .addOption(jsonOption())
     .action(async (resource: string, name: string | undefined, flags: WhyFlags) => {
       const reference = parseReference(resource, name, flags.namespace);

@@ -39,7 +39,7 @@ const diagnosisOf = ({ object, state, causes, notChecked }: Explanation): Diagno
 
 /** Passive, because merely opening a page must run nothing in a pod. */
 export const diagnose = async (client: ControlClient, target: Target): Promise<Diagnosis> =>
-  diagnosisOf(await why(client, referenceTo(target), { passive: true }));
+  diagnosisOf(await why(client, referenceTo(target), { passive: true, connect: true }));
 
 /** The checks take a missing object for a fault, so they get only resources that are complete where the pods are. */
 function heldIn(mirrors: readonly Mirror[]): HeldObjects {

@@ -1,5 +1,6 @@
 import { escapeControls } from '../output/terminal.ts';
 import type { Cause, Explanation, ObjectName, Severity, Verdict } from './explanation.ts';
+import { isFault } from './explanation.ts';
 
 const maxLineLength = 400;
 const maxEvidenceLines = 30;
@@ -10,12 +11,13 @@ const line = (text: string): string =>
   escaped(text.length > maxLineLength ? `${text.slice(0, maxLineLength)}...` : text);
 const printableName = (name: ObjectName): ObjectName => ({ ...name, name: escaped(name.name) });
 
-function printable({ id, severity, summary, evidence, next, command, objects, path }: Cause): Cause {
+function printable({ id, severity, warns, summary, evidence, next, command, objects, path }: Cause): Cause {
   const lines = evidence.flatMap((text) => text.split(/\r?\n/)).filter((text) => text.trim() !== '');
   const more = lines.length > maxEvidenceLines ? [`and ${lines.length - maxEvidenceLines} more lines`] : [];
   return {
     id,
     severity,
+    ...(warns && { warns }),
     summary: line(summary),
     evidence: [...lines.slice(0, maxEvidenceLines).map(line), ...more],
     ...(next === undefined ? {} : { next: line(next) }),
@@ -40,10 +42,14 @@ function merged(causes: readonly Cause[]): Cause[] {
 /** Turns what a walk has found into the answer. `incomplete`: objects that could hold a fault were not readable. */
 export function conclude(found: Omit<Explanation, 'verdict'>, incomplete: boolean): Explanation {
   const has = (wanted: Severity): boolean => found.causes.some(({ severity }) => severity === wanted);
-  const otherwise: Verdict = has('waiting') ? 'progressing' : 'healthy';
+  const atRest = found.causes.some(({ warns }) => warns) ? 'warning' : 'healthy';
+  const otherwise: Verdict = has('waiting') ? 'progressing' : atRest;
   const verdict = has('fault') ? 'broken' : incomplete ? 'unknown' : otherwise;
+  const faults = new Set(found.causes.filter(isFault).map(({ summary }) => summary));
   // Beside a fault, what waits is most often waiting for it.
-  const shown = found.causes.filter(({ severity }) => verdict !== 'broken' || severity !== 'waiting');
+  const shown = found.causes
+    .filter(({ severity }) => verdict !== 'broken' || severity !== 'waiting')
+    .filter(({ warns, summary }) => !warns || !faults.has(summary));
   return {
     object: printableName(found.object),
     verdict,
@@ -51,6 +57,7 @@ export function conclude(found: Omit<Explanation, 'verdict'>, incomplete: boolea
     causes: merged(shown)
       .sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity))
       .map(printable),
+    checked: verdict === atRest ? found.checked.map(line) : [],
     notChecked: found.notChecked.map((each) => ({ ...each, what: line(each.what), reason: line(each.reason) })),
   };
 }

@@ -22,11 +22,20 @@ export const causeIds = [
   'Certificate',
   ...['MissingClaim', 'MissingStorageClass', 'WaitForFirstConsumer', 'ClaimUnbound', 'ClaimLost'],
   ...['NodeNotReady', 'NodePressure', 'PodNetworkDegraded', 'MissingNode', 'Cordoned', 'DisruptionBudget'],
-  ...['Finalizer', 'Terminating', 'Condition'],
+  ...['Finalizer', 'Terminating', 'Condition', 'WarningEvent'],
+  ...[
+    'ExternalName',
+    'NameNotResolved',
+    'ConnectionFailed',
+    'RequestFailed',
+    'Autoscaler',
+    'InitWaits',
+    'VolumeReleased',
+  ],
 ] as const;
 export type CauseId = (typeof causeIds)[number];
 
-/** `fault`: someone has to act. `waiting`: it should pass by itself. `note`: nothing is wrong, but it may be the answer. */
+/** `fault`: someone has to act. `waiting`: it should pass by itself. `note`: no fault is certain, but it may be the answer. */
 export type Severity = 'fault' | 'waiting' | 'note';
 
 export interface ObjectName {
@@ -40,6 +49,8 @@ export interface ObjectName {
 export interface Finding {
   readonly id: CauseId;
   readonly severity: Severity;
+  /** On a note: something may be wrong, so the object is not called healthy. */
+  readonly warns?: true;
   /** One line. It does not name the object, so that equal causes of many objects are said once. */
   readonly summary: string;
   /** Figures, and the cluster's own words: messages, probe output, log lines. */
@@ -50,6 +61,10 @@ export interface Finding {
   readonly command?: string;
 }
 
+export type Step = Pick<Finding, 'next' | 'command'>;
+
+export const warning = { severity: 'note', warns: true } as const;
+
 export interface Cause extends Finding {
   readonly evidence: readonly string[];
   /** The objects that have it. Evidence and command are those of the first. */
@@ -59,7 +74,7 @@ export interface Cause extends Finding {
 }
 
 /** `unknown`: no fault was found, but objects that could hold one were not readable. */
-export type Verdict = 'healthy' | 'progressing' | 'broken' | 'unknown';
+export type Verdict = 'healthy' | 'warning' | 'progressing' | 'broken' | 'unknown';
 
 export interface NotChecked {
   /** Such as `pods in namespace shop`. */
@@ -76,6 +91,8 @@ export interface Explanation {
   readonly state: string;
   /** Faults first. */
   readonly causes: readonly Cause[];
+  /** What the verdict `healthy` or `warning` rests on. Empty with any other. */
+  readonly checked: readonly string[];
   readonly notChecked: readonly NotChecked[];
 }
 
@@ -87,3 +104,7 @@ export const nameOf = ({ apiVersion = '', kind = '', metadata }: KubernetesObjec
 });
 
 export const isFault = ({ severity }: Finding): boolean => severity === 'fault';
+
+export const isNote = ({ severity }: Finding): boolean => severity === 'note';
+
+export const isTrouble = (finding: Finding): boolean => isFault(finding) || finding.warns === true;

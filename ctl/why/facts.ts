@@ -1,6 +1,7 @@
 import type { LabelMatcher } from '../../daemon/apimachinery/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import type { Event, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { NotChecked } from './explanation.ts';
 
 export interface ReadOptions {
@@ -25,6 +26,16 @@ export interface ListeningPort {
   readonly loopback: boolean;
 }
 
+/** An active check: it does what a client would do. */
+export interface Attempt<T> {
+  /** Names it for the user. Attempts of one name are made once. */
+  readonly what: string;
+  /** Ends within seconds. Rejects if the check cannot be made; a failure that it finds is a result. */
+  run(client: ControlClient): Promise<T>;
+  /** For the list of what was checked; nothing leaves it out. */
+  outcome(result: T): string | number | undefined;
+}
+
 /**
  * What checks know of the cluster. Every answer is immediate, and `undefined` means "not known": not read yet, not held, or
  * forbidden. A check concludes nothing from that. Only `null` means that an object does not exist.
@@ -34,6 +45,8 @@ export interface Facts {
   readonly now: number;
   /** False for a survey of objects in memory, which leaves out the checks that cost much. */
   readonly thorough: boolean;
+  /** Whether attempts are made. */
+  readonly isActive: boolean;
   get<T extends KubernetesObject>(
     resource: Resource<T>,
     namespace: string | undefined,
@@ -42,9 +55,17 @@ export interface Facts {
   ): T | null | undefined;
   list<T extends KubernetesObject>(resource: Resource<T>, selection?: Selection): readonly T[] | undefined;
   /** As `list`, for a resource that is only known by a name such as `widgets.example.com`. */
-  listByName(resource: string, namespace: string): readonly KubernetesObject[] | undefined;
+  listByName(resource: string, namespace: string, options?: ReadOptions): readonly KubernetesObject[] | undefined;
   /** Newest first; none of an earlier object of the same name. */
   events(object: KubernetesObject): readonly Event[];
+  /** The Warning events, newest first. One request serves a whole namespace. */
+  warnings(object: KubernetesObject): readonly Event[];
+  warningsIn(namespace: string): readonly Event[];
+  attempt<T>(attempt: Attempt<T>): T | undefined;
+  /** Runs `check` with all its reads optional. */
+  optionally<T>(check: () => T): T;
+  /** Records what was checked. */
+  record(what: string): void;
   logTail(pod: Pod, container: string, previous: boolean): readonly string[] | undefined;
   listeningPorts(pod: Pod): readonly ListeningPort[] | undefined;
   /** Whether a TCP port accepts a connection at the pod's loopback address. */

@@ -25,6 +25,7 @@ const indexKeys = {
 export class HeldFacts implements Facts {
   readonly now: number;
   readonly thorough = false;
+  readonly isActive = false;
   readonly #objects = new Map<string, readonly KubernetesObject[]>();
   readonly #indexes = new Map<string, Index>();
 
@@ -77,6 +78,21 @@ export class HeldFacts implements Facts {
     return inOrder(this.#find<Event>('events', 'subject', metadata?.uid ?? '') ?? []).toReversed();
   }
 
+  /** A survey reports only faults. */
+  warnings(): readonly Event[] {
+    return [];
+  }
+
+  warningsIn(): readonly Event[] {
+    return [];
+  }
+
+  optionally<T>(check: () => T): T {
+    return check();
+  }
+
+  attempt(): undefined {}
+  record(): void {}
   logTail(): undefined {}
   listeningPorts(): undefined {}
   acceptsConnection(): undefined {}

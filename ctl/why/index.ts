@@ -15,8 +15,10 @@ export type { HeldObjects };
 export interface WhyOptions {
   /** A pod whose connections to the object are held against the NetworkPolicies. */
   readonly from?: Pod | undefined;
-  /** Only reads: does not look into a pod for the ports that it listens on. */
+  /** Only reads: makes no active check. */
   readonly passive?: boolean | undefined;
+  /** With `passive`: still tries target ports, by forwarded connections that send nothing. */
+  readonly connect?: boolean;
   /** Milliseconds since 1970. */
   readonly now?: number;
 }
@@ -28,12 +30,13 @@ export async function why(
   options: WhyOptions = {},
 ): Promise<Explanation> {
   const object = await get<KubernetesObject>(client, reference);
-  const facts = new LiveFacts(client, options.now ?? Date.now(), options.passive ?? false);
-  const { result, notChecked, incomplete } = await facts.settle(() => ({
+  const passiveReach = options.connect ? 'connect' : 'read';
+  const facts = new LiveFacts(client, options.now ?? Date.now(), options.passive ? passiveReach : 'all');
+  const { result, checked, notChecked, incomplete } = await facts.settle(() => ({
     causes: walkFrom(object, checkObject, facts, options.from),
     state: stateOf(object, facts),
   }));
-  return conclude({ object: nameOf(object), ...result, notChecked }, incomplete);
+  return conclude({ object: nameOf(object), ...result, checked, notChecked }, incomplete);
 }
 
 /**
@@ -52,6 +55,9 @@ export function unhealthyObjects(held: HeldObjects, now: number = Date.now()): E
     if (object.metadata?.ownerReferences?.some(({ controller, uid }) => controller && uids.has(uid))) return [];
     const causes = walkFrom(object, checkObject, facts);
     if (!causes.some(isFault)) return [];
-    return conclude({ object: nameOf(object), state: stateOf(object, facts), causes, notChecked: [] }, false);
+    return conclude(
+      { object: nameOf(object), state: stateOf(object, facts), causes, checked: [], notChecked: [] },
+      false,
+    );
   });
 }

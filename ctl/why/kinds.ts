@@ -1,5 +1,6 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
+import { checkAutoscaler } from './checks/autoscaler.ts';
 import { checkClaim, claimState } from './checks/claim.ts';
 import { checkConditions } from './checks/conditions.ts';
 import { checkFinalizers } from './checks/finalizers.ts';
@@ -9,7 +10,10 @@ import { checkCronJob, checkJob, jobState } from './checks/jobs.ts';
 import { checkNamespace } from './checks/namespace.ts';
 import { checkBudget, checkNode, nodeState } from './checks/node.ts';
 import { checkPod, podState } from './checks/pod.ts';
+import { checkOwned, checkRelated } from './checks/related.ts';
 import { checkService, serviceState } from './checks/service.ts';
+import { checkVolume } from './checks/volume.ts';
+import { checkWarnings } from './checks/warning-events.ts';
 import {
   checkDaemonSet,
   checkDeployment,
@@ -17,49 +21,76 @@ import {
   checkStatefulSet,
   workloadState,
 } from './checks/workloads.ts';
+import { isFault, isNote } from './explanation.ts';
 import type { Facts } from './facts.ts';
-import type { Check } from './walk.ts';
+import { allOf, type Check, findingsOf } from './walk.ts';
 
 interface Kind {
   readonly check: Check<never>;
+  /** What `check` looks at, for the list of what was checked. */
+  readonly covers: string;
   /** A few words for the first line. */
   readonly state?: (object: never, facts: Facts) => string;
   /** `check` also explains an object that is being deleted. */
   readonly checksDeletion?: boolean;
 }
 
-/** By `group/Kind`. Any other kind is judged by its conditions. */
+/** By `group/Kind`. */
 const kinds: Readonly<Record<string, Kind>> = {
-  '/Pod': { check: checkPod, state: podState, checksDeletion: true },
-  '/Service': { check: checkService, state: serviceState },
-  '/PersistentVolumeClaim': { check: checkClaim, state: claimState },
-  '/Node': { check: checkNode, state: nodeState },
-  '/Namespace': { check: checkNamespace, checksDeletion: true },
-  'apps/Deployment': { check: checkDeployment, state: workloadState },
-  'apps/ReplicaSet': { check: checkReplicaSet, state: workloadState },
-  'apps/StatefulSet': { check: checkStatefulSet, state: workloadState },
-  'apps/DaemonSet': { check: checkDaemonSet, state: workloadState },
-  'batch/Job': { check: checkJob, state: jobState },
-  'batch/CronJob': { check: checkCronJob },
-  'policy/PodDisruptionBudget': { check: checkBudget },
-  'networking.k8s.io/Ingress': { check: checkIngress, state: ingressState },
-  'gateway.networking.k8s.io/Gateway': { check: checkGateway },
-  'gateway.networking.k8s.io/HTTPRoute': { check: checkRoute },
-  'gateway.networking.k8s.io/GRPCRoute': { check: checkRoute },
-  'gateway.networking.k8s.io/TLSRoute': { check: checkRoute },
-  'gateway.networking.k8s.io/TCPRoute': { check: checkRoute },
-  'gateway.networking.k8s.io/ListenerSet': { check: checkListenerSet },
-  'gateway.networking.k8s.io/BackendTLSPolicy': { check: checkBackendTlsPolicy },
+  '/Pod': { check: checkPod, covers: 'containers, probes, node and references', state: podState, checksDeletion: true },
+  '/Service': { check: checkService, covers: 'endpoints and port names', state: serviceState },
+  '/PersistentVolumeClaim': { check: checkClaim, covers: 'binding', state: claimState },
+  '/PersistentVolume': { check: checkVolume, covers: 'phase' },
+  '/Node': { check: checkNode, covers: 'conditions', state: nodeState },
+  '/Namespace': { check: checkNamespace, covers: 'contents', checksDeletion: true },
+  'apps/Deployment': { check: checkDeployment, covers: 'rollout and pods', state: workloadState },
+  'apps/ReplicaSet': { check: checkReplicaSet, covers: 'pods', state: workloadState },
+  'apps/StatefulSet': { check: checkStatefulSet, covers: 'rollout and pods', state: workloadState },
+  'apps/DaemonSet': { check: checkDaemonSet, covers: 'rollout and pods', state: workloadState },
+  'batch/Job': { check: checkJob, covers: 'conditions and pods', state: jobState },
+  'batch/CronJob': { check: checkCronJob, covers: 'latest Jobs' },
+  'autoscaling/HorizontalPodAutoscaler': { check: checkAutoscaler, covers: 'target and conditions' },
+  'policy/PodDisruptionBudget': { check: checkBudget, covers: 'allowed evictions' },
+  'networking.k8s.io/Ingress': {
+    check: checkIngress,
+    covers: 'class, rules, TLS Secrets and backends',
+    state: ingressState,
+  },
+  'gateway.networking.k8s.io/Gateway': { check: checkGateway, covers: 'class and listeners' },
+  'gateway.networking.k8s.io/HTTPRoute': { check: checkRoute, covers: 'parents and backends' },
+  'gateway.networking.k8s.io/GRPCRoute': { check: checkRoute, covers: 'parents and backends' },
+  'gateway.networking.k8s.io/TLSRoute': { check: checkRoute, covers: 'parents and backends' },
+  'gateway.networking.k8s.io/TCPRoute': { check: checkRoute, covers: 'parents and backends' },
+  'gateway.networking.k8s.io/ListenerSet': { check: checkListenerSet, covers: 'parent and listeners' },
+  'gateway.networking.k8s.io/BackendTLSPolicy': { check: checkBackendTlsPolicy, covers: 'conditions' },
 };
 
-const kindOf = ({ apiVersion = '', kind }: KubernetesObject): Kind =>
-  own(kinds, `${apiVersion.includes('/') ? apiVersion.split('/')[0] : ''}/${kind}`) ?? { check: checkConditions };
+const otherKind: Kind = { check: checkConditions, covers: 'only its conditions, if it has any' };
+const ownerKind: Kind = {
+  check: allOf(checkConditions, checkOwned),
+  covers: 'its conditions and the objects that it owns',
+};
+
+function kindOf({ apiVersion = '', kind }: KubernetesObject): Kind {
+  const group = apiVersion.includes('/') ? apiVersion.split('/')[0]! : '';
+  const mayOwn = kind === 'ReplicationController' || (group.includes('.') && !group.endsWith('.k8s.io'));
+  return own(kinds, `${group}/${kind}`) ?? (mayOwn ? ownerKind : otherKind);
+}
 
 export const checkObject: Check<KubernetesObject> = (object, walk) => {
-  const { check, checksDeletion } = kindOf(object);
-  return object.metadata?.deletionTimestamp && !checksDeletion
-    ? checkFinalizers(object, walk)
-    : check(object as never, walk);
+  const { check, covers, checksDeletion } = kindOf(object);
+  if (object.metadata?.deletionTimestamp)
+    return checksDeletion ? check(object as never, walk) : checkFinalizers(object, walk);
+  const { facts, start } = walk;
+  facts.record(`${object.kind}: ${covers}`);
+  const found = findingsOf(check(object as never, walk));
+  // The warnings of an object with a fault of its own are symptoms.
+  if (!facts.thorough || found.some((finding) => isFault(finding) && !('path' in finding))) return found;
+  return [
+    ...checkWarnings(object, found, facts),
+    ...found,
+    ...(object === start && found.every(isNote) ? facts.optionally(() => checkRelated(object, walk)) : []),
+  ];
 };
 
 export const stateOf = (object: KubernetesObject, facts: Facts): string =>

@@ -12,20 +12,27 @@ import { errorMessage } from '../../daemon/lib/errors.ts';
 import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { inOrder } from '../objects/event-rows.ts';
 import { list } from '../objects/objects.ts';
+import { acceptsConnection, listeningPorts } from './active/pod-ports.ts';
 import type { NotChecked } from './explanation.ts';
-import type { Facts, ListeningPort, ReadOptions, Selection } from './facts.ts';
-import { acceptsConnection, listeningPorts } from './pod-ports.ts';
+import type { Attempt, Facts, ListeningPort, ReadOptions, Selection } from './facts.ts';
 
 const parallelReads = 8;
 const readTimeoutMs = 30_000;
 /** A node that is down must not hold up the answer. */
 const logTimeoutMs = 5_000;
 const logLines = 5;
+const maxAttempts = 60;
+/** No attempt starts later than this after the first. */
+const attemptsMs = 15_000;
+
+/** `read`: only the API. `connect`: also forwarded connections that send nothing. `all`: also commands in pods, and requests. */
+export type Reach = 'read' | 'connect' | 'all';
 
 interface Question<T> extends ReadOptions {
   readonly key: string;
   /** For the list of what was not checked. */
   readonly what: string;
+  readonly isAttempt?: boolean;
   read(): Promise<T>;
 }
 
@@ -45,27 +52,42 @@ const ifNotFound =
 export class LiveFacts implements Facts {
   readonly now: number;
   readonly thorough = true;
+  readonly isActive: boolean;
   readonly #client: ControlClient;
-  readonly #passive: boolean;
+  readonly #reach: Reach;
   readonly #answers = new Map<string, Answer>();
   readonly #open = new Map<string, Question<unknown>>();
   readonly #skipped = new Map<string, NotChecked>();
+  readonly #checked = new Set<string>();
+  readonly #attempted = new Set<string>();
   #incomplete = false;
+  #attempts = 0;
+  #attemptsEnd: number | undefined;
 
-  constructor(client: ControlClient, now: number, passive: boolean) {
+  constructor(client: ControlClient, now: number, reach: Reach) {
     this.#client = client;
     this.now = now;
-    this.#passive = passive;
+    this.#reach = reach;
+    this.isActive = reach === 'all';
   }
 
-  async settle<T>(check: () => T): Promise<{ result: T; notChecked: NotChecked[]; incomplete: boolean }> {
+  async settle<T>(
+    check: () => T,
+  ): Promise<{ result: T; checked: string[]; notChecked: NotChecked[]; incomplete: boolean }> {
     for (;;) {
-      this.#skipped.clear();
+      for (const record of [this.#skipped, this.#checked, this.#attempted]) record.clear();
       this.#incomplete = false;
       const result = check();
       if (this.#open.size === 0)
-        return { result, notChecked: [...this.#skipped.values()], incomplete: this.#incomplete };
-      const queue = this.#open.values();
+        return {
+          result,
+          checked: [...this.#checked, ...this.#attempted],
+          notChecked: [...this.#skipped.values()],
+          incomplete: this.#incomplete,
+        };
+      // What is still to be read may show that an attempt is needless.
+      const reads = [...this.#open.values()].filter(({ isAttempt }) => !isAttempt);
+      const queue = (reads.length > 0 ? reads : this.#open).values();
       const work = async (): Promise<void> => {
         for (const { key, read } of queue)
           this.#answers.set(
@@ -96,6 +118,31 @@ export class LiveFacts implements Facts {
   skip(notChecked: NotChecked, essential: boolean): void {
     this.#skipped.set(notChecked.what, notChecked);
     this.#incomplete ||= essential;
+  }
+
+  optionally<T>(check: () => T): T {
+    const before = this.#incomplete;
+    const result = check();
+    this.#incomplete = before;
+    return result;
+  }
+
+  record(what: string): void {
+    this.#checked.add(what);
+  }
+
+  attempt<T>({ what, run, outcome }: Attempt<T>): T | undefined {
+    if (!this.isActive) return undefined;
+    const read = async (): Promise<T> => {
+      this.#attemptsEnd ??= performance.now() + attemptsMs;
+      if (++this.#attempts > maxAttempts || performance.now() > this.#attemptsEnd)
+        throw new Error('the limit of active checks is reached; ask about a single object');
+      return run(this.#client);
+    };
+    const result = this.#ask({ key: what, what, optional: true, isAttempt: true, read });
+    const text = result === undefined ? undefined : outcome(result);
+    if (text !== undefined) this.#attempted.add(`${what}: ${text}`);
+    return result;
   }
 
   async #text(path: string, timeoutMs = readTimeoutMs): Promise<string> {
@@ -144,9 +191,9 @@ export class LiveFacts implements Facts {
     });
   }
 
-  listByName(resource: string, namespace: string): readonly KubernetesObject[] | undefined {
+  listByName(resource: string, namespace: string, options: ReadOptions = {}): readonly KubernetesObject[] | undefined {
     const what = `${resource}${inNamespace(namespace)}`;
-    return this.#ask({ key: what, what, read: () => list(this.#client, { resource, namespace }) });
+    return this.#ask({ ...options, key: what, what, read: () => list(this.#client, { resource, namespace }) });
   }
 
   events({ metadata }: KubernetesObject): readonly Event[] {
@@ -155,6 +202,33 @@ export class LiveFacts implements Facts {
     const key = resourcePath(events, { namespace }) + queryString({ fieldSelector });
     const read = async (): Promise<readonly Event[]> => inOrder(await this.#items<Event>(key)).toReversed();
     return this.#ask({ key, what: `events${inNamespace(namespace)}`, read }) ?? [];
+  }
+
+  /** By the kind and name of their object. Without a namespace: those of cluster-scoped objects. */
+  #warnings(namespace: string | undefined): ReadonlyMap<string, readonly Event[]> | undefined {
+    const fieldSelector = `type=Warning${namespace ? '' : ',involvedObject.namespace='}`;
+    const key = resourcePath(events, { namespace }) + queryString({ fieldSelector });
+    const read = async (): Promise<Map<string, Event[]>> => {
+      const index = new Map<string, Event[]>();
+      for (const event of inOrder(await this.#items<Event>(key)).toReversed()) {
+        const subject = `${event.involvedObject.kind}/${event.involvedObject.name}`;
+        if (!index.get(subject)?.push(event)) index.set(subject, [event]);
+      }
+      return index;
+    };
+    const index = this.#ask({ key, what: `events${inNamespace(namespace)}`, optional: true, read });
+    if (index !== undefined) this.#attempted.add('recent Warning events');
+    return index;
+  }
+
+  warnings({ kind, metadata: { namespace, name, uid } = {} }: KubernetesObject): readonly Event[] {
+    const named = this.#warnings(namespace)?.get(`${kind}/${name}`) ?? [];
+    // A kubelet gives its node's name as the uid.
+    return named.filter(({ involvedObject }) => [uid, name].includes(involvedObject.uid || uid));
+  }
+
+  warningsIn(namespace: string): readonly Event[] {
+    return [...(this.#warnings(namespace)?.values() ?? [])].flat();
   }
 
   logTail({ metadata: { namespace, name } }: Pod, container: string, previous: boolean): readonly string[] | undefined {
@@ -166,7 +240,7 @@ export class LiveFacts implements Facts {
   }
 
   listeningPorts(pod: Pod): readonly ListeningPort[] | undefined {
-    if (this.#passive) return undefined;
+    if (!this.isActive) return undefined;
     const key = `sockets ${pod.metadata.uid}`;
     const read = (): Promise<ListeningPort[]> => listeningPorts(this.#client, pod);
     // The check falls back to a connection, whose failure is reported.
@@ -174,7 +248,7 @@ export class LiveFacts implements Facts {
   }
 
   acceptsConnection(pod: Pod, port: number): boolean | undefined {
-    if (this.#passive || this.#open.has(`sockets ${pod.metadata.uid}`)) return undefined;
+    if (this.#reach === 'read' || this.#open.has(`sockets ${pod.metadata.uid}`)) return undefined;
     return this.#ask({
       key: `connect ${pod.metadata.uid} ${port}`,
       what: `whether pod/${pod.metadata.name} listens on port ${port}`,

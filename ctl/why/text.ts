@@ -4,6 +4,7 @@ import { shortName } from './words.ts';
 
 const verdicts: Readonly<Record<Verdict, readonly [string, Colour]>> = {
   healthy: ['is healthy', 'green'],
+  warning: ['has warnings', 'yellow'],
   progressing: ['is in progress', 'yellow'],
   broken: ['needs attention', 'red'],
   unknown: ['could not be checked in full', 'yellow'],
@@ -17,10 +18,11 @@ const labels: Readonly<Record<Severity, readonly [string, Colour]>> = {
 
 /** A namespace can have any number; `-o json` has them all. */
 const maxCauses = 10;
+const maxChecked = 15;
 
 /** The answer for people. The cluster's own words stand behind a bar, so that they cannot pass for ours. */
 export function explanationText(
-  { object, verdict, state, causes, notChecked }: Explanation,
+  { object, verdict, state, causes, checked, notChecked }: Explanation,
   coloured: boolean,
 ): string {
   const show = ([text, colour]: readonly [string, Colour]): string => (coloured ? paint(colour, text) : text);
@@ -47,7 +49,9 @@ export function explanationText(
     `${named(object)} ${show(verdicts[verdict])}${state ? `: ${state}` : ''}`,
     ...causes.slice(0, maxCauses).flatMap(paragraph),
     ...(causes.length > maxCauses ? ['', `And ${causes.length - maxCauses} more; -o json lists them all.`] : []),
-    ...(notChecked.length > 0 ? [''] : []),
+    ...(checked.length + notChecked.length > 0 ? [''] : []),
+    ...checked.slice(0, maxChecked).map((what) => `Checked: ${what}`),
+    ...(checked.length > maxChecked ? [`Checked: ${checked.length - maxChecked} more`] : []),
     ...notChecked.slice(0, maxCauses).map(({ what, reason }) => `Not checked: ${what} (${reason})`),
     ...(notChecked.length > maxCauses ? [`Not checked: ${notChecked.length - maxCauses} more`] : []),
     '',

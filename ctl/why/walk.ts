@@ -1,12 +1,14 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { type Cause, type Finding, nameOf } from './explanation.ts';
+import { type Cause, type Finding, isNote, nameOf } from './explanation.ts';
 import type { Facts } from './facts.ts';
 
 /** What a check has at hand. */
 export interface Walk {
   readonly facts: Facts;
+  /** The object that was asked about. */
+  readonly start: KubernetesObject;
   /** The pod of `--from`, whose connections to the object are in question. */
   readonly client: Pod | undefined;
   /** The causes of another object. None if the walk has come from there. */
@@ -37,6 +39,14 @@ export const firstOf =
     return undefined;
   };
 
+/** Runs `further` unless `check` finds a fault, or something to wait for. */
+export const ifSound =
+  <T>(check: Check<T>, further: Check<T>): Check<T> =>
+  (object, walk) => {
+    const found = findingsOf(check(object, walk));
+    return found.every(isNote) ? [...found, ...findingsOf(further(object, walk))] : found;
+  };
+
 const isCause = (finding: Finding): finding is Cause => 'path' in finding;
 
 /** Runs `check` on `start`, and on every object that it follows. */
@@ -64,6 +74,6 @@ export function walkFrom(start: KubernetesObject, check: Check<KubernetesObject>
       visiting.delete(key);
     }
   };
-  const walk: Walk = { facts, client, follow };
+  const walk: Walk = { facts, start, client, follow };
   return follow(start);
 }

@@ -23,6 +23,12 @@ export const since = (time: string | null | undefined, { now }: Facts): number =
 
 export const age = (time: string | null | undefined, facts: Facts): string => humanDuration(since(time, facts));
 
+/** When an object was last written, apart from its status, in milliseconds since 1970. */
+export function lastEdited({ metadata }: KubernetesObject): number {
+  const edits = metadata?.managedFields?.filter(({ subresource }) => !subresource) ?? [];
+  return Math.max(0, ...edits.map(({ time }) => Date.parse(time ?? '') || 0));
+}
+
 const usualGroups =
   /(?<=^\w+)\.(apps|batch|policy|autoscaling|networking\.k8s\.io)\/|(?<=route)\.gateway\.networking\.k8s\.io\//;
 
@@ -43,9 +49,6 @@ export function commandFor(object: KubernetesObject, ...[start, ...words]: reado
 
 export const editCommand = (object: KubernetesObject): string => commandFor(object, 'balsactl edit', shortName(object));
 
-export const eventsCommand = (object: KubernetesObject): string =>
-  commandFor(object, 'balsactl describe', shortName(object));
-
 export const patchCommand = (object: KubernetesObject, patch: object): string =>
   commandFor(
     object,
@@ -55,3 +58,7 @@ export const patchCommand = (object: KubernetesObject, patch: object): string =>
     '-p',
     JSON.stringify(patch),
   );
+
+/** Creates `manifest` in the namespace of `object`. */
+export const createCommand = (object: KubernetesObject, manifest: object): string =>
+  `echo ${shellWord(JSON.stringify(manifest))} | ${commandFor(object, 'kubectl create -f -')}`;

@@ -61,7 +61,7 @@ const ctlLayers: Layers = {
 
   console: [...belowFeatures, 'why', 'history', 'undo', 'daemon/api/table'],
   // These two run the daemon's own rules, so that their verdict cannot differ from the daemon's.
-  why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy')],
+  why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress')],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
   kubeconfig: belowFeatures,

@@ -12,9 +12,10 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Event, Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
+import { type Advice, adviceFor } from '../advice.ts';
 import type { Finding } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
-import { commandFor, editCommand, shortName } from '../words.ts';
+import { commandFor, shortName } from '../words.ts';
 
 /** By version, since an order and its end may fall into the same second. */
 const newestEvent = (owner: KubernetesObject, name: string, facts: Facts): Event | undefined =>
@@ -24,6 +25,13 @@ const newestEvent = (owner: KubernetesObject, name: string, facts: Facts): Event
       ({ reason = '', message }) => Object.hasOwn(certificateEvents, reason) && message?.includes(secretPrefix(name)),
     )
     .sort((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion))[0];
+
+const orderAdvice: Advice = [
+  [/rate.?limit|too many/i, "order nothing more for these hosts until the CA's limit has passed"],
+  [/\bCAA\b/, "allow the CA in the domain's CAA record"],
+  [/cannot validate/, "point the host's public DNS records at the nodes, and open port 80 to the internet"],
+  [/^/, 'let the servers reach the CA, and check the settings acme-server and acme-email'],
+];
 
 /** The leader batches changes before its first event. */
 const firstEventMs = 10_000;
@@ -43,7 +51,7 @@ function unattended(
     id: 'Certificate',
     severity: edits.some(({ time }) => now - Date.parse(time ?? '') < firstEventMs) ? 'waiting' : 'fault',
     summary: `${subject} ${hasExpired ? 'has expired, and nothing renews it' : 'has not been ordered'}`,
-    next: 'check that the cluster has the setting acme-email',
+    next: 'set acme-email with balsactl config set, if this shows none',
     command: 'balsactl config get acme-email',
   };
 }
@@ -67,17 +75,20 @@ export function checkIssuance(
     CertificateFailed: {
       severity: 'fault',
       summary: `${subject} cannot be issued`,
-      next: 'correct what the message names, then wait or try again now',
+      next: `${adviceFor(orderAdvice, event.message ?? '')}; then wait, or try again now`,
       command: commandFor(owner, 'kubectl annotate --overwrite', shortName(owner), retry),
     },
     CertificateRefused: {
       // The user may have provided it, as for a wildcard.
       severity: secret && !isUnusable && !secret.metadata.annotations?.[serverAnnotation] ? 'note' : 'fault',
       summary: `${subject} is not issued as asked`,
-      next: 'correct what the message names',
-      command: editCommand(owner),
+      next: "name a TLS Secret and only this namespace's public hosts, without wildcards, and on a Gateway add an HTTP listener; or provide the Secret yourself",
     },
-    CertificateNotManaged: { severity: isUnusable ? 'fault' : 'note', summary: `Balsa does not issue ${subject}` },
+    CertificateNotManaged: {
+      severity: isUnusable ? 'fault' : 'note',
+      summary: `Balsa does not issue ${subject}`,
+      next: 'to have it issued, name a Secret that does not exist yet, and remove any annotation of cert-manager',
+    },
   };
   const finding = findings[event.reason as CertificateReason];
   return finding && { id: 'Certificate', evidence: [event.message ?? ''], ...finding };

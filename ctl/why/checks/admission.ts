@@ -13,12 +13,13 @@ import {
   validatingwebhookconfigurations,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
+import { type Advice, adviceFor } from '../advice.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { type Found, findingsOf, type Walk } from '../walk.ts';
 import { commandFor, shortName, some } from '../words.ts';
-import { editTemplate } from './pod-owner.ts';
+import { changeTemplate } from './pod-owner.ts';
 
 interface Refused {
   readonly owner: KubernetesObject;
@@ -28,6 +29,15 @@ interface Refused {
 }
 
 const fault = (finding: Omit<Finding, 'severity'>): Finding => ({ ...finding, severity: 'fault' });
+
+const createAdvice: Advice = [
+  [/no PriorityClass/, 'create that PriorityClass, or remove priorityClassName'],
+  [/RuntimeClass/, 'create that RuntimeClass, or remove runtimeClassName'],
+  [/must be no more than 63/, 'create the workload again with a shorter name'],
+  [/less than or equal to \S+ limit/, "set a limit of at least the request: a LimitRange's default is lower"],
+  [/already exists/, 'delete the object that has this name, or rename the workload'],
+  [/^/, 'change or remove the quoted field in the pod template'],
+];
 
 const quiet = { quiet: true };
 
@@ -49,12 +59,12 @@ function webhookDown({ parts: [name = '', error = ''], walk: { facts, follow } }
       id: 'WebhookDown',
       summary: `the admission webhook ${name} does not answer, which blocks new pods`,
       evidence: [...gone, error.replace(/^failed to call webhook: /, '')],
-      next: "bring the webhook's server back; if it was uninstalled, delete its configuration",
+      next: "bring the webhook's server back; only if it was uninstalled, delete its configuration",
       command:
         configuration &&
         commandFor(
           configuration,
-          'balsactl describe',
+          service === null ? 'balsactl delete' : 'balsactl describe',
           `${configuration.kind?.toLowerCase()}/${configuration.metadata.name}`,
         ),
     }),
@@ -82,8 +92,11 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'Quota',
         summary: `ResourceQuota ${name} refuses pods that do not state their resources`,
         evidence: [missing],
-        next: 'set these in the pod template, or give the namespace a LimitRange with defaults',
-        command: editTemplate(owner, walk),
+        ...changeTemplate(
+          owner,
+          walk,
+          'set these in the pod template, or give the namespace a LimitRange with defaults',
+        ),
       }),
   ],
   [
@@ -93,8 +106,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'LimitRange',
         summary: `LimitRange ${some(namesOf(walk.facts, limitranges, owner.metadata?.namespace)) || 'of the namespace'} refuses its pods`,
         evidence: [rule],
-        next: "bring the pod template's resources within the range",
-        command: editTemplate(owner, walk),
+        ...changeTemplate(owner, walk, "bring the pod template's resources within the range"),
       }),
   ],
   [
@@ -104,8 +116,11 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'PodSecurity',
         summary: `its pods violate the Pod Security level ${level} of namespace ${owner.metadata?.namespace}`,
         evidence: violations.split(/(?<=\)), /),
-        next: "change the pod template as listed, or the namespace's label pod-security.kubernetes.io/enforce",
-        command: editTemplate(owner, walk),
+        ...changeTemplate(
+          owner,
+          walk,
+          "change the pod template as listed, or the namespace's label pod-security.kubernetes.io/enforce",
+        ),
       }),
   ],
   [/failed calling webhook "([^"]+)": (.*)/s, webhookDown],
@@ -116,7 +131,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'PluginFailed',
         summary: `the admission plug-in ${name} fails, which blocks new pods`,
         evidence: [error],
-        next: 'see where it fails',
+        next: `correct the plug-in's code, or remove it with balsactl plugin remove ${name}; see where it fails`,
         command: 'balsactl plugin list',
       }),
   ],
@@ -127,8 +142,11 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'AdmissionDenied',
         summary: `${who.replace(/["']/g, '').replace(/^[a-z]/, 'the $&')} denies its pods`,
         evidence: [message],
-        next: 'change the pod template as the message asks',
-        command: editTemplate(owner, walk),
+        ...changeTemplate(
+          owner,
+          walk,
+          `make the pod template meet the quoted rule, or exempt namespace ${owner.metadata?.namespace} from it`,
+        ),
       }),
   ],
   [
@@ -150,8 +168,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'CreateFailed',
         summary: `the API refuses what ${shortName(owner)} creates`,
         evidence: [message],
-        next: 'correct what the message names',
-        command: editTemplate(owner, walk),
+        ...changeTemplate(owner, walk, adviceFor(createAdvice, message)!),
       }),
   ],
 ];

@@ -7,14 +7,31 @@ import {
   storageclasses,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+import { type Advice, adviceFor } from '../advice.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { type Check, firstOf } from '../walk.ts';
-import { commandFor, eventsCommand, since, some } from '../words.ts';
+import { commandFor, since, some } from '../words.ts';
+import { checkCandidates } from './volume.ts';
 
 /** How long a claim may wait for a volume that exists or that Balsa makes, and for one of another provisioner. */
 const bindingMs = 5_000;
 const provisioningMs = 60_000;
+
+const bindingAdvice: Advice = [
+  [/already bound/, "name another volume; if that one's claim is deleted, remove the uid from its claimRef"],
+  [/Cannot bind/, "create the claim again with the volume's size, access modes and storageClassName"],
+  [/no-provisioner/, "create a PersistentVolume of the claim's class, size and access modes"],
+  [/first consumer/, 'create the class again with volumeBindingMode: WaitForFirstConsumer'],
+  [
+    /ReadWriteOnce|ReadWriteMany/,
+    'create the claim again with ReadWriteOnce, or with a class of shared storage such as NFS',
+  ],
+  [
+    /CSI driver|another StorageClass|not found/,
+    'create the claim again with a storageClassName whose provisioner is installed and offers this',
+  ],
+];
 
 type Claim = PersistentVolumeClaim;
 
@@ -25,7 +42,6 @@ const lost: Check<Claim> = (claim) =>
         severity: 'fault',
         summary: `its PersistentVolume ${claim.spec.volumeName} is gone, or belongs to another claim`,
         next: 'create that PersistentVolume again, for the same storage',
-        command: eventsCommand(claim),
       }
     : undefined;
 
@@ -76,14 +92,16 @@ const unbound: Check<Claim> = (claim, { facts }) => {
   const storageClass = facts.get(storageclasses, undefined, storageClassName ?? '');
   const waited = since(claim.metadata.creationTimestamp, facts);
   const event = facts.events(claim).find(({ reason }) => reason !== 'ExternalProvisioning');
-  const found = { id: 'ClaimUnbound', command: eventsCommand(claim) } as const;
+  const found = { id: 'ClaimUnbound' } as const;
   if (event?.type === 'Warning')
     return {
       ...found,
       severity: 'fault',
       summary: 'it gets no volume',
       evidence: [event.message ?? ''],
-      next: 'correct what the message names',
+      next:
+        adviceFor(bindingAdvice, event.message ?? '') ??
+        `search the log of the provisioner ${storageClass?.provisioner ?? 'of its class'} for ${claim.metadata.name}, and check the class's parameters`,
     };
   if (storageClass === undefined) return undefined;
   if (storageClass === null || storageClass.provisioner === 'kubernetes.io/no-provisioner')
@@ -99,11 +117,11 @@ const unbound: Check<Claim> = (claim, { facts }) => {
     ...found,
     severity: waited < provisioningMs ? 'waiting' : 'fault',
     summary: `the provisioner ${storageClass.provisioner} has not made its volume`,
-    next: 'check that this provisioner is installed and runs',
+    next: `install or start ${storageClass.provisioner}, or create the claim again with another storageClassName`,
   };
 };
 
-const checkUnbound = firstOf(lost, missingVolume, missingClass, firstConsumer, unbound);
+const checkUnbound = firstOf(lost, missingVolume, checkCandidates, missingClass, firstConsumer, unbound);
 
 export const checkClaim: Check<Claim> = (claim, walk) =>
   claim.status?.phase === 'Bound' ? undefined : checkUnbound(claim, walk);
@@ -118,7 +136,11 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
   return podInfoOf(pod).claims.flatMap((name): readonly Finding[] => {
     const claim = facts.get(persistentvolumeclaims, namespace, name);
     if (claim !== null)
-      return claim ? follow(claim).filter(({ id, path }) => id !== 'WaitForFirstConsumer' && path.length === 1) : [];
+      return claim
+        ? follow(claim).filter(
+            ({ id, severity, path }) => id !== 'WaitForFirstConsumer' && severity !== 'note' && path.length === 1,
+          )
+        : [];
     // That of an ephemeral volume is made after the pod.
     if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) return [];
     return [

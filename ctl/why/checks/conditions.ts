@@ -1,8 +1,8 @@
 import type { AnyCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { stepForReason } from '../advice.ts';
 import type { Finding } from '../explanation.ts';
-import { eventsCommand } from '../words.ts';
 
 export type Condition = AnyCondition & { readonly observedGeneration?: number };
 
@@ -27,8 +27,7 @@ export function failing(object: KubernetesObject, conditions: readonly Condition
       severity: isPending || isOutdated ? 'waiting' : 'fault',
       summary: `${where}${type} is ${status}${reason ? ` (${reason})` : ''}`,
       evidence: message ? [String(message)] : [],
-      next: 'its controller reports this; its events may say more',
-      command: eventsCommand(object),
+      ...stepForReason(object, reason),
     };
   });
 }

@@ -9,11 +9,14 @@ import type {
 } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
+import { type Advice, adviceFor } from '../advice.ts';
 import type { CauseId, Finding } from '../explanation.ts';
+import { warning } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { age, commandFor, count, since } from '../words.ts';
-import { editTemplate } from './pod-owner.ts';
+import { changeTemplate } from './pod-owner.ts';
+import { checkScriptMode } from './script-mode.ts';
 
 /** A run that lasted this long was no part of a crash loop: the kubelet's back-off starts again. */
 const stableMs = 600_000;
@@ -60,11 +63,16 @@ const logsCommand = ({ pod, spec }: Subject, previous: boolean): string =>
 const restarts = ({ status }: Subject): string[] =>
   status.restartCount > 0 ? [`restarted ${count(status.restartCount, 'time')}`] : [];
 
-const imageAdvice: readonly (readonly [RegExp, string])[] = [
+const imageAdvice: Advice = [
   [/^InvalidImageName/, 'correct the name of the image'],
   [/^ErrImageNeverPull/, 'load the image with balsactl image import, or change imagePullPolicy'],
+  [/toomanyrequests|Too Many Requests/i, 'log in to the registry with imagePullSecrets, or use a mirror'],
+  [/no space left/, "free space on the file system of the node's data directory"],
   [/x509|certificate|HTTP response to HTTPS/i, "make the nodes trust the registry's CA, or let them use plain HTTP"],
-  [/unauthorized|denied|forbidden|authoriz/i, "check the image's name and the pod's imagePullSecrets"],
+  [
+    /unauthorized|denied|forbidden|authoriz/i,
+    "correct the image's name; if it is private, name a docker-registry Secret in imagePullSecrets",
+  ],
   [/not found|manifest unknown|no match for platform/i, "correct the image's name or tag, or push the image"],
   [/dial |no such host|timeout|lookup /i, "check the registry's name, and that the node can reach it"],
 ];
@@ -85,8 +93,12 @@ const imagePull: Check<Subject> = (subject, walk) => {
     severity: 'fault',
     summary: `${title} cannot get its image ${spec.image}`,
     evidence: [error, secrets?.message ?? ''],
-    next: imageAdvice.find(([pattern]) => pattern.test(`${reason} ${error}`))?.[1] ?? "check the image's name",
-    command: editTemplate(pod, walk),
+    ...changeTemplate(
+      pod,
+      walk,
+      adviceFor(imageAdvice, `${reason} ${error}`) ??
+        'name an image that this node can pull, or load it with balsactl image import',
+    ),
   };
 };
 
@@ -113,7 +125,37 @@ const startErrors: readonly (readonly [RegExp, CauseId, string, string])[] = [
     'correct command or args; each word is an entry of its own, and no shell reads them',
   ],
   [/OOM-killed/, 'OOMKilled', 'runs out of memory before it starts', 'raise resources.limits.memory'],
-  [/^/, 'CannotStart', 'cannot start', 'correct what the message names'],
+];
+
+const startAdvice: Advice = [
+  [
+    /exec: .*(permission denied|is a directory)/,
+    'let command name an executable file: chmod +x it in the image, or put its interpreter first',
+  ],
+  [
+    /not a directory/,
+    'mount a single file with subPath, which must be a key of the volume, and a directory only on a directory',
+  ],
+  [
+    /read-only file system/,
+    'move the mountPath out of the read-only volume, or join both sources in a projected volume',
+  ],
+  [/subPath/i, 'set subPath to a relative path that is in the volume'],
+  [/no command specified/, 'set command: the image has no entrypoint'],
+  [/chdir/, "set workingDir to a directory that the container's user may enter"],
+  [/no users found|unable to find user/, 'set securityContext.runAsUser to a number'],
+  [/seccomp|apparmor/i, 'install that profile on the node, or use the type RuntimeDefault'],
+  [/hook/i, 'make the command of lifecycle.postStart succeed, or remove the hook'],
+  [/^/, 'the runtime refuses the container: take out its securityContext, mounts and limits in turn, until it starts'],
+];
+
+/** By the last lines of a container's log. */
+const crashAdvice: Advice = [
+  [/exec format error/, "build the image for the node's architecture, or begin the script with a #! line"],
+  [/^exec \S+ no such file/m, 'give the script Unix line ends, and an interpreter that is in the image'],
+  [/read-only file system/i, 'mount an emptyDir where the program writes'],
+  [/address (already )?in use/i, 'give it another port: the containers of a pod share theirs'],
+  [/: (command )?not found$/m, 'correct the name of the command, or use an image that has it'],
 ];
 
 const cannotStart: Check<Subject> = (subject, walk) => {
@@ -122,10 +164,14 @@ const cannotStart: Check<Subject> = (subject, walk) => {
   const failure = waiting?.reason?.endsWith('Error') ? waiting : run?.reason === 'StartError' ? run : undefined;
   if (failure === undefined) return undefined;
   const message = (failure.message ?? '').replace(/^.*(unable to start container process|during container init): /, '');
-  const [, id, what, next] = startErrors.find(([pattern]) => pattern.test(message))!;
+  const [, id = 'CannotStart', what = 'cannot start', next = adviceFor(startAdvice, message)!] =
+    startErrors.find(([pattern]) => pattern.test(message)) ?? [];
   const evidence = [message.replace(/: unknown$| \(pod: .*\)$/, '')];
-  const command = editTemplate(subject.pod, walk);
-  return { id, severity: 'fault', summary: `${subject.title} ${what}`, evidence, next, command };
+  const { pod, spec, title } = subject;
+  const ofScript = message.startsWith('exec') ? checkScriptMode(pod, spec, evidence, walk) : undefined;
+  return (
+    ofScript ?? { id, severity: 'fault', summary: `${title} ${what}`, evidence, ...changeTemplate(pod, walk, next) }
+  );
 };
 
 const outOfMemory: Check<Subject> = (subject, walk) => {
@@ -136,10 +182,13 @@ const outOfMemory: Check<Subject> = (subject, walk) => {
     severity: 'fault',
     summary: `${subject.title} was killed for lack of memory (OOMKilled), ${limit ? `at its limit of ${limit}` : 'without a limit of its own'}`,
     evidence: restarts(subject),
-    next: limit
-      ? 'raise resources.limits.memory, or make the program use less'
-      : 'the node ran out of memory: set resources.requests.memory to what the program needs',
-    command: editTemplate(subject.pod, walk),
+    ...changeTemplate(
+      subject.pod,
+      walk,
+      limit
+        ? 'raise resources.limits.memory, or make the program use less'
+        : 'the node ran out of memory: set resources.requests.memory to what the program needs',
+    ),
   };
 };
 
@@ -163,15 +212,28 @@ function probeOutput(subject: Subject, walk: Walk, kind: string): string[] {
   return [`last output, ${age(new Date(lastSeen(event)).toISOString(), walk.facts)} ago: ${output || '(none)'}`];
 }
 
+/** By a probe's last output. */
+const probeAdvice: Advice = [
+  [/statuscode: 404/, "set the probe's path to one that the program serves"],
+  [/statuscode: 40[13]/, 'probe a path that needs no login, or use tcpSocket'],
+  [
+    /statuscode: 400|HTTP response to HTTPS|malformed HTTP/,
+    "set the probe's scheme and Host header to those that the program expects",
+  ],
+  [/connection refused/, "set the probe's port to the program's, and make that listen on 0.0.0.0"],
+  [/timeout|timed out|deadline exceeded/i, "raise the probe's timeoutSeconds"],
+  [/executable file not found/, 'probe with a command that is in the image, or use httpGet'],
+];
+
 const killingProbes = [
-  { id: 'StartupProbe', kind: 'startup', field: 'startupProbe', timeoutMs: 'raise its failureThreshold' },
-  { id: 'LivenessProbe', kind: 'liveness', field: 'livenessProbe', timeoutMs: 'add a startupProbe' },
+  { id: 'StartupProbe', kind: 'startup', field: 'startupProbe', ifSlow: 'raise its failureThreshold' },
+  { id: 'LivenessProbe', kind: 'liveness', field: 'livenessProbe', ifSlow: 'add a startupProbe' },
 ] as const;
 
 const killedByProbe: Check<Subject> = (subject, walk) => {
   const run = failedRun(subject, walk);
   if (run === undefined) return undefined;
-  for (const { id, kind, field, timeoutMs } of killingProbes) {
+  for (const { id, kind, field, ifSlow } of killingProbes) {
     const killing = eventOf(subject, walk, 'Killing', new RegExp(`failed ${kind} probe`));
     if (killing === undefined) continue;
     // Repeated events are throttled, so a run that ended as killed ones do may have none of its own.
@@ -182,8 +244,11 @@ const killedByProbe: Check<Subject> = (subject, walk) => {
       severity: 'fault',
       summary: `${subject.title} is killed because its ${kind} probe fails${probeText(subject.spec[field])}`,
       evidence: [...probeOutput(subject, walk, kind), ...restarts(subject)],
-      next: `correct the probe or the program; if it only starts slowly, ${timeoutMs}`,
-      command: editTemplate(subject.pod, walk),
+      ...changeTemplate(
+        subject.pod,
+        walk,
+        `${adviceFor(probeAdvice, probeOutput(subject, walk, kind).join()) ?? 'probe only for what a restart mends'}; if it only starts slowly, ${ifSlow}`,
+      ),
     };
   }
   return undefined;
@@ -209,6 +274,9 @@ const crashed: Check<Subject> = (subject, walk) => {
   if (run === undefined) return undefined;
   const previous = status.state?.terminated === undefined;
   const log = walk.facts.logTail(pod, spec.name, previous);
+  const ofScript =
+    run.exitCode === 126 || log?.at(-1)?.startsWith('exec ') ? checkScriptMode(pod, spec, log ?? [], walk) : undefined;
+  if (ofScript !== undefined) return ofScript;
   const output = log?.length
     ? ['last log lines:', ...log.map((line) => `  ${line}`)]
     : log
@@ -217,26 +285,33 @@ const crashed: Check<Subject> = (subject, walk) => {
   const found = {
     severity: 'fault',
     evidence: [...restarts(subject), run.message ?? '', ...output],
-    command: logsCommand(subject, previous),
   } as const;
   if (run.exitCode === 0)
     return {
       ...found,
       id: 'ContainerExits',
       summary: `${title} ends with exit code 0 and is restarted each time`,
-      next: 'keep its program in the foreground, or run it as a Job',
-      command: editTemplate(pod, walk),
+      ...changeTemplate(pod, walk, 'keep its program in the foreground, or run it as a Job'),
     };
   const warnings = ['ImageArchitectureMismatch', 'ArgumentListTooLong'].map(
     (reason) => eventOf(subject, walk, reason, /^/)?.message ?? '',
   );
+  const advice =
+    log?.length === 0
+      ? 'compare command and args with what the image expects, and make the program log to stderr'
+      : adviceFor(crashAdvice, log?.join('\n') ?? '');
   const isFinal = pod.spec.restartPolicy === 'Never' || pod.status?.phase === 'Failed';
   return {
     ...found,
     id: run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop',
     summary: `${title} ${isFinal ? 'failed' : 'keeps crashing'} with ${exitText(run)}`,
     evidence: [...found.evidence, ...warnings],
-    next: 'read its whole log',
+    ...(advice
+      ? changeTemplate(pod, walk, advice)
+      : {
+          next: 'the program ends by itself: find its first error in the whole log',
+          command: logsCommand(subject, previous),
+        }),
   };
 };
 
@@ -258,13 +333,18 @@ const notReady: Check<Subject> = (subject, walk) => {
     const summary = `${title} has just started and has not passed its readiness probe yet${probe}`;
     return { id: 'ReadinessProbe', severity: 'waiting', summary, evidence };
   }
+  const advice = adviceFor(probeAdvice, evidence.join());
   return {
     id: 'ReadinessProbe',
     severity: 'fault',
     summary: `${title} fails its readiness probe${probe}, so it gets no traffic`,
     evidence,
-    next: 'check that the probe asks for what the program serves; its log may say why it does not answer',
-    command: logsCommand(subject, false),
+    ...(advice
+      ? changeTemplate(subject.pod, walk, advice)
+      : {
+          next: 'the program says that it is not ready: find what it lacks in its log',
+          command: logsCommand(subject, false),
+        }),
   };
 };
 
@@ -274,7 +354,7 @@ const restartedLately: Check<Subject> = (subject, { facts }) => {
   if (!run?.finishedAt || state?.running === undefined || since(run.finishedAt, facts) > stableMs) return undefined;
   return {
     id: 'Restarted',
-    severity: 'note',
+    ...warning,
     summary: `${subject.title} runs again after ${run.reason === 'OOMKilled' ? 'it ran out of memory' : exitText(run)}`,
     evidence: [`${restarts(subject).join()}, last ${age(run.finishedAt, facts)} ago`],
     next: 'read the log of the run before',

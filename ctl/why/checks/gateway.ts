@@ -4,17 +4,21 @@ import {
   entriesOf,
   type Gateway,
   type GatewayRoute,
+  gatewayControllerName,
   gatewayGroup,
   type ListenerSet,
+  type ParentReference,
   type Reference,
 } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import { type Finding, isFault } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
-import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
+import { allOf, type Check, findingsOf, ifSound, type Walk } from '../walk.ts';
 import { editCommand } from '../words.ts';
 import { checkIssuance } from './acme.ts';
 import { checkConditions, failing } from './conditions.ts';
+import { checkVisit, proxiesFor, skipRequests, type Visit } from './route-client.ts';
 import { checkBackend } from './service.ts';
 
 const custom = { group: gatewayGroup, version: 'v1', verbs: [], subresources: [], definition: '' };
@@ -61,19 +65,61 @@ const parents: Check<GatewayRoute> = (route, walk) =>
     return checkParent(route, reference, isSeen, walk);
   });
 
-export const checkRoute: Check<GatewayRoute> = (route, walk) => {
+const checkRouteState: Check<GatewayRoute> = (route, walk) => {
   const found = findingsOf(allOf(parents, backends)(route, walk));
   const namesBackend = found.some((finding) => isFault(finding) && finding.id.startsWith('MissingService'));
   const reported = entriesOf(route.status?.parents).flatMap(({ parentRef, conditions }) => {
     const others = entriesOf(conditions).filter(({ reason }) => !namesBackend || reason !== 'BackendNotFound');
     return failing(route, others, `at ${parentRef?.kind ?? 'Gateway'} ${parentRef?.name}, `);
   });
-  const next = 'correct what the message names';
-  return [
-    ...reported.map((one): Finding => ({ ...one, id: 'RouteRejected', next, command: editCommand(route) })),
-    ...found,
-  ];
+  return [...reported.map((one): Finding => ({ ...one, id: 'RouteRejected' })), ...found];
 };
+
+/** The first match of each rule that a plain GET meets. */
+const pathsOf = ({ metadata, spec }: GatewayRoute): Pick<Visit, 'path' | 'backend'>[] =>
+  entriesOf(spec?.rules).flatMap(({ matches, backendRefs }) => {
+    const match = entriesOf(matches?.length ? matches : [{}]).find(
+      ({ path, headers, queryParams, method = 'GET' }) =>
+        path?.type !== 'RegularExpression' && !headers?.length && !queryParams?.length && method === 'GET',
+    );
+    const [{ namespace = metadata.namespace, name, port } = {}] = entriesOf(backendRefs);
+    const path = match?.path?.value ?? '/';
+    return match ? { path, backend: name ? { namespace, name, port, usedFor: path } : undefined } : [];
+  });
+
+/** Where a route is served by one of its parents: at the first listener that takes it. */
+function entryOf(route: GatewayRoute, parent: ParentReference, facts: Facts): Omit<Visit, 'path'> | undefined {
+  const { kind = 'Gateway', namespace = route.metadata.namespace, name = '', sectionName, port } = parent;
+  const gateway = kind === 'Gateway' ? facts.get(gateways, namespace, name) : undefined;
+  const addresses = entriesOf(gateway?.status?.addresses).map(({ value }) => value);
+  const host = route.spec?.hostnames?.[0];
+  const listener = entriesOf(gateway?.spec?.listeners).find(
+    (one) =>
+      /^HTTPS?$/.test(one.protocol) &&
+      (sectionName ?? one.name) === one.name &&
+      (port ?? one.port) === one.port &&
+      (!host ||
+        !one.hostname ||
+        host === one.hostname ||
+        (one.hostname.startsWith('*') && host.endsWith(one.hostname.slice(1)))),
+  );
+  if (listener === undefined || addresses.length === 0) return undefined;
+  return { addresses, port: listener.port, tls: listener.protocol === 'HTTPS', host: host ?? listener.hostname };
+}
+
+const asClient: Check<GatewayRoute> = (route, { facts }) => {
+  if (!facts.isActive) return undefined;
+  const visits = entriesOf(route.status?.parents)
+    .filter(({ controllerName }) => route.kind === 'HTTPRoute' && controllerName === gatewayControllerName)
+    .flatMap(({ parentRef }) => entryOf(route, parentRef, facts) ?? [])
+    .flatMap((entry) => pathsOf(route).map((path) => ({ ...entry, ...path })));
+  if (visits.length === 0) return skipRequests(route, "no plain GET at a Gateway of Balsa's matches it", facts);
+  return proxiesFor(route, 'gateway', facts).length > 0
+    ? visits.flatMap((visit) => checkVisit(route, visit, facts))
+    : undefined;
+};
+
+export const checkRoute = ifSound(checkRouteState, asClient);
 
 export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
   const name = gateway.spec?.gatewayClassName ?? '';

@@ -1,20 +1,19 @@
-import { classNameOf } from '../../../daemon/apimachinery/ingress-class.ts';
-import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
-import type { Event } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.ts';
-import { ingressclasses, ingresses, networkpolicies, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { X509Certificate } from 'node:crypto';
+import { classNameOf, isOurs } from '../../../daemon/apimachinery/ingress-class.ts';
+import type { Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Ingress, IngressBackend } from '../../../daemon/apimachinery/types/networking-v1.ts';
+import { ingressclasses, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
-import { own } from '../../../daemon/lib/own-keys.ts';
-import { lastSeen } from '../../objects/event-rows.ts';
 import type { Finding } from '../explanation.ts';
+import { warning } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
-import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
+import { allOf, type Check, ifSound } from '../walk.ts';
 import { commandFor, editCommand, patchCommand, some } from '../words.ts';
 import { checkIssuance } from './acme.ts';
-import { checkBackend } from './service.ts';
-
-const addressesOf = ({ status }: Ingress): string[] =>
-  status?.loadBalancer?.ingress?.map(({ ip, hostname }) => ip ?? hostname ?? '') ?? [];
+import { certificateFlaw } from './certificate.ts';
+import { addressesOf, checkProblems } from './ingress-problems.ts';
+import { checkVisit, proxiesFor, replyTo, skipRequests } from './route-client.ts';
+import { type Backend, checkBackend } from './service.ts';
 
 const withoutClass: Check<Ingress> = (ingress, { facts }) => {
   const name = classNameOf(ingress);
@@ -34,20 +33,36 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
   };
 };
 
-const backends: Check<Ingress> = (ingress, walk) => {
-  const { defaultBackend, rules = [] } = ingress.spec;
-  const uses = [
-    ...rules.flatMap(
-      ({ host = '*', http }) => http?.paths.map(({ path = '/', backend }) => ({ usedFor: host + path, backend })) ?? [],
+/** Each path with its backend. The default backend has no path. */
+export function usesOf({
+  metadata: { namespace },
+  spec,
+}: Ingress): { host?: string; path?: string; backend?: Backend }[] {
+  const backendOf = ({ service }: IngressBackend, usedFor: string): Backend | undefined =>
+    service && { namespace, name: service.name, port: service.port?.name || service.port?.number, usedFor };
+  return [
+    ...(spec.rules ?? []).flatMap(
+      ({ host, http }) =>
+        http?.paths.map(({ path = '/', backend }) => ({
+          host,
+          path,
+          backend: backendOf(backend, (host ?? '*') + path),
+        })) ?? [],
     ),
-    { usedFor: 'all other requests', backend: defaultBackend },
+    ...(spec.defaultBackend ? [{ backend: backendOf(spec.defaultBackend, 'all other requests') }] : []),
   ];
-  return uses.flatMap(({ usedFor, backend }) => {
-    const { name, port } = backend?.service ?? {};
-    const { namespace } = ingress.metadata;
-    return name ? checkBackend(ingress, { namespace, name, port: port?.name || port?.number, usedFor }, walk) : [];
-  });
-};
+}
+
+const backends: Check<Ingress> = (ingress, walk) =>
+  usesOf(ingress).flatMap(({ backend }) => (backend ? checkBackend(ingress, backend, walk) : []));
+
+function secretFlaw(secret: Secret | null, hosts: readonly string[], now: number): string | undefined {
+  if (secret === null) return 'does not exist';
+  const read = readTlsSecret(secret);
+  if (typeof read === 'string') return read;
+  const flaw = certificateFlaw(new X509Certificate(read.pem), hosts, now);
+  return flaw && `has a certificate that ${flaw}`;
+}
 
 const certificates: Check<Ingress> = (ingress, { facts }) =>
   (ingress.spec.tls?.length ? ingress.spec.tls : [{}]).flatMap(({ secretName = '', hosts = [] }): Finding[] => {
@@ -55,95 +70,71 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
     if (issuance !== undefined) return [issuance];
     const secret = secretName ? facts.get(secrets, ingress.metadata.namespace, secretName) : undefined;
     if (secret === undefined) return [];
-    const read = secret === null ? 'does not exist' : readTlsSecret(secret);
-    if (typeof read !== 'string') return [];
+    const flaw = secretFlaw(secret, hosts, facts.now);
+    if (flaw === undefined) return [];
+    const create = commandFor(ingress, 'kubectl create secret tls', secretName, '--cert=tls.crt', '--key=tls.key');
     const issuer = Object.keys(ingress.metadata.annotations ?? {}).some((key) => key.startsWith('cert-manager.io/'));
     return [
       {
         id: 'TLSSecret',
         severity: 'fault',
-        summary: `its TLS Secret ${secretName} ${read}`,
-        evidence: hosts.length > 0 ? [`it is for ${some(hosts)}`] : [],
+        summary: `its TLS Secret ${secretName} ${flaw}`,
+        evidence: hosts.length > 0 ? [`needed for ${some(hosts)}`] : [],
         next: issuer
           ? 'see why cert-manager has not issued it'
-          : `${secret ? 'delete it, and ' : ''}create it from your certificate and key`,
+          : `${secret ? 'replace' : 'create'} it, with a valid certificate in tls.crt and its key in tls.key`,
         command: issuer
           ? commandFor(ingress, 'balsactl why', `certificate/${secretName}`)
-          : commandFor(ingress, 'kubectl create secret tls', secretName, '--cert=tls.crt', '--key=tls.key'),
+          : `${create}${secret ? ' --dry-run=client -o yaml | kubectl apply -f -' : ''}`,
       },
     ];
   });
-
-function lastEdited({ metadata }: KubernetesObject): number {
-  const edits = metadata?.managedFields?.filter(({ subresource }) => !subresource) ?? [];
-  return Math.max(0, ...edits.map(({ time }) => Date.parse(time ?? '') || 0));
-}
-
-function hasSamePolicies(_: Ingress, { facts }: Walk, event: Event): boolean {
-  const policies = facts.list(networkpolicies);
-  return policies === undefined || (policies.length > 0 && policies.every((one) => lastEdited(one) <= lastSeen(event)));
-}
-
-function sharesHost(ingress: Ingress, { facts }: Walk, { message = '' }: Event): boolean {
-  const [, kind, namespace = '', name] = /\b(Ingress|Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/.exec(message) ?? [];
-  const sharing = /(balsa\.io\/[\w-]+)=/.exec(message)?.[1];
-  if (kind !== undefined && (kind !== 'Ingress' || sharing)) {
-    const rivals: readonly KubernetesObject[] | undefined =
-      kind === 'Ingress'
-        ? facts.list(ingresses, { namespace })
-        : facts.listByName(`${kind.toLowerCase()}s.gateway.networking.k8s.io`, namespace);
-    const hasShared = ({ metadata }: KubernetesObject): boolean =>
-      (metadata?.annotations?.[sharing ?? ''] ?? '')
-        .split(/[\s,]+/)
-        .some((one) => one === '*' || one === ingress.metadata.namespace);
-    return rivals?.some((rival) => rival.metadata?.name === name && !hasShared(rival)) ?? true;
-  }
-  const hostsOf = ({ spec }: Ingress) => spec.rules?.map(({ host }) => host) ?? [];
-  const hosts = hostsOf(ingress);
-  const others = facts.list(ingresses)?.filter(({ metadata }) => metadata.uid !== ingress.metadata.uid);
-  return others?.some((other) => hostsOf(other).some((host) => hosts.includes(host))) ?? false;
-}
-
-/** The proxy's warnings, each with the test whether it still holds for an Ingress that has not changed since. */
-const warnings: Readonly<Record<string, (ingress: Ingress, walk: Walk, event: Event) => boolean>> = {
-  HostConflict: sharesHost,
-  PathConflict: sharesHost,
-  DeniedByNetworkPolicy: hasSamePolicies,
-  InvalidPath: () => true,
-  RouteClosed: () => true,
-  UnsupportedBackend: () => true,
-  RejectedByHAProxy: () => true,
-  PortUnavailable: (ingress) => addressesOf(ingress).length === 0,
-  NotServed: (ingress) => addressesOf(ingress).length === 0,
-};
-
-const rejected: Check<Ingress> = (ingress, walk) => {
-  const changed = lastEdited(ingress);
-  return walk.facts
-    .events(ingress)
-    .filter((event) => lastSeen(event) >= changed && own(warnings, event.reason ?? '')?.(ingress, walk, event))
-    .map(({ reason, message = '' }) => ({
-      id: 'RouteRejected',
-      severity: 'fault',
-      summary: `the proxy does not serve all of it (${reason})`,
-      evidence: [message],
-      next: 'correct what the message names',
-      command: editCommand(ingress),
-    }));
-};
 
 /** Some controllers serve without publishing an address. */
 const withoutAddress: Check<Ingress> = (ingress) =>
   addressesOf(ingress).length === 0
     ? {
         id: 'IngressClass',
-        severity: 'note',
+        ...warning,
         summary: `the controller of class ${classNameOf(ingress)} has published no address for it`,
         next: 'if it does not answer, check that this controller runs',
       }
     : undefined;
 
-export const checkIngress = firstOf(allOf(withoutClass, rejected, certificates, backends), withoutAddress);
+const covers = (pattern: string, host: string | undefined): boolean =>
+  [host, host?.replace(/^[^.]+/, '*')].includes(pattern);
+
+const asClient: Check<Ingress> = (ingress, { facts }) => {
+  const published = addressesOf(ingress);
+  if (!facts.isActive || published.length === 0) return undefined;
+  const classes = facts.list(ingressclasses, { quiet: true });
+  if (classes && !isOurs(ingress, classes)) return skipRequests(ingress, 'another controller serves it', facts);
+  const [proxy] = proxiesFor(ingress, 'ingress', facts).filter(({ addresses }) =>
+    published.includes(addresses[0] ?? ''),
+  );
+  if (proxy === undefined) return undefined;
+  const addresses = [...proxy.addresses, ...published];
+  // A node reports its ports without their protocols.
+  const listeners = (proxy.report?.ports.ingress ?? []).flatMap((port) => {
+    if (port === 80 || port === 443) return { port, tls: port === 443 };
+    const reply = replyTo({ addresses, port, tls: true, path: '/' }, facts);
+    return reply ? { port, tls: reply.certificate !== undefined } : [];
+  });
+  return usesOf(ingress).flatMap(({ host, path, backend }) => {
+    if (path === undefined && ingress.spec.rules?.length) return [];
+    // The usual expressions for a prefix match that prefix itself.
+    const literal = (path ?? '/').replace(/(\(\/\|\$\)|(?<=\/)\?)?\(\.\*\)$/, '');
+    if (/[^\w/.~%-]/.test(literal)) return skipRequests(ingress, `path ${path} is a pattern`, facts);
+    const wantsTls = ingress.spec.tls?.some(({ hosts }) => hosts?.some((one) => covers(one, host)) ?? true) ?? false;
+    const listener = listeners.find(({ tls }) => tls === wantsTls) ?? listeners[0];
+    return listener ? checkVisit(ingress, { addresses, ...listener, host, path: literal, backend }, facts) : [];
+  });
+};
+
+export const checkIngress = ifSound(
+  allOf(withoutClass, checkProblems, certificates, backends),
+  allOf(withoutAddress, asClient),
+);
 
 export const ingressState = (ingress: Ingress): string =>
   addressesOf(ingress).length > 0 ? `served at ${some(addressesOf(ingress))}` : 'no address';

@@ -1,29 +1,57 @@
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
-import type { Resource } from '../../../daemon/apimachinery/resource.ts';
+import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Namespace } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import type { Finding } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { since } from '../words.ts';
 import { checkFinalizers } from './finalizers.ts';
+import { isRecent } from './warning-events.ts';
 
 /** How long the namespace controller may take over an empty namespace. */
 const finalizingMs = 5_000;
 
-const contents: readonly Resource[] = [
+export const contents: readonly Resource[] = [
   ...[resources.pods, resources.deployments, resources.replicasets, resources.statefulsets, resources.daemonsets],
   ...[resources.jobs, resources.cronjobs, resources.services, resources.ingresses, resources.persistentvolumeclaims],
 ];
+
+/** Autoscalers, custom resources, and whatever else a recent warning is about. */
+function otherContents(namespace: string, facts: Facts): KubernetesObject[] {
+  const optional = true;
+  const custom = (facts.list(resources.customresourcedefinitions, { optional }) ?? [])
+    .filter(({ spec }) => spec.scope === 'Namespaced' && spec.versions.some(({ served }) => served))
+    .map(
+      ({ spec: { group, names, versions } }): Resource => ({
+        ...{ group, version: versions.find(({ served }) => served)!.name, resource: names.plural, kind: names.kind },
+        ...{ namespaced: true, verbs: [], subresources: [], definition: '' },
+      }),
+    );
+  const listed: Resource[] = [resources.horizontalpodautoscalers, resources.replicationcontrollers, ...custom];
+  const warned = facts
+    .warningsIn(namespace)
+    .filter((event) => isRecent(event, facts) && event.involvedObject.namespace === namespace)
+    .map(({ involvedObject }) => involvedObject)
+    .filter(({ kind }) => ![...contents, ...listed].some((resource) => resource.kind === kind))
+    .flatMap(
+      ({ kind = '', name }) =>
+        facts
+          .listByName(kind.toLowerCase(), namespace, { optional })
+          ?.find(({ metadata }) => metadata?.name === name) ?? [],
+    );
+  return [...listed.flatMap((resource) => facts.list(resource, { namespace, optional }) ?? []), ...warned];
+}
 
 /** A survey reports the contents by themselves. */
 const brokenContents: Check<Namespace> = ({ metadata }, { facts, follow }) => {
   if (!facts.thorough) return undefined;
   const objects = contents.flatMap((resource) => facts.list(resource, { namespace: metadata.name }) ?? []);
   const uids = new Set(objects.map((object) => object.metadata?.uid));
-  return objects
+  return [...objects, ...otherContents(metadata.name ?? '', facts)]
     .filter((object) => !uids.has(controllerOf(object)?.uid ?? ''))
     .flatMap(follow)
-    .filter(({ severity }) => severity !== 'note');
+    .filter(({ severity, warns }) => severity !== 'note' || warns);
 };
 
 const trueConditions = ({ status }: Namespace) => status?.conditions?.filter((one) => one.status === 'True') ?? [];
@@ -44,6 +72,7 @@ const deletionFailures: Check<Namespace> = (namespace) =>
       severity: 'fault',
       summary: `its content cannot be deleted (${type})`,
       evidence: [message],
+      next: 'delete one of the remaining objects yourself to see what refuses; most often it is a webhook whose server is gone',
       ...(type.includes('Discovery') && {
         next: 'repair or delete the APIService that is not available',
         command: 'balsactl get apiservices',
@@ -56,7 +85,13 @@ const reported: Check<Namespace> = (namespace, { facts }): Finding => {
   const evidence = conditions.map(({ message = '' }) => message);
   const isLate = since(namespace.metadata.deletionTimestamp, facts) > finalizingMs;
   if (isLate && conditions.some(({ type }) => type === 'NamespaceFinalizersRemaining'))
-    return { id: 'Finalizer', severity: 'fault', summary: 'finalizers of its content hold its deletion', evidence };
+    return {
+      id: 'Finalizer',
+      severity: 'fault',
+      summary: 'finalizers of its content hold its deletion',
+      evidence,
+      next: 'start the controllers of these finalizers, or ask again as a user who may list that content',
+    };
   const finalizers = namespace.spec?.finalizers ?? [];
   if (isLate && finalizers.length > 0 && !finalizers.includes('kubernetes'))
     return {

@@ -88,7 +88,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
         .map(({ key, value, effect }) => ({
           text: `untolerated taint ${key}${value ? `=${value}` : ''}:${effect}`,
           ...(stateTaint.test(key)
-            ? { next: 'repair the node', command: `balsactl why node/${node.name}` }
+            ? { next: 'find out what the node lacks', command: `balsactl why node/${node.name}` }
             : { next: 'add a toleration to the pod, or remove the taint' }),
         })),
   ],
@@ -135,7 +135,10 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
           some(zones.map((zone) => zone.join('=')));
         return where ? `the volume of claim ${name} needs ${where}` : [];
       });
-      return { text: places.join(', '), next: 'let the pod run where its volume is' };
+      return {
+        text: places.join(', '),
+        next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is",
+      };
     },
   ],
   [
@@ -175,7 +178,13 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
       next: 'add a node, run fewer replicas, or make the anti-affinity a preference',
     }),
   ],
-  [/^/, (_cycle, _node, reason) => ({ text: reason.replace(/^node\(s\) /, ''), next: 'relax what the pod asks for' })],
+  [
+    /^/,
+    (_cycle, _node, reason) => ({
+      text: reason.replace(/^node\(s\) /, ''),
+      next: 'remove that requirement from the pod, or add a node that meets it',
+    }),
+  ],
 ];
 
 const listed: Readonly<Record<keyof SchedulerListers, Resource>> = {

@@ -15,7 +15,7 @@ export const checkNodePaths: Check<Node> = (node, { facts }) => {
     severity: 'fault',
     summary: 'pod traffic to or from this node is lost',
     evidence: [`for ${age(condition.lastTransitionTime, facts)}: ${condition.message}`],
-    next: "correct the network or the firewall as the message says; to check the host's firewall, run on each node concerned",
+    next: "let the quoted traffic pass between the nodes, also in the cloud's security groups; to check the host's firewall, run on each node concerned",
     command: 'balsactl doctor',
   };
 };

@@ -1,5 +1,7 @@
+import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import {
   cronjobs,
   daemonsets,
@@ -8,9 +10,10 @@ import {
   replicasets,
   statefulsets,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import type { Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Walk } from '../walk.ts';
-import { editCommand } from '../words.ts';
+import { commandFor, editCommand, shortName } from '../words.ts';
 
 const controllers: readonly Resource[] = [replicasets, deployments, statefulsets, daemonsets, jobs, cronjobs];
 
@@ -27,8 +30,25 @@ export function topOwner(object: KubernetesObject, facts: Facts): KubernetesObje
   return top;
 }
 
-/** The command that edits the template of a pod. None for a pod or Job of its own, which must be created again. */
-export function editTemplate(object: KubernetesObject, { facts }: Walk): string | undefined {
+function patchTemplate(owner: KubernetesObject, podSpec: object): string {
+  const template = { spec: { template: { spec: podSpec } } };
+  const patch = owner.kind === 'CronJob' ? { spec: { jobTemplate: template } } : template;
+  return commandFor(owner, 'kubectl patch', shortName(owner), '-p', JSON.stringify(patch));
+}
+
+/** A step that changes a pod's spec: by a strategic merge patch of that spec where the change is known, else in the editor. */
+export function changeTemplate(object: KubernetesObject, { facts }: Walk, next: string, podSpec?: object): Step {
   const owner = topOwner(object, facts);
-  return owner.kind === 'Pod' || owner.kind === 'Job' ? undefined : editCommand(owner);
+  if (owner.kind === 'Pod' || owner.kind === 'Job')
+    return { next: `${next}; to change the ${owner.kind}, delete it and create it again` };
+  const command = podSpec ? patchTemplate(owner, podSpec) : editCommand(owner);
+  // A ReplicaSet replaces no pod, and a StatefulSet none that is not ready.
+  const stays =
+    object.kind === 'Pod' &&
+    (owner.kind === 'ReplicaSet' || (owner.kind === 'StatefulSet' && !isPodReady(object as Pod)));
+  if (!stays) return { next, command };
+  return {
+    next: `${next}; then delete the pod, which its ${owner.kind} would keep`,
+    command: `${command} && ${commandFor(object, 'balsactl delete', shortName(object))}`,
+  };
 }

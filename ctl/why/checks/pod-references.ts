@@ -2,10 +2,11 @@ import type { ConfigMap, Pod } from '../../../daemon/apimachinery/types/core-v1.
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { withUsedVolumes } from '../../../daemon/kubelet/pods/used-volumes.ts';
 import type { Finding } from '../explanation.ts';
+import type { ReadOptions } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, editCommand, some } from '../words.ts';
-import { editTemplate } from './pod-owner.ts';
+import { changeTemplate } from './pod-owner.ts';
 
 const kinds = {
   ConfigMap: { resource: configmaps, id: 'MissingConfigMap', create: 'kubectl create configmap' },
@@ -50,7 +51,7 @@ function* neededBy(pod: Pod): Generator<Reference> {
 }
 
 /** ConfigMaps, Secrets and keys that a pod needs and that do not exist. */
-export function checkReferences(pod: Pod, walk: Walk): Finding[] {
+export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Finding[] {
   const { facts } = walk;
   const { namespace } = pod.metadata;
   return [...neededBy(pod)].flatMap(([kind, source, user]): Finding | Finding[] => {
@@ -58,7 +59,9 @@ export function checkReferences(pod: Pod, walk: Walk): Finding[] {
     const { resource, id, create } = kinds[kind];
     const keys = source.key === undefined ? (source.items ?? []).map(({ key }) => key) : [source.key];
     const object: Pick<ConfigMap, 'metadata' | 'data' | 'binaryData'> | null | undefined =
-      kind === 'Secret' ? facts.get(secrets, namespace, source.name) : facts.get(configmaps, namespace, source.name);
+      kind === 'Secret'
+        ? facts.get(secrets, namespace, source.name, options)
+        : facts.get(configmaps, namespace, source.name, options);
     if (object === undefined) return [];
     if (object === null) {
       // A list of Secrets would fetch all their values.
@@ -69,8 +72,9 @@ export function checkReferences(pod: Pod, walk: Walk): Finding[] {
         severity: 'fault',
         summary: `${kind} ${source.name} does not exist${hint}`,
         evidence: [`${user} needs it`],
-        next: hint ? 'correct the name' : 'create it with your values',
-        command: hint ? editTemplate(pod, walk) : commandFor(pod, create, source.name, ...literals),
+        ...(hint
+          ? changeTemplate(pod, walk, 'correct the name')
+          : { next: 'create it with your values', command: commandFor(pod, create, source.name, ...literals) }),
       };
     }
     const present = Object.keys({ ...object.data, ...object.binaryData });

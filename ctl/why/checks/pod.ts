@@ -1,22 +1,25 @@
 import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
-import type { ContainerStatus, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import type { ContainerStatus, Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumeclaims } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Cause, type CauseId, nameOf } from '../explanation.ts';
+import { type Advice, adviceFor } from '../advice.ts';
+import { type Cause, type CauseId, isTrouble, nameOf, type Step, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
-import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
-import { age, commandFor, eventsCommand, since } from '../words.ts';
+import { allOf, type Check, findingsOf, firstOf, ifSound, type Walk } from '../walk.ts';
+import { since } from '../words.ts';
 import { checkPodClaims } from './claim.ts';
 import { checkContainers } from './container.ts';
 import { checkFinalizers } from './finalizers.ts';
+import { checkRunningInit } from './init-container.ts';
 import { checkPodPolicies } from './network-policy.ts';
 import { followPaths } from './pod-network.ts';
-import { editTemplate } from './pod-owner.ts';
+import { changeTemplate } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { checkScheduling } from './scheduling.ts';
+import { openWarnings } from './warning-events.ts';
 
 /** How long a kubelet may take beyond a pod's grace period. */
 const stoppingMs = 30_000;
@@ -27,6 +30,18 @@ const statusesOf = ({ status }: Pod): ContainerStatus[] => [
   ...(status?.initContainerStatuses ?? []),
   ...(status?.containerStatuses ?? []),
 ];
+
+const nodeLogStep = ({ metadata, spec }: Pod): Step => ({
+  next: `on node ${spec.nodeName}, search journalctl -u balsad for ${metadata.name}, and check the runtime and the mounts with`,
+  command: 'balsactl doctor',
+});
+
+function troubledNodes(facts: Facts): ReadonlyMap<string | undefined, Node> {
+  const troubled = (facts.thorough ? facts.list(nodes, { optional: true }) : undefined)?.filter(({ status }) =>
+    status?.conditions?.some((one) => (one.type === 'Ready') !== (one.status === 'True')),
+  );
+  return new Map(troubled?.map((node) => [node.metadata.name, node]));
+}
 
 /** The status of a pod on a node that is down is out of date, so this comes first. */
 const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
@@ -56,24 +71,40 @@ const stopping: Check<Pod> = (pod, walk) => {
     severity: 'fault',
     summary: `node ${pod.spec.nodeName} has not stopped it, though its grace period is over`,
     evidence: warning && lastSeen(warning) >= Date.parse(deletionTimestamp ?? '') ? [warning.message ?? ''] : [],
-    next: "read balsad's log on that node",
+    ...nodeLogStep(pod),
   };
 };
+
+const failureAdvice: Advice = [
+  [/^DeadlineExceeded/, 'raise activeDeadlineSeconds'],
+  [/^(OutOf|NodeAffinity|NodePorts)/, 'remove spec.nodeName, so that the scheduler finds a node that fits'],
+  [/^SysctlForbidden/, 'remove the sysctl, or allow it on the node'],
+];
 
 /** The kubelet or a controller has ended the pod as a whole. */
 const endedByCluster: Check<Pod> = (pod, walk) => {
   const { reason, message = '' } = pod.status ?? {};
   if (!reason) return undefined;
   if (reason !== 'Evicted')
-    return { id: 'PodFailed', severity: 'fault', summary: `it failed: ${reason}`, evidence: [message] };
+    return {
+      id: 'PodFailed',
+      severity: 'fault',
+      summary: `it failed: ${reason}`,
+      evidence: [message],
+      next: `${adviceFor(failureAdvice, reason) ?? 'run it in a Deployment or a Job, which replace such pods'}; a failed pod must be created again`,
+    };
   const byLimit = /exceed(s|ed) (the|its).* limit/.test(message);
   return {
     id: 'Evicted',
     severity: 'fault',
     summary: `node ${pod.spec.nodeName} evicted it`,
     evidence: [message],
-    next: byLimit ? 'raise that limit, or write less' : 'request what the pod uses, or relieve the node',
-    command: byLimit ? editTemplate(pod, walk) : `balsactl why node/${pod.spec.nodeName}`,
+    ...(byLimit
+      ? changeTemplate(pod, walk, 'raise that limit, or write less')
+      : {
+          next: 'request what the pod uses, and see what the node lacks',
+          command: `balsactl why node/${pod.spec.nodeName}`,
+        }),
   };
 };
 
@@ -82,8 +113,7 @@ const failed: Check<Pod> = (pod) => ({
   severity: 'fault',
   summary: 'it failed',
   evidence: [findCondition(pod.status?.conditions, 'DisruptionTarget')?.message ?? ''],
-  next: 'read its events',
-  command: eventsCommand(pod),
+  next: 'a failed pod does not run again: create it again, in a Deployment or a Job if it should be replaced',
 });
 
 /** What keeps the kubelet from starting any container, by the reason of its event. */
@@ -96,6 +126,23 @@ const setUpFailures: Readonly<Record<string, readonly [CauseId, string]>> = {
   FailedPrepareDynamicResources: ['SandboxFailed', 'its devices cannot be prepared'],
 };
 
+const setUpAdvice: Advice = [
+  [/hostPath type check/, 'create that path on the node, or use the hostPath type DirectoryOrCreate or FileOrCreate'],
+  [/(secret|configmap)s? "[^"]*" not found/i, "create that object in the pod's namespace, or mark the volume optional"],
+  [/non-existent \w+ key/, "add that key, or remove it from the volume's items"],
+  [/Multi-Attach/, 'stop the pod that has the volume on the other node; give a Deployment the strategy Recreate'],
+  [/registered CSI drivers/, "run that CSI driver's node plug-in on this node"],
+  [
+    /helper program|bad option|unknown filesystem/,
+    "install the file system's mount helper on the node, such as nfs-common",
+  ],
+  [/\bnfs\b/i, "export that path to the node's address, and use a server name that the node itself resolves"],
+  [/does not exist|no such file/, 'create that path on the node'],
+  [/no runtime for|RuntimeHandler/, "add that handler to the node's containerd, or remove runtimeClassName"],
+  [/no IP addresses available/, 'move pods to other nodes: the pod range of this one is used up'],
+  [/sysctl/, "remove that sysctl from the pod's securityContext"],
+];
+
 const isBeingSetUp = (pod: Pod): boolean =>
   statusesOf(pod).every(({ state }) => /^(ContainerCreating|PodInitializing)$/.test(state?.waiting?.reason ?? ''));
 
@@ -105,13 +152,13 @@ const setUpFailed: Check<Pod> = (pod, walk) => {
   const event = walk.facts.events(pod).find(({ reason = '' }) => own(setUpFailures, reason) || /^Pull/.test(reason));
   const [id, summary] = own(setUpFailures, event?.reason ?? '') ?? [];
   if (id === undefined || summary === undefined) return undefined;
+  const next = adviceFor(setUpAdvice, event?.message ?? '');
   return {
     id,
     severity: 'fault',
     summary: `${summary} on node ${pod.spec.nodeName}`,
     evidence: [event?.message ?? ''],
-    next: 'correct what the message names; the node keeps trying',
-    command: eventsCommand(pod),
+    ...(next ? { next: `${next}; the node keeps trying` } : nodeLogStep(pod)),
   };
 };
 
@@ -125,43 +172,60 @@ const readinessGates: Check<Pod> = ({ spec, status }, { facts }) => {
       severity: since(containers.lastTransitionTime, facts) < stoppingMs ? 'waiting' : 'fault',
       summary: `its readiness gate ${conditionType} is not True`,
       evidence: [findCondition(status?.conditions, conditionType)?.message ?? ''],
-      next: 'check the controller that sets this condition',
+      next: `start the controller that sets ${conditionType}, or remove the entry from readinessGates`,
     }));
 };
 
 /** Nothing has failed. */
 const starting: Check<Pod> = (pod, { facts }) => {
   if (isPodReady(pod)) return undefined;
-  const init = pod.status?.initContainerStatuses?.find(({ state, ready }) => state?.running && !ready);
   const isLate = since(pod.metadata.creationTimestamp, facts) > startingMs && pod.status?.phase === 'Pending';
   const severity = isLate ? 'fault' : 'waiting';
-  if (init !== undefined)
-    return {
-      id: 'Starting',
-      severity,
-      summary: `init container ${init.name} has not finished`,
-      evidence: [`running for ${age(init.state?.running?.startedAt, facts)}`],
-      next: 'see what it waits for',
-      command: commandFor(pod, 'balsactl logs', pod.metadata.name, '-c', init.name),
-    };
   const [event] = facts.events(pod);
   return {
     id: 'Starting',
     severity,
     summary: isLate ? 'it has not started in over ten minutes' : 'it is starting',
     evidence: event ? [`last event: ${event.message}`] : [],
-    ...(isLate && { next: 'read its events', command: eventsCommand(pod) }),
+    ...(isLate && nodeLogStep(pod)),
   };
 };
 
 const running: Check<Pod> = (pod, walk) => {
   const found = findingsOf(allOf(checkContainers, readinessGates)(pod, walk));
-  return found.some(({ severity }) => severity !== 'note') ? found : [...found, ...findingsOf(starting(pod, walk))];
+  return found.some(({ severity }) => severity !== 'note')
+    ? found
+    : [...found, ...findingsOf(firstOf(checkRunningInit, starting)(pod, walk))];
 };
 
 const pathFromClient: Check<Pod> = (pod, walk) => walk.client && followPaths([pod], walk);
 
-const checkLivePod = firstOf(nodeDown, allOf(checkReferences, checkPodClaims), checkScheduling, setUpFailed, running);
+/** A pod runs on while what it depends on fails. */
+const atRisk: Check<Pod> = (pod, walk) => {
+  const { facts, follow } = walk;
+  if (!facts.thorough) return undefined;
+  const { namespace } = pod.metadata;
+  const claims = podInfoOf(pod).claims.flatMap(
+    (name) => facts.get(persistentvolumeclaims, namespace, name, { optional: true }) ?? [],
+  );
+  const node = troubledNodes(facts).get(pod.spec.nodeName);
+  return [
+    ...claims.flatMap(follow).filter(isTrouble),
+    ...(node ? follow(node).filter(({ id }) => id === 'NodeNotReady' || id === 'NodePressure') : []),
+    ...checkReferences({ ...pod, status: { phase: 'Pending' } }, walk, { optional: true }).map((found) => ({
+      ...found,
+      summary: `it could not start again: ${found.summary}`,
+    })),
+  ].map((found) => ({ ...found, ...warning }));
+};
+
+const checkLivePod = firstOf(
+  nodeDown,
+  allOf(checkReferences, checkPodClaims),
+  checkScheduling,
+  setUpFailed,
+  ifSound(running, atRisk),
+);
 
 export const checkPod: Check<Pod> = (pod, walk) => {
   const phase = pod.status?.phase;
@@ -212,8 +276,15 @@ export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause
     return !down.has(spec.nodeName);
   };
   const groups = new Map<string, Pod[]>();
+  const troubled = pods.length > 0 ? troubledNodes(facts) : undefined;
+  const risksOf = (pod: Pod): string =>
+    [
+      openWarnings(pod, facts).map(({ reason }) => reason),
+      troubled?.has(pod.spec.nodeName) && pod.spec.nodeName,
+      podInfoOf(pod).claims,
+    ].join();
   for (const pod of pods) {
-    const key = likenessOf(pod, isNodeUp, facts);
+    const key = likenessOf(pod, isNodeUp, facts) + (facts.thorough ? risksOf(pod) : '');
     if (!groups.get(key)?.push(pod)) groups.set(key, [pod]);
   }
   const born = ({ metadata }: Pod): string => `${metadata.creationTimestamp} ${metadata.name}`;

@@ -1,9 +1,10 @@
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { type Advice, adviceFor } from '../advice.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { patchCommand, since, some } from '../words.ts';
 import { type Refusal, refusalsOf } from './node-refusals.ts';
-import { editTemplate } from './pod-owner.ts';
+import { changeTemplate } from './pod-owner.ts';
 
 /** How long a scheduler may take to look at a new pod. */
 const schedulingMs = 30_000;
@@ -43,6 +44,15 @@ function refusalLines(refusals: readonly Refusal[]): string[] {
   });
 }
 
+/** By the scheduler's summary, where the reasons of each node are not known. */
+const summaryAdvice: Advice = [
+  [/no nodes available/, 'join a node with the agent role'],
+  [/Insufficient/, "lower the pod's request for the insufficient resource, or add a node"],
+  [/affinity|selector/, "correct the pod's nodeSelector or affinity, or label a node"],
+  [/taint/, 'add a toleration to the pod, or remove the taint'],
+  [/^/, 'remove the quoted requirement from the pod, or add a node that meets it'],
+];
+
 const unschedulable: Check<Pod> = (pod, walk) => {
   const condition = findCondition(pod.status?.conditions, 'PodScheduled');
   if (condition?.status !== 'False') return undefined;
@@ -52,17 +62,15 @@ const unschedulable: Check<Pod> = (pod, walk) => {
     return {
       ...found,
       evidence: [condition.message?.replace(/ preemption: .*/s, '') ?? ''],
-      next: 'relax what the pod asks for, or add a node that offers it',
-      command: editTemplate(pod, walk),
+      ...changeTemplate(pod, walk, adviceFor(summaryAdvice, condition.message ?? '')!),
     };
   // The node with the fewest objections is the easiest to win.
   const sorted = refusals.toSorted((a, b) => a.objections.length - b.objections.length);
-  const nearest = sorted[0]?.objections[0];
+  const { next, command } = sorted[0]!.objections[0]!;
   return {
     ...found,
     evidence: refusalLines(sorted),
-    next: nearest?.next,
-    command: nearest?.command ?? editTemplate(pod, walk),
+    ...(command ? { next, command } : changeTemplate(pod, walk, next)),
   };
 };
 

@@ -2,7 +2,7 @@ import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachi
 import { matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
-import type { Pod, PodTemplateSpec, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Pod, PodTemplateSpec, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import {
   daemonsets,
   deployments,
@@ -12,13 +12,16 @@ import {
   statefulsets,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import type { Finding } from '../explanation.ts';
+import { warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf, nearestLabels } from '../near-miss.ts';
-import { allOf, type Check, type Found, type Walk } from '../walk.ts';
-import { commandFor, editCommand, eventsCommand, labelText, patchCommand, shortName, since, some } from '../words.ts';
+import { allOf, type Check, type Found, ifSound, type Walk } from '../walk.ts';
+import { commandFor, editCommand, labelText, patchCommand, shortName, since, some } from '../words.ts';
+import { checkExternalName } from './external-name.ts';
 import { checkServicePolicies } from './network-policy.ts';
 import { followPods } from './pod.ts';
 import { followPaths } from './pod-network.ts';
+import { checkAsClient, type Endpoint } from './service-client.ts';
 import { checkTargetPorts } from './target-port.ts';
 
 /** How long a load balancer that says nothing may take. */
@@ -26,7 +29,7 @@ const addressMs = 60_000;
 
 type Workload = KubernetesObject & { spec?: { replicas?: number; template?: PodTemplateSpec } };
 
-const hasSelector = ({ spec }: Service): boolean =>
+export const hasSelector = ({ spec }: Service): boolean =>
   spec.type !== 'ExternalName' && Object.keys(spec.selector ?? {}).length > 0;
 
 const selectedPods = ({ metadata, spec }: Service, facts: Facts): readonly Pod[] | undefined =>
@@ -47,10 +50,15 @@ function withoutPods(service: Service, matching: readonly Pod[], walk: Walk): Fo
       if (workload.spec?.replicas !== 0) return walk.follow(workload);
       const command = commandFor(workload, 'balsactl scale', shortName(workload), '--replicas', '1');
       const summary = `it has no endpoints, because ${shortName(workload)} is scaled to zero`;
-      return [{ id: 'ScaledToZero', severity: 'note', summary, next: 'to serve again, scale it up', command }];
+      return [{ id: 'ScaledToZero', ...warning, summary, next: 'to serve again, scale it up', command }];
     });
   if (matching.length > 0)
-    return { id: 'NoEndpoints', severity: 'note', summary: 'all pods that it selects have ended or are being deleted' };
+    return {
+      id: 'NoEndpoints',
+      ...warning,
+      summary: 'all pods that it selects have ended or are being deleted',
+      next: 'create the pods again, or run them in a Deployment',
+    };
 
   const others = facts.thorough ? (facts.list(pods, { namespace }) ?? []).filter(isPodActive) : [];
   const samples = new Map(others.map((pod) => [controllerOf(pod)?.uid ?? pod.metadata.uid, pod]));
@@ -81,7 +89,9 @@ function withoutPods(service: Service, matching: readonly Pod[], walk: Walk): Fo
   return {
     ...found,
     evidence: places ? [`such pods run in namespace ${places}, but a Service selects only in its own`] : [],
-    next: "compare it with the pods' labels",
+    next: places
+      ? `create the Service in namespace ${places}, or select pods of this one`
+      : 'set spec.selector to labels that its pods have',
     command: commandFor(service, 'balsactl get pods --show-labels'),
   };
 }
@@ -105,11 +115,15 @@ const unmanaged: Check<Service> = (service, { facts }) => {
   if (hasSelector(service) || service.spec.type === 'ExternalName') return undefined;
   const labels = matchLabels({ 'kubernetes.io/service-name': service.metadata.name ?? '' });
   const slices = facts.list(endpointslices, { namespace: service.metadata.namespace, labels });
-  if (slices === undefined || slices.some(({ endpoints }) => endpoints?.length)) return undefined;
+  if (
+    slices === undefined ||
+    slices.some(({ endpoints }) => endpoints?.some(({ conditions }) => conditions?.ready !== false))
+  )
+    return undefined;
   return {
     id: 'NoEndpoints',
-    severity: 'note',
-    summary: 'it has no selector, and no EndpointSlice gives it an address',
+    ...warning,
+    summary: 'it has no selector, and no EndpointSlice gives it a ready address',
     next: 'add a selector, or create an EndpointSlice for it',
   };
 };
@@ -127,12 +141,26 @@ const loadBalancer: Check<Service> = (service, { facts }) => {
     severity: isRefused || since(metadata.creationTimestamp, facts) > addressMs ? 'fault' : 'waiting',
     summary: 'it has no external address',
     evidence: [said?.message ?? foreign ?? 'no load balancer has answered'],
-    next: isRefused ? 'ask for another port or address, or free this one' : 'check that a load balancer runs for it',
-    command: isRefused ? editCommand(service) : eventsCommand(service),
+    next: isRefused
+      ? 'ask for another port or address, or free this one'
+      : 'start the load balancer that should serve it, or use the type NodePort',
+    command: editCommand(service),
   };
 };
 
-export const checkService = allOf(selected, unmanaged, loadBalancer);
+const asClient: Check<Service> = (service, walk) => {
+  const { facts, start } = walk;
+  if (!facts.isActive)
+    return void facts.skip({ what: 'what a client gets', reason: 'passive', forbidden: false }, false);
+  // A route makes its own requests.
+  if (/^Ingress$|Route$/.test(start.kind ?? '') || (service.spec.type !== 'ExternalName' && !service.spec.clusterIP))
+    return undefined;
+  if (!hasSelector(service)) return checkAsClient(service, [], walk);
+  const active = selectedPods(service, facts)?.filter(isPodActive);
+  return active?.length ? checkAsClient(service, active, walk) : undefined;
+};
+
+export const checkService = ifSound(allOf(checkExternalName, selected, unmanaged, loadBalancer), asClient);
 
 export function serviceState(service: Service, facts: Facts): string {
   if (service.spec.type === 'ExternalName') return `an alias of ${service.spec.externalName}`;
@@ -150,6 +178,18 @@ export interface Backend {
   readonly usedFor: string;
 }
 
+const portOf = ({ spec }: Service, port: Backend['port']): ServicePort | undefined =>
+  spec.ports?.find((each) => (typeof port === 'string' ? each.name : each.port) === port);
+
+/** One ready pod of a backend. */
+export function backendEndpoint(backend: Backend, facts: Facts): Endpoint | undefined {
+  const service = facts.get(services, backend.namespace, backend.name);
+  if (!service || !hasSelector(service)) return undefined;
+  const port = portOf(service, backend.port);
+  const pod = selectedPods(service, facts)?.filter(isPodActive).find(isPodReady);
+  return port && pod && { service, port, pod };
+}
+
 /** Checks a backend of an Ingress or a route. Only the port in use counts, and not how the Service is exposed. */
 export function checkBackend(route: KubernetesObject, backend: Backend, { facts, follow }: Walk): readonly Finding[] {
   const { namespace, name, port, usedFor } = backend;
@@ -162,7 +202,7 @@ export function checkBackend(route: KubernetesObject, backend: Backend, { facts,
     return [{ ...found, id: 'MissingService', summary, evidence: [`needed for ${usedFor}`], next }];
   }
   const ports = service.spec.ports ?? [];
-  const used = ports.find((each) => (typeof port === 'string' ? each.name : each.port) === port);
+  const used = portOf(service, port);
   if (used !== undefined)
     return follow({
       ...service,

@@ -3,10 +3,11 @@ import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { ContainerPort, Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Finding } from '../explanation.ts';
+import { warning } from '../explanation.ts';
 import { didYouMean } from '../near-miss.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, editCommand, shortName, since, some } from '../words.ts';
-import { editTemplate } from './pod-owner.ts';
+import { changeTemplate } from './pod-owner.ts';
 
 /** A container without a readiness probe is ready at once, and may need this long to listen. */
 const listeningMs = 10_000;
@@ -74,17 +75,17 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
     next: 'set targetPort to the port that the program listens on',
   } as const;
 
+  const listens = (): undefined => void facts.record(`${shortName(pod)} listens on port ${target}`);
   const sockets = facts.listeningPorts(pod)?.filter((socket) => socket.protocol === protocol);
   if (sockets !== undefined) {
     const open = sockets.filter(({ loopback }) => !loopback).map((socket) => socket.port);
-    if (open.includes(target)) return undefined;
+    if (open.includes(target)) return listens();
     if (sockets.some((socket) => socket.port === target))
       return {
         ...found,
         summary: `${leads}, where the program listens only on the loopback address`,
         evidence: [`seen in ${shortName(pod)}`],
-        next: 'make it listen on 0.0.0.0 or ::',
-        command: editTemplate(pod, walk),
+        ...changeTemplate(pod, walk, 'make it listen on 0.0.0.0 or ::'),
       };
     // On the host's network, the sockets are those of the whole node.
     const own = pod.spec.hostNetwork ? open.filter((number) => declared.includes(number)) : open;
@@ -93,14 +94,15 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
     return {
       ...found,
       evidence,
-      next: 'see why the program does not listen',
+      next: `make the program listen on port ${target}; its log shows how far it has started`,
       command: commandFor(pod, 'balsactl logs', pod.metadata.name),
     };
   }
 
   const accepts = protocol === 'TCP' ? facts.acceptsConnection(pod, target) : undefined;
   const isDeclared = declared.includes(target);
-  if (accepts || (accepts === undefined && (isDeclared || declared.length === 0))) return undefined;
+  if (accepts) return listens();
+  if (accepts === undefined && (isDeclared || declared.length === 0)) return undefined;
   const evidence = [
     ...(accepts === false ? [`${shortName(pod)} refuses a connection to it`] : []),
     `${shortName(pod)} declares: ${some(declared, 8) || 'no ports'}`,
@@ -115,7 +117,7 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
   const doubt = isDeclared ? 'which refuses connections on the loopback address' : 'which the pods do not declare';
   return {
     ...found,
-    severity: 'note',
+    ...warning,
     summary: `${leads}, ${doubt}`,
     evidence,
     next: `if nothing listens there, ${found.next}`,

@@ -6,9 +6,9 @@ import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
-import { type Finding, isFault } from '../explanation.ts';
+import { type Finding, isFault, warning } from '../explanation.ts';
 import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
-import { commandFor, editCommand, eventsCommand, labelText, shortName } from '../words.ts';
+import { commandFor, editCommand, labelText, shortName } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
 import { followPods } from './pod.ts';
 
@@ -90,7 +90,7 @@ const noEligibleNode: Check<DaemonSet> = (set) => {
   const selector = labelText(set.spec?.template.spec?.nodeSelector);
   return {
     id: 'NoEligibleNode',
-    severity: 'note',
+    ...warning,
     summary: `no node matches its ${selector ? `nodeSelector ${selector}` : 'node affinity'} and tolerations`,
     next: 'if it should run, label a node or correct the template',
     command: editCommand(set),
@@ -117,10 +117,12 @@ function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): F
         ? `its rollout has made no progress for over ${deployment.spec.progressDeadlineSeconds}s`
         : 'its rollout is not complete: pods of an earlier revision still run',
       evidence: hasFault ? [] : found.flatMap(({ summary, evidence = [] }) => [`a pod: ${summary}`, ...evidence]),
-      next: canUndo ? 'if the last change is to blame, roll it back' : 'read its events',
+      next: canUndo
+        ? 'if the last change is to blame, roll it back'
+        : 'if its pods only start slowly, raise progressDeadlineSeconds; ask about one of them for its own next step',
       command: canUndo
         ? commandFor(deployment, 'balsactl rollout undo', shortName(deployment))
-        : eventsCommand(deployment),
+        : commandFor(deployment, 'balsactl get pods'),
     },
   ];
 }

@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -6,6 +7,8 @@ import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconf
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { gatewayCrds } from '../ingress/gateway-crds.ts';
+import { ca, clientObjects, clientQuestions, pair, tlsPort } from './why/client-setups.ts';
 import { demoPod, deployment, image, ingress, mounting, object, policy, service, shell } from './why/manifests.ts';
 
 /** `balsactl why` on what only a real kubelet and runtime say. All set-ups run at once, in one namespace of one node. */
@@ -92,7 +95,7 @@ const broken: readonly (readonly [object, string, RegExp])[] = [
   ],
   [to('loopback', 'shy', 8080), 'TargetPort', /listens only on the loopback address/],
   [to('wrong-port-without-cat', 'bare', 81), 'TargetPort', /pod\/bare refuses a connection/],
-  [ingress('second', { host: 'web.example', name: 'undeclared' }), 'RouteRejected', /PathConflict/],
+  [ingress('second', { host: 'web.localhost', name: 'undeclared' }), 'RouteRejected', /PathConflict/],
 ];
 
 /** No port is declared. */
@@ -102,7 +105,7 @@ const healthy = [
   deployment('web'),
   service('web'),
   to('undeclared', 'bare', 8080),
-  ingress('first', { host: 'web.example' }),
+  ingress('first', { host: 'web.localhost' }),
   demoPod('shy', { container: { command: ['httpd', '-f', '-p', '127.0.0.1:8080'] } }),
   // The proxy of the pod's own node is not subject to policies.
   demoPod('guarded'),
@@ -134,8 +137,13 @@ const expected = new Map(broken.map(([{ kind, metadata }, id, says]) => [nameOf(
 await t.test('each set-up has its cause, and the healthy ones have none', async (t) => {
   await node.start();
   await eventually('the ServiceAccount', () => node.kubectl(['get', 'serviceaccount/default']));
-  const items = [...roles, ...healthy, ...broken.map(([manifest]) => manifest)];
-  await node.kubectl(['create', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+  const create = (items, ...flags) =>
+    node.kubectl(['create', '-f', '-', ...flags], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+  await create([object('v1', 'Namespace', 'clients'), ...gatewayCrds]);
+  await create([...roles, ...healthy, ...broken.map(([manifest]) => manifest)]);
+  await node.kubectl(['wait', 'crd', '--all', '--for=condition=Established']);
+  await eventually('its ServiceAccount', () => node.kubectl(['get', 'serviceaccount/default', '-n', 'clients']));
+  await create(clientObjects, '-n', 'clients');
 
   // Containers that crash pass through other states, so each cause has to be seen once.
   const seen = new Map<string, string>();
@@ -145,7 +153,7 @@ await t.test('each set-up has its cause, and the healthy ones have none', async 
       const { stdout } = await node.balsactl('why', 'namespace/default', '-o', 'json');
       const explanation = JSON.parse(stdout);
       const alarms = [];
-      for (const cause of explanation.causes) {
+      for (const cause of explanation.causes.filter(({ severity }) => severity !== 'note')) {
         const name = nameOf(cause.path[1]);
         const text = explanationText({ ...explanation, causes: [cause] }, false);
         const wanted = expected.get(name);
@@ -165,12 +173,17 @@ await t.test('each set-up has its cause, and the healthy ones have none', async 
 
 await t.test('an Ingress that works, and a pod that has recovered', async (t) => {
   const ask = (target: string) =>
-    eventually(`${target} is healthy`, async () => {
+    eventually(`${target} works`, async () => {
       const { code, stdout } = await node.balsactl('why', target);
-      return code === 0 && / is healthy: (ready|served)/.test(stdout) && stdout;
+      return code === 0 && / (is healthy|has warnings): (ready|served)/.test(stdout) && stdout;
     });
-  t.equal(await ask('ingress/first'), `ingress/first is healthy: served at ${node.namespace.address}\n`);
-  t.match(await ask('pod/recovered'), /Note: container main runs again after exit code 1\n/);
+  t.match(
+    await ask('ingress/first'),
+    new RegExp(
+      `^ingress/first is healthy: served at [^]*Checked: GET http://web.localhost/ at ${node.namespace.address}: 200\n`,
+    ),
+  );
+  t.match(await ask('pod/recovered'), /has warnings[\s\S]*Note: container main runs again after exit code 1\n/);
 });
 
 await t.test('what the caller may not read is not checked, and never absent', async (t) => {
@@ -183,19 +196,52 @@ await t.test('what the caller may not read is not checked, and never absent', as
   };
   const [narrow, viewer] = await Promise.all(['narrow', 'viewer'].map(kubeconfigOf));
   const ask = (user: string, target: string) => node.balsactl(user, 'why', target);
-  t.has(await ask(narrow, 'service/web'), {
+  t.match(await ask(narrow, 'service/web'), {
     code: 4,
     stdout: 'service/web could not be checked in full\n\nNot checked: pods in namespace default (forbidden)\n',
   });
   t.match(await ask(narrow, 'deployment/crash'), { code: 4, stdout: /Not checked: replicasets/ });
   t.match(await ask(viewer, 'ingress/secure'), {
     code: 4,
-    stdout: /Not checked: secret\/none in.*\nNot checked: whether pod\/web-\S+ listens on port 8080 \(forbidden\)/,
+    stdout: /Not checked: secret\/none in[\s\S]*\nNot checked: whether pod\/web-\S+ listens on port 8080 \(forbidden\)/,
   });
+  t.match(await ask(viewer, 'service/web'), { code: 0, stdout: /Not checked: GET \S+ at pod\/web-\S+ \(forbidden\)/ });
   await eventuallyMatches(
     t,
     async () => (await ask(viewer, 'pod/locked-out')).stdout,
     /mounted.*\n.*secret "none" not found/,
   );
   t.match(await ask(viewer, 'pod/picky'), { code: 1, stdout: /0\/1 nodes are available[\s\S]*Not checked: nodes/ });
+});
+
+await t.test('what a client sees, and the commands that heal it', async (t) => {
+  const serve = `https.createServer(${JSON.stringify(pair)}, (_, response) => response.end()).listen(${tlsPort})`;
+  const server = spawn(...node.namespace.enter([process.execPath, '-e', serve]), { stdio: 'ignore' });
+  t.teardown(() => server.kill());
+  const prelude = `export KUBECONFIG=${node.kubeconfig}; balsactl() { ${node.programs.balsactl.join(' ')} "$@"; }`;
+  const sh = (line: string) => node.namespace.exec(['sh', '-c', `${prelude}; ${line}`]);
+  const answer = (question: string, says: RegExp) =>
+    eventually(
+      `${question} says ${says}`,
+      async () => {
+        const text = await sh(`balsactl why ${question} -n clients 2>&1 || true`);
+        if (!says.test(text)) throw new Error(text);
+        t.pass(`${question}: ${says}`);
+        return text;
+      },
+      120_000,
+      1_000,
+    );
+  for (const [question, says, heals] of clientQuestions) {
+    const text = await answer(question, says);
+    if (heals) await sh(/Next: .*:\n {4}(.*)/.exec(text)[1]);
+  }
+  for (const [question, , heals] of clientQuestions) if (heals) await answer(question, /^\S+ is healthy/);
+
+  const caFile = join(node.directory, 'test-ca.crt');
+  writeFileSync(caFile, ca.cert);
+  t.match(
+    await sh(`export NODE_EXTRA_CA_CERTS=${caFile}; balsactl why ingress/safe -n clients`),
+    /is healthy[\s\S]*200, with a trusted certificate/,
+  );
 });

@@ -5,22 +5,37 @@ import { startCluster } from 'balsa/testing';
 import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
 import { list, parseReference } from '../../../ctl/objects/objects.ts';
-import { causeIds } from '../../../ctl/why/explanation.ts';
+import { causeIds, isTrouble } from '../../../ctl/why/explanation.ts';
 import { unhealthyObjects, why } from '../../../ctl/why/index.ts';
 import { explanationText } from '../../../ctl/why/text.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
+import { edits } from './why/edits.ts';
 import { demoPod, deployment, object } from './why/manifests.ts';
-import { broken, guardPlugin, healthy, type Place, reserved, type Setup, testNodes } from './why/setups.ts';
+import {
+  broken,
+  guardPlugin,
+  healthy,
+  type Place,
+  reserved,
+  type Setup,
+  shopCertificate,
+  testNodes,
+  warned,
+} from './why/setups.ts';
 
 /** `balsactl why` on one cluster with simulated nodes, in which every set-up has a namespace. */
 t.setTimeout(900_000);
 t.jobs = 1;
 
 const timeoutMs = 180_000;
-const directory = t.testdir({ plugins: { 'guard.ts': guardPlugin } });
+const directory = t.testdir({
+  plugins: { 'guard.ts': guardPlugin },
+  'tls.crt': shopCertificate.cert,
+  'tls.key': shopCertificate.key,
+});
 const cluster = await startCluster({ nodes: testNodes, config: { pluginDir: join(directory, 'plugins') } });
 const control = connect({ kubeconfig: cluster.kubeconfigPath });
 t.teardown(() => {
@@ -32,11 +47,14 @@ writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}
   mode: 0o755,
 });
 
-function sh(line: string): Promise<{ code: number; output: string }> {
+function sh(line: string, edit = ''): Promise<{ code: number; output: string }> {
   const env = { PATH: `${directory}:${process.env['PATH']}`, KUBECONFIG: cluster.kubeconfigPath, HOME: directory };
   return new Promise((resolve) => {
-    execFile('sh', ['-c', line], { env }, (error, stdout, stderr) =>
-      resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
+    execFile(
+      'sh',
+      ['-c', line],
+      { cwd: directory, env: { ...env, EDITOR: `sed -i '${edit}'` } },
+      (error, stdout, stderr) => resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
     );
   });
 }
@@ -113,28 +131,29 @@ await t.test('all set-ups are applied', async () => {
   );
   for (const { metadata } of [...gatewayCrds, widgets])
     await cluster.waitFor(`crd/${metadata.name}`, 'Established', { timeoutMs });
-  await Promise.all(Object.entries({ ...broken, ...healthy }).map(([name, setup]) => prepare(name, setup)));
+  await Promise.all(Object.entries({ ...broken, ...warned, ...healthy }).map(([name, setup]) => prepare(name, setup)));
 });
 
 const commands = new Map<string, string>();
 
-for (const [name, setup] of Object.entries(broken))
-  await t.test(`broken: ${name}`, async (t) => {
-    const { explanation } = await answer(name, setup, 'broken');
-    t.strictSame(explanation.notChecked, []);
-    t.ok(
-      explanation.causes.every(({ severity, next }) => severity !== 'fault' || next),
-      'every fault has a next step',
-    );
-    t.notMatch(JSON.stringify(explanation), new RegExp(`hunter2|${btoa('hunter2-value')}`));
-    if (setup.commandFixes) commands.set(name, explanation.causes[0].command);
-  });
-
-for (const [name, setup] of Object.entries(healthy))
-  await t.test(`healthy: ${name}`, async (t) => {
-    const { explanation } = await answer(name, setup, 'healthy');
-    t.strictSame(explanation.notChecked, []);
-  });
+for (const [verdict, setups] of Object.entries({ broken, warning: warned, healthy }))
+  for (const [name, setup] of Object.entries(setups))
+    await t.test(`${verdict}: ${name}`, async (t) => {
+      const { explanation } = await answer(name, setup, verdict);
+      const { causes, checked, notChecked } = explanation;
+      t.strictSame(
+        notChecked.filter(({ reason }) => reason !== 'passive'),
+        [],
+      );
+      t.equal(checked.length > 0, verdict !== 'broken', 'a calm verdict says what it rests on');
+      t.ok(
+        causes.filter(isTrouble).every(({ next }) => next),
+        'every fault and warning has a next step',
+      );
+      t.notMatch(JSON.stringify(explanation), new RegExp(`hunter2|${btoa('hunter2-value')}`));
+      const command = causes[setup.mendedBy ?? 0]?.command;
+      if (command) commands.set(name, command);
+    });
 
 await t.test('a survey of objects in memory finds the same', async (t) => {
   const names = [
@@ -167,18 +186,6 @@ await t.test('a survey of objects in memory finds the same', async (t) => {
     ['Service: TargetPort'],
     'only the port that the Ingress does not use',
   );
-});
-
-await t.test('the commands that it suggests mend the fault', async (t) => {
-  for (const command of commands.values()) t.match(await sh(command), { code: 0 }, command);
-  for (const name of commands.keys()) {
-    const verdict = () =>
-      ask(name, broken[name]).then(
-        (found) => found.verdict,
-        (error) => error.details,
-      );
-    await eventually(`${name} is mended`, async () => /^healthy$|not found/.test(await verdict()), timeoutMs);
-  }
 });
 
 await t.test('a rollout in progress raises no alarm', async (t) => {
@@ -241,7 +248,52 @@ await t.test('exit codes, JSON, and text from the cluster', async (t) => {
   });
   t.match(await sh('balsactl why pod/none'), { code: 3, output: /not found/ });
   t.match(await sh('balsactl why svc/kubernetes --from a/b/c'), { code: 2, output: /expected a pod/ });
-  t.strictSame(await sh('balsactl why svc/kubernetes'), { code: 0, output: 'service/kubernetes is healthy\n' });
+  t.match(await sh('balsactl why svc/kubernetes'), { code: 0, output: /^service\/kubernetes is healthy\n\nChecked: / });
+  t.match(await sh('balsactl why svc/db -n no-selector'), { code: 0, output: /has warnings/ });
+  t.match(await sh('balsactl why ing/shop -n whole-chain'), {
+    code: 0,
+    output: /Not checked: requests to ingress\/shop \(no node reports a running proxy\)/,
+  });
+});
+
+await t.test('every command that it suggests runs, and each that changes something heals its object', async (t) => {
+  const setups = { ...broken, ...warned };
+  // A Gateway is pending until a node reports its ports, which no simulated node does.
+  const sockets = Array.from({ length: 254 }, (_, index) =>
+    [80, 8443].map((port) => `${port}_198-18-1-${index + 1}`),
+  ).flat();
+  const annotations = { 'balsa.io/haproxy': JSON.stringify({ ports: { ingress: [80], gateway: [] }, sockets }) };
+  await cluster.client.patch(resources.nodes, { name: 'a' }, { metadata: { annotations } }, { type: 'merge' });
+  const looks = new Map<string, string>();
+  const cures = [...commands].filter(([, command]) => {
+    const [look] = /^balsactl (logs|get \w+|describe|history|plugin list|doctor)/.exec(command) ?? [];
+    if (look) looks.set(look, command);
+    return !look;
+  });
+  // It is meant for a node, and these are simulated.
+  looks.delete('balsactl doctor');
+  const queue = [...cures, ...looks].values();
+  const work = async () => {
+    for (const [name, command] of queue) {
+      const { code, output } = await sh(command, edits[name]);
+      t.equal(code, 0, `${name}: ${command}`, { output });
+    }
+  };
+  await Promise.all([work(), work(), work()]);
+  const heals = async (name: string) => {
+    const found = await ask(name, setups[name]).catch((error) => error);
+    if (found.verdict === 'healthy' || (setups[name].causes[0] === 'Finalizer' && /not found/.test(found.details)))
+      return true;
+    throw found.verdict ? new Error(explanationText(found, false)) : found;
+  };
+  await Promise.all(
+    cures.map(([name]) =>
+      t.resolves(
+        eventually(name, () => heals(name), timeoutMs, 1000),
+        `${name} heals`,
+      ),
+    ),
+  );
 });
 
 await t.test("the guide's examples, and its list of causes", async (t) => {

@@ -42,7 +42,7 @@ export const job = (name, options = {}, spec = {}) =>
   object('batch/v1', 'Job', name, { spec: jobSpec(name, options, spec) });
 export const cronJob = (name, spec = {}) =>
   object('batch/v1', 'CronJob', name, {
-    spec: { schedule: '0 0 30 2 *', jobTemplate: { spec: jobSpec(name, {}, {}) }, ...spec },
+    spec: { schedule: '0 0 29 2 *', jobTemplate: { spec: jobSpec(name, {}, {}) }, ...spec },
   });
 
 export const service = (name, spec = {}) =>
@@ -50,11 +50,16 @@ export const service = (name, spec = {}) =>
     spec: { selector: { app: name }, ports: [{ port: 80, targetPort: 8080 }], ...spec },
   });
 
+/** Names below .localhost resolve without a name server. */
 let hosts = 0;
 
 export function ingress(name, backend, spec = {}) {
-  const { name: serviceName = 'web', port = 80, host = `host-${hosts++}.example` } = backend;
-  const path = { path: '/', pathType: 'Prefix', backend: { service: { name: serviceName, port: { number: port } } } };
+  const { name: serviceName = 'web', port = 80, host = `host-${hosts++}.localhost`, prefix = '/' } = backend;
+  const path = {
+    path: prefix,
+    pathType: 'Prefix',
+    backend: { service: { name: serviceName, port: { number: port } } },
+  };
   return object('networking.k8s.io/v1', 'Ingress', name, {
     spec: { ingressClassName: 'balsa', rules: [{ host, http: { paths: [path] } }], ...spec },
   });
@@ -74,3 +79,6 @@ export const mounting = (source) => ({
 });
 
 export const shell = (script, more = {}) => ({ container: { command: ['sh', '-c', script], ...more } });
+
+export const tlsSecret = (name, { cert, key }) =>
+  object('v1', 'Secret', name, { type: 'kubernetes.io/tls', stringData: { 'tls.crt': cert, 'tls.key': key } });

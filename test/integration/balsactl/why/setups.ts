@@ -1,5 +1,6 @@
 import { nodes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../../daemon/lib/testing/eventually.ts';
+import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts';
 import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
 import {
   claim,
@@ -16,6 +17,7 @@ import {
   replicaSet,
   service,
   statefulSet,
+  tlsSecret,
 } from './manifests.ts';
 
 /** A set-up's way to its own namespace. */
@@ -39,8 +41,8 @@ export interface Setup {
   /** The ids of all causes, in order. */
   readonly causes: readonly string[];
   readonly says: RegExp;
-  /** The command of the first cause makes the object healthy. */
-  readonly commandFixes?: boolean;
+  /** The index of the cause whose command is run. Default: 0. */
+  readonly mendedBy?: number;
 }
 
 const zone = 'topology.kubernetes.io/zone';
@@ -60,9 +62,9 @@ export default definePlugin({
     namespaceSelector: {
       matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values: ['plug-in-denies', 'plug-in-throws'] }],
     },
-    validate(_pod, { namespace }) {
+    validate(pod, { namespace }) {
       if (namespace === 'plug-in-throws') throw new Error('a bug');
-      return 'not here';
+      return pod.metadata.labels?.owner ? undefined : 'not here';
     },
   },
 });
@@ -88,6 +90,10 @@ const inOwn = (namespace) => ({ matchLabels: { 'kubernetes.io/metadata.name': na
 const podCreation = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }];
 const admission = 'admissionregistration.k8s.io/v1';
 const gateway = 'gateway.networking.k8s.io/v1';
+const listeners = [{ name: 'http', protocol: 'HTTP', port: 80 }];
+const mainGateway = object(gateway, 'Gateway', 'main', {
+  spec: { gatewayClassName: 'balsa', listeners, allowedListeners: { namespaces: { from: 'Same' } } },
+});
 const route = (parent, backend) =>
   object(gateway, 'HTTPRoute', 'web', {
     spec: { parentRefs: [{ name: parent }], rules: [{ backendRefs: [{ name: backend, port: 80 }] }] },
@@ -117,13 +123,59 @@ const onceCounted =
     await apply(...objects);
   };
 
+async function warn({ cluster, namespace, waitFor }: Place, target: string, event: object): Promise<void> {
+  const { kind, metadata } = await waitFor(target, () => true);
+  const involvedObject = { kind, namespace: metadata.namespace, name: metadata.name, uid: metadata.uid };
+  await cluster.apply(
+    object(
+      'v1',
+      'Event',
+      'warning',
+      { involvedObject, type: 'Warning', source: { component: 'tester' }, ...event },
+      { namespace },
+    ),
+  );
+}
+const retained = (name, namespace) =>
+  volume(name, { storageClassName: name, claimRef: { namespace, name: 'data', uid: 'of-a-deleted-claim' } });
+const alias = (externalName) => service('db', { type: 'ExternalName', externalName });
+const waitingFor = (host) => ({
+  initContainers: [{ name: 'wait', image, command: ['sh', '-c', `until nc -z ${host}; do sleep 1; done`] }],
+  simulate: { container: 'wait', running: true },
+});
+const certificateFor = async (host, days = 1, issued = new Date()) =>
+  issue(await createCa('ca', issued), { commonName: host, names: [host], usages: ['server'], days }, issued);
+export const shopCertificate = await certificateFor('shop.example');
+const servedWith = (pair) => [
+  ...web,
+  tlsSecret('cert', pair),
+  ingress('shop', {}, { tls: [{ hosts: ['shop.example'], secretName: 'cert' }] }),
+];
+
 export const broken: Record<string, Setup> = {
+  'alias-of-an-address': {
+    ask: 'service/db',
+    objects: [alias('192.0.2.7')],
+    causes: ['ExternalName'],
+    says: /192.0.2.7 is an address/,
+  },
+  'short-alias': {
+    ask: 'service/db',
+    objects: [...web, alias('web.short-alias')],
+    causes: ['ExternalName'],
+    says: /is not a full name/,
+  },
+  'alias-of-no-service': {
+    ask: 'service/db',
+    objects: [...web, alias('none.alias-of-no-service.svc.cluster.local')],
+    causes: ['ExternalName'],
+    says: /none, which does not exist/,
+  },
   'selector-typo': {
     ask: 'service/web',
     objects: [deployment('web'), deployment('db'), service('web', { selector: { app: 'wbe' } })],
     causes: ['SelectorMatchesNothing'],
     says: /selector app=wbe matches no pod\n.*closest: the pods of deployment\/web, with app=web/,
-    commandFixes: true,
   },
   'selector-with-a-label-too-many': {
     ask: 'service/web',
@@ -143,7 +195,6 @@ export const broken: Record<string, Setup> = {
     objects: [deployment('web', http), service('web', { ports: [{ port: 80, targetPort: 'htp' }] })],
     causes: ['TargetPort'],
     says: /targetPort htp, but no pod has a TCP port of that name; did you mean http\?/,
-    commandFixes: true,
   },
   'load-balancer': {
     ask: 'service/web',
@@ -224,6 +275,18 @@ export const broken: Record<string, Setup> = {
     causes: ['TLSSecret'],
     says: /has no PEM certificate in tls.crt/,
   },
+  'expired-certificate': {
+    ask: 'ingress/shop',
+    objects: servedWith(await certificateFor('shop.example', 0)),
+    causes: ['TLSSecret'],
+    says: /has a certificate that expired on /,
+  },
+  'certificate-of-another-host': {
+    ask: 'ingress/shop',
+    objects: servedWith(await certificateFor('blog.example')),
+    causes: ['TLSSecret'],
+    says: /is for blog.example, not for shop.example/,
+  },
   'ingress-class': {
     ask: 'ingress/shop',
     objects: [...web, ingress('shop', {}, { ingressClassName: 'traefik' })],
@@ -245,22 +308,38 @@ export const broken: Record<string, Setup> = {
   },
   'route-without-gateway-and-service': {
     ask: 'httproute/web',
-    objects: [...web, route('edge', 'api')],
+    objects: [...web, mainGateway, route('edge', 'api')],
     causes: ['MissingGateway', 'MissingService'],
     says: /its Gateway \S+\/edge does not exist/,
   },
   'tls-route-to-a-listener-set-without-gateway': {
     ask: 'tlsroute/web',
     objects: [
-      object(gateway, 'TLSRoute', 'web', { spec: { parentRefs: [{ kind: 'ListenerSet', name: 'more' }] } }),
-      object(gateway, 'ListenerSet', 'more', { spec: { parentRef: { name: 'edge' } } }),
+      object(gateway, 'TLSRoute', 'web', {
+        spec: {
+          parentRefs: [{ kind: 'ListenerSet', name: 'more' }],
+          rules: [{ backendRefs: [{ name: 'web', port: 80 }] }],
+        },
+      }),
+      object(gateway, 'ListenerSet', 'more', {
+        spec: {
+          parentRef: { name: 'edge' },
+          listeners: [{ name: 'tls', protocol: 'TLS', port: 8443, tls: { mode: 'Passthrough' } }],
+        },
+      }),
+      mainGateway,
+      ...web,
     ],
     causes: ['MissingGateway'],
     says: /more: its Gateway \S+\/edge does not exist/,
   },
   'route-to-a-gateway-without-class': {
     ask: 'httproute/web',
-    objects: [...web, route('edge', 'web'), object(gateway, 'Gateway', 'edge', { spec: { gatewayClassName: 'none' } })],
+    objects: [
+      ...web,
+      route('edge', 'web'),
+      object(gateway, 'Gateway', 'edge', { spec: { gatewayClassName: 'none', listeners } }),
+    ],
     causes: ['MissingGateway'],
     says: /edge: nothing serves it: GatewayClass none does not exist/,
   },
@@ -297,7 +376,6 @@ export const broken: Record<string, Setup> = {
     objects: [demoPod('web', mounting({ secret: { secretName: 'login' } }))],
     causes: ['MissingSecret'],
     says: /Secret login does not exist\n.*volume data needs it/,
-    commandFixes: true,
   },
   'missing-key': {
     ask: 'pod/web',
@@ -319,6 +397,35 @@ export const broken: Record<string, Setup> = {
     objects: [daemonSet('agent', { priorityClassName: 'urgent' })],
     causes: ['CreateFailed'],
     says: /\| no PriorityClass with name urgent was found/,
+  },
+  'stateful-set-with-a-bad-image': {
+    ask: 'statefulset/db',
+    objects: [statefulSet('db', unpullable)],
+    causes: ['ImagePull'],
+    says: /then delete the pod, which its StatefulSet would keep/,
+  },
+  'init-waits-for-a-typo': {
+    ask: 'deployment/app',
+    objects: [...web, deployment('app', waitingFor('webb 80'))],
+    causes: ['InitWaits'],
+    says: /waits for Service webb, which does not exist; did you mean web\?/,
+  },
+  'init-waits-for-the-target-port': {
+    ask: 'pod/app',
+    objects: [...web, demoPod('app', waitingFor('web 8080'))],
+    causes: ['InitWaits'],
+    says: /wait for one of the Service's ports: 80/,
+  },
+  'autoscaler-without-target': {
+    ask: 'namespace',
+    objects: [
+      deployment('web', {}, { replicas: 0 }),
+      object('autoscaling/v2', 'HorizontalPodAutoscaler', 'web', {
+        spec: { maxReplicas: 2, scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'wbe' } },
+      }),
+    ],
+    causes: ['Autoscaler'],
+    says: /its target Deployment wbe does not exist; did you mean web\?/,
   },
   'readiness-gate': {
     ask: 'pod/web',
@@ -492,7 +599,6 @@ export const broken: Record<string, Setup> = {
     objects: [demoPod('web', { schedulingGates: [{ name: 'example.com/approval' }] })],
     causes: ['SchedulingGates'],
     says: /gate example.com\/approval/,
-    commandFixes: true,
   },
   'unknown-scheduler': {
     ask: 'pod/web',
@@ -529,6 +635,31 @@ export const broken: Record<string, Setup> = {
     causes: ['ClaimUnbound'],
     says: /no PersistentVolume matches it.*\n.*1Gi, ReadWriteOnce/,
   },
+  'retained-volume': {
+    ask: 'pvc/data',
+    objects: [retained('kept', 'retained-volume'), claim('data', { storageClassName: 'kept' })],
+    causes: ['VolumeReleased'],
+    says: /kept fits it, but its claimRef still names the deleted claim/,
+  },
+  'retained-volume-by-name': {
+    ask: 'pod/db',
+    objects: [
+      retained('named', 'default'),
+      claim('new', { storageClassName: 'named', volumeName: 'named' }),
+      demoPod('db', using('new')),
+    ],
+    causes: ['VolumeReleased'],
+    says: /deleted claim default\/data/,
+  },
+  'volume-too-small': {
+    ask: 'pvc/data',
+    objects: [
+      volume('small', { storageClassName: 'manual', capacity: { storage: '1Mi' } }),
+      claim('data', { storageClassName: 'manual' }),
+    ],
+    causes: ['ClaimUnbound'],
+    says: /small has 1Mi.*too small/,
+  },
   'claim-without-provisioner': {
     ask: 'pvc/data',
     objects: [
@@ -554,7 +685,6 @@ export const broken: Record<string, Setup> = {
     next: ({ remove }) => remove('configmap/old'),
     causes: ['Finalizer'],
     says: /being deleted[\s\S]*the finalizer example.com\/backup holds its deletion/,
-    commandFixes: true,
   },
   'claim-in-use': {
     ask: 'pvc/data',
@@ -576,6 +706,31 @@ export const broken: Record<string, Setup> = {
     causes: ['ImagePull'],
     says: /Cause: pod\/api-\S+: container main cannot get its image/,
   },
+  'custom-resource-with-a-broken-pod': {
+    ask: 'widget/blue',
+    objects: [object('example.com/v1', 'Widget', 'blue')],
+    async next({ waitFor, apply }) {
+      const { apiVersion, kind, metadata } = await waitFor('widget/blue', () => true);
+      await apply(
+        demoPod('blue', unpullable, { ownerReferences: [{ apiVersion, kind, name: 'blue', uid: metadata.uid }] }),
+      );
+    },
+    causes: ['ImagePull'],
+    says: /Cause: pod\/blue/,
+  },
+  'reconcile-keeps-failing': {
+    ask: 'namespace',
+    objects: [object('example.com/v1', 'Widget', 'blue')],
+    hold: (place) =>
+      warn(place, 'widget/blue', {
+        reason: 'ReconcileFailed',
+        count: 9,
+        source: { component: 'plugin-paint' },
+        lastTimestamp: new Date(Date.now() + 120_000).toISOString(),
+      }),
+    causes: ['WarningEvent'],
+    says: /plugin-paint warns of it: ReconcileFailed[\s\S]*balsactl plugin list/,
+  },
   'custom-resource': {
     ask: 'widget/blue',
     objects: [
@@ -596,13 +751,13 @@ export const broken: Record<string, Setup> = {
       ),
     causes: ['RolloutPaused'],
     says: /paused, so its current template is not rolled out/,
-    commandFixes: true,
   },
   'rollout-to-a-bad-image': {
     ask: 'deployment/web',
     objects: [deployment('web')],
     next: (place) => rolledOut(place).then(() => place.apply(deployment('web', unpullable))),
     causes: ['ImagePull', 'RolloutStuck'],
+    mendedBy: 1,
     says: /1 of 1 pod ready[\s\S]*balsactl rollout undo deployment\/web/,
   },
   'rollout-past-its-deadline': {
@@ -634,7 +789,6 @@ export const broken: Record<string, Setup> = {
     objects: [cronJob('report', { suspend: true })],
     causes: ['Suspended'],
     says: /suspended, and starts no Jobs/,
-    commandFixes: true,
   },
 
   'node-down': {
@@ -699,54 +853,38 @@ export const healthy: Record<string, Setup> = {
     causes: [],
     says: /is healthy: served at/,
   },
-  'ingress-of-another-controller': {
-    ask: 'ingress/shop',
-    objects: [
-      ...web,
-      object('networking.k8s.io/v1', 'IngressClass', 'other', { spec: { controller: 'example.com/other' } }),
-      ingress('shop', {}, { ingressClassName: 'other' }),
-    ],
-    causes: ['IngressClass'],
-    says: /Note: the controller of class other has published no address/,
-  },
   'scaled-to-zero': {
     ask: 'deployment/web',
     objects: [deployment('web', {}, { replicas: 0 })],
     causes: [],
-    says: /is healthy: scaled to zero\n$/,
+    says: /is healthy: scaled to zero\n\nChecked: /,
   },
-  'service-of-no-replicas': {
-    ask: 'service/web',
-    objects: [deployment('web', {}, { replicas: 0 }), service('web')],
-    causes: ['ScaledToZero'],
-    says: /deployment\/web is scaled to zero/,
+  'old-warning': {
+    ask: 'pod/web',
+    objects: [demoPod('web')],
+    next: (place) => warn(place, 'pod/web', { reason: 'Odd', lastTimestamp: '2020-01-01T00:00:00Z' }),
+    causes: [],
+    says: /Checked: Pod: containers.*\nChecked: recent Warning events/,
   },
-  'completed-job': { ask: 'job/import', objects: [job('import')], causes: [], says: /is healthy: completed\n$/ },
-  'cron-job': { ask: 'cronjob/report', objects: [cronJob('report')], causes: [], says: /is healthy\n$/ },
+  'completed-job': {
+    ask: 'job/import',
+    objects: [job('import')],
+    causes: [],
+    says: /is healthy: completed\n\nChecked: /,
+  },
+  'cron-job': { ask: 'cronjob/report', objects: [cronJob('report')], causes: [], says: /is healthy\n\nChecked: / },
   'daemon-set': { ask: 'daemonset/agent', objects: [daemonSet('agent')], causes: [], says: /2 of 2 pods ready/ },
-  'daemon-set-for-other-nodes': {
-    ask: 'daemonset/agent',
-    objects: [daemonSet('agent', { nodeSelector: { gpu: 'yes' } })],
-    causes: ['NoEligibleNode'],
-    says: /nodeSelector gpu=yes/,
-  },
   headless: {
     ask: 'service/db',
     objects: [statefulSet('db'), service('db', { clusterIP: 'None', ports: [] })],
     causes: [],
-    says: /1 of 1 pod ready\n$/,
+    says: /1 of 1 pod ready\n\nChecked: /,
   },
   'external-name': {
     ask: 'service/db',
     objects: [service('db', { type: 'ExternalName', externalName: 'db.example' })],
     causes: [],
-    says: /an alias of db.example\n$/,
-  },
-  'no-selector': {
-    ask: 'service/db',
-    objects: [service('db', { selector: undefined })],
-    causes: ['NoEndpoints'],
-    says: /it has no selector/,
+    says: /an alias of db.example\n\nChecked: /,
   },
   'first-consumer': {
     ask: 'pvc/data',
@@ -773,7 +911,7 @@ export const healthy: Record<string, Setup> = {
         apply(statefulSet('db', { serviceAccountName: 'default' })),
       ),
     causes: [],
-    says: /1 of 1 pod ready\n$/,
+    says: /1 of 1 pod ready\n\nChecked: /,
   },
   'allowed-client': {
     ask: 'service/web',
@@ -832,6 +970,87 @@ export const healthy: Record<string, Setup> = {
     objects: [deployment('web', on('a')), budget({ maxUnavailable: 0 })],
     next: rolledOut,
     causes: [],
-    says: /^node\/a is healthy: Ready\n$/,
+    says: /^node\/a is healthy: Ready\n\nChecked: /,
+  },
+};
+
+/** No fault is certain, but the object is not called healthy. */
+export const warned: Record<string, Setup> = {
+  'ingress-of-another-controller': {
+    ask: 'ingress/shop',
+    objects: [
+      ...web,
+      object('networking.k8s.io/v1', 'IngressClass', 'other', { spec: { controller: 'example.com/other' } }),
+      ingress('shop', {}, { ingressClassName: 'other' }),
+    ],
+    causes: ['IngressClass'],
+    says: /Note: the controller of class other has published no address/,
+  },
+  'service-of-no-replicas': {
+    ask: 'service/web',
+    objects: [deployment('web', {}, { replicas: 0 }), service('web')],
+    causes: ['ScaledToZero'],
+    says: /deployment\/web is scaled to zero/,
+  },
+  'daemon-set-for-other-nodes': {
+    ask: 'daemonset/agent',
+    objects: [daemonSet('agent', { nodeSelector: { gpu: 'yes' } })],
+    causes: ['NoEligibleNode'],
+    says: /nodeSelector gpu=yes/,
+  },
+  'no-selector': {
+    ask: 'service/db',
+    objects: [service('db', { selector: undefined })],
+    causes: ['NoEndpoints'],
+    says: /it has no selector/,
+  },
+
+  'warning-of-the-youngest-pod': {
+    ask: 'statefulset/db',
+    objects: [statefulSet('db', {}, { replicas: 2 })],
+    next: (place) => warn(place, 'pod/db-1', { reason: 'Unhealthy', message: 'Liveness probe failed: timeout' }),
+    causes: ['WarningEvent'],
+    says: /has warnings: 2 of 2[\s\S]*pod\/db-1: tester warns of it: Unhealthy[\s\S]*raise the probe's timeoutSeconds/,
+  },
+  'warning-of-any-kind': {
+    ask: 'namespace',
+    objects: [object('v1', 'ConfigMap', 'rules')],
+    next: (place) => warn(place, 'configmap/rules', { reason: 'BadRule', message: 'line 3' }),
+    causes: ['WarningEvent'],
+    says: /configmap\/rules: tester warns of it: BadRule\n {2}\| line 3/,
+  },
+  'warning-of-a-node': {
+    ask: 'node/b',
+    next: (place) => warn({ ...place, namespace: 'default' }, 'node/b', { reason: 'SystemOOM' }),
+    causes: ['WarningEvent'],
+    says: /SystemOOM/,
+  },
+  'workload-behind-a-broken-service': {
+    ask: 'deployment/web',
+    objects: [web[0], service('web', { ports: [{ port: 80, targetPort: 'htp' }] })],
+    causes: ['TargetPort'],
+    says: /Note: service\/web: port 80 leads to targetPort htp/,
+  },
+  'config-map-deleted-under-a-pod': {
+    ask: 'pod/web',
+    objects: [
+      object('v1', 'ConfigMap', 'settings', { data: { a: 'b' } }),
+      demoPod('web', variable({ configMapKeyRef: { name: 'settings', key: 'a' } })),
+    ],
+    next: ({ waitFor, remove }) => waitFor('pod/web', 'Ready').then(() => remove('configmap/settings')),
+    causes: ['MissingConfigMap'],
+    says: /could not start again: ConfigMap settings does not exist/,
+  },
+  'released-volume': {
+    ask: 'pv/left',
+    objects: [retained('left', 'released-volume')],
+    causes: ['VolumeReleased'],
+    says: /claimRef names the deleted claim released-volume\/data/,
+  },
+  'ingress-problem-without-an-event': {
+    ask: 'ingress/shop',
+    objects: [web[0], service('web', { ports: [{ port: 443, targetPort: 8080 }] }), ingress('shop', { port: 443 })],
+    causes: ['RouteRejected'],
+    says: /PlainHTTP[\s\S]*Next: set appProtocol/,
   },
 };

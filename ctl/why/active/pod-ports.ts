@@ -1,12 +1,11 @@
 import { status } from '@grpc/grpc-js';
-import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient, ExecResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { ListeningPort } from './facts.ts';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { ListeningPort } from '../facts.ts';
+import { execIn } from './exec.ts';
 
-const execTimeoutMs = 10_000;
 /** A forwarded connection reports a refusal, but not its success. */
 const refusalTimeoutMs = 2_000;
-const maxTableBytes = 8 << 20;
 
 /** By the state of a socket in the kernel's tables: TCP_LISTEN, and TCP_CLOSE for an unconnected UDP socket. */
 const protocols: Readonly<Record<string, string>> = { '0A': 'TCP', '07': 'UDP' };
@@ -23,32 +22,12 @@ export function parseSocketTables(text: string): ListeningPort[] {
 }
 
 /** Reads the socket tables of a pod's network with its `cat`. Rejects if the image has none. */
-export async function listeningPorts(client: ControlClient, { metadata, spec }: Pod): Promise<ListeningPort[]> {
-  const call = client.exec({ deadline: Date.now() + execTimeoutMs });
-  // Hanging up is an error of the call, which nobody waits for any more.
-  call.on('error', () => {});
-  const value = {
-    namespace: metadata.namespace ?? '',
-    pod: metadata.name ?? '',
-    container: spec.containers[0]?.name ?? '',
-    command: ['cat', ...['tcp', 'tcp6', 'udp', 'udp6'].map((table) => `/proc/net/${table}`)],
-    stdin: false,
-    tty: false,
-  };
-  call.write({ request: { $case: 'start', value } });
-  let text = '';
-  try {
-    for await (const { response } of call as unknown as AsyncIterable<ExecResponse>) {
-      if (response?.$case === 'stdout') text += response.value.toString('latin1');
-      if (text.length > maxTableBytes) break;
-      // Without IPv6, two of the files are missing and the exit code is 1.
-      if (response?.$case === 'exit' && response.value.message === '' && text.includes('local_address'))
-        return parseSocketTables(text);
-    }
-  } finally {
-    call.cancel();
-  }
-  throw new Error('cannot read the socket tables');
+export async function listeningPorts(client: ControlClient, pod: Pod): Promise<ListeningPort[]> {
+  const tables = ['tcp', 'tcp6', 'udp', 'udp6'].map((table) => `/proc/net/${table}`);
+  // Without IPv6, two of the files are missing and the exit code is 1.
+  const { stdout } = await execIn(client, pod, ['cat', ...tables]);
+  if (!stdout.includes('local_address')) throw new Error('cannot read the socket tables');
+  return parseSocketTables(stdout);
 }
 
 /** Opens one forwarded connection and sends nothing. Rejects if the port cannot be tried. */

@@ -1,0 +1,42 @@
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient, ExecResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+
+const execTimeoutMs = 10_000;
+const maxOutputBytes = 8 << 20;
+
+export interface ExecResult {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Runs a command in a pod's first container. Rejects if it cannot be started, or does not end in time. */
+export async function execIn(client: ControlClient, { metadata, spec }: Pod, command: string[]): Promise<ExecResult> {
+  const call = client.exec({ deadline: Date.now() + execTimeoutMs });
+  // Hanging up is an error of the call, which nobody waits for any more.
+  call.on('error', () => {});
+  const value = {
+    namespace: metadata.namespace ?? '',
+    pod: metadata.name ?? '',
+    container: spec.containers[0]?.name ?? '',
+    command,
+    stdin: false,
+    tty: false,
+  };
+  call.write({ request: { $case: 'start', value } });
+  const output = { stdout: '', stderr: '' };
+  try {
+    for await (const { response } of call as unknown as AsyncIterable<ExecResponse>) {
+      if (response?.$case === 'stdout' || response?.$case === 'stderr')
+        output[response.$case] += response.value.toString('latin1');
+      if (output.stdout.length + output.stderr.length > maxOutputBytes) break;
+      if (response?.$case !== 'exit') continue;
+      const { code, message } = response.value;
+      if (message === '') return { code, ...output };
+      throw new Error(/executable file not found/.test(message) ? `its image has no ${command[0]}` : message);
+    }
+  } finally {
+    call.cancel();
+  }
+  throw new Error(`${command[0]} did not end`);
+}

@@ -1,0 +1,97 @@
+import type { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { connect, isIP, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { openRequest } from '../../../daemon/transport/http/client.ts';
+import type { ControlClient, PortForwardResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+
+const connectTimeoutMs = 3_000;
+const responseTimeoutMs = 5_000;
+
+export interface Reply {
+  /** Absent if there was no response; `failure` then says why. */
+  readonly status?: number;
+  readonly failure?: string;
+  readonly location?: string;
+  /** Present if a TLS handshake succeeded. */
+  readonly certificate?: X509Certificate;
+  /** OpenSSL's reason not to trust the certificate on this machine. */
+  readonly distrust?: string;
+}
+
+/** Sends one GET without credentials, reads no body, follows no redirect, and closes the connection. */
+export async function requestOver(connection: Duplex, url: URL, timeoutMs = responseTimeoutMs): Promise<Reply> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const servername = isIP(url.hostname.replace(/[[\]]/g, '')) ? undefined : url.hostname;
+  // The caller judges the certificate. The request holds nothing to protect.
+  const secure =
+    url.protocol === 'https:'
+      ? connectTls({ socket: connection, servername, rejectUnauthorized: false, checkServerIdentity: () => undefined })
+      : undefined;
+  // Errors that count are awaited below; closing causes more.
+  const ignore = (): void => {};
+  for (const stream of [connection, secure]) stream?.on('error', ignore);
+  let tls: Reply = {};
+  try {
+    if (secure) {
+      await once(secure, 'secureConnect', { signal });
+      tls = { certificate: secure.getPeerX509Certificate(), distrust: secure.authorizationError?.toString() };
+    }
+    const request = openRequest('http', {
+      path: url.pathname + url.search,
+      headers: { host: url.host, 'user-agent': 'balsactl-why', accept: '*/*' },
+      // Browsers and curl take bare line feeds too.
+      insecureHTTPParser: true,
+      createConnection: () => (secure ?? connection) as Socket,
+    });
+    const [response] = (await once(request.on('error', ignore).end(), 'response', { signal })) as [IncomingMessage];
+    return { ...tls, status: response.statusCode, location: response.headers.location };
+  } catch (error) {
+    const reason = (error as { reason?: string }).reason ?? errorMessage(error);
+    return { ...tls, failure: signal.aborted ? `no answer in ${timeoutMs / 1000}s` : reason };
+  } finally {
+    secure?.destroy();
+    connection.destroy();
+  }
+}
+
+/** Requests `url` at `address`, from this machine. Rejects if the address is out of reach, which says nothing of the cluster. */
+export async function requestAt(address: string, url: URL): Promise<Reply> {
+  const socket = connect(Number(url.port || (url.protocol === 'https:' ? 443 : 80)), address);
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) });
+  } catch (error) {
+    socket.destroy();
+    if ((error as { code?: string }).code === 'ECONNREFUSED') return { failure: 'connection refused' };
+    throw new Error(`this machine cannot reach ${address}; if it should, open the port in the firewalls between`);
+  }
+  return requestOver(socket, url);
+}
+
+/** Requests `url` of a pod's port through port forwarding. Rejects if the port cannot be forwarded. */
+export async function requestPod(client: ControlClient, { metadata }: Pod, port: number, url: URL): Promise<Reply> {
+  const call = client.portForward();
+  call.write({
+    request: { $case: 'start', value: { namespace: metadata.namespace ?? '', pod: metadata.name ?? '', port } },
+  });
+  const connection = new Duplex({
+    read() {},
+    write: (value: Buffer, _, done) => void call.write({ request: { $case: 'data', value } }, () => done()),
+  });
+  let broken: Error | undefined;
+  call.on('data', ({ data }: PortForwardResponse) => connection.push(data));
+  call.on('end', () => connection.push(null));
+  call.on('error', (error) => {
+    broken = error;
+    connection.push(null);
+  });
+  const reply = await requestOver(connection, url);
+  const failure = reply.status === undefined && reply.certificate === undefined ? broken : undefined;
+  call.cancel();
+  if (failure !== undefined && !/reset by peer|broken pipe/.test(failure.message)) throw failure;
+  return reply;
+}

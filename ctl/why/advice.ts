@@ -1,0 +1,108 @@
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { own } from '../../daemon/lib/own-keys.ts';
+import type { Step } from './explanation.ts';
+import { commandFor, shortName } from './words.ts';
+
+/** Next steps by a pattern of the cluster's message. */
+export type Advice = readonly (readonly [RegExp, string])[];
+
+export const adviceFor = (advice: Advice, message: string): string | undefined =>
+  advice.find(([pattern]) => pattern.test(message))?.[1];
+
+const shareHost = 'give it another host or path, or remove that one from the other route';
+const annotation = 'remove the quoted annotation, or give it a value that docs/guide/ingress-annotations.md lists';
+const caBundle = 'let caCertificateRefs name a ConfigMap with a PEM certificate in ca.crt';
+const address = "remove spec.addresses, or name a free address of the load balancer's pool";
+const schedule = 'set spec.schedule to five cron fields that some date matches, such as "0 3 * * *"';
+const metricsAdapter = 'install a metrics adapter that serves this metric, or remove it from spec.metrics';
+
+/** By the reason of an event or a condition. */
+const byReason: Readonly<Record<string, string>> = {
+  // Pods
+  Unhealthy: "if the program is only slow at times, raise the probe's timeoutSeconds or failureThreshold",
+  FailedMount: "restore the volume's source; until then its files are not updated, and a new pod cannot start",
+  FailedPostStartHook: 'make the command of lifecycle.postStart succeed, or remove the hook',
+  FailedPreStopHook: 'make the command of lifecycle.preStop succeed, or remove the hook',
+  FailedToRetrieveImagePullSecret:
+    'create that Secret with kubectl create secret docker-registry, or remove it from imagePullSecrets',
+  DNSConfigForming:
+    "keep to three name servers and 32 search domains, in dnsConfig and the node's resolv.conf together",
+  ImageArchitectureMismatch:
+    "build the image for the node's architecture, or add a nodeSelector for kubernetes.io/arch",
+  FieldIgnored: 'remove the field, or do not rely on it: docs/reference/limits.md lists such fields',
+  OwnerRefInvalidNamespace: 'remove the ownerReference: an owner must be in the same namespace',
+  // Workloads
+  InvalidSchedule: schedule,
+  UnparseableSchedule: schedule,
+  UnknownTimeZone: 'set spec.timeZone to a name such as Europe/Paris',
+  TooManyMissedTimes: "set spec.startingDeadlineSeconds, and check the servers' clocks",
+  MultiplePodDisruptionBudgets: 'narrow the selectors, so that each pod has one PodDisruptionBudget',
+  UnmanagedPods: 'give the budget a whole number as minAvailable, or select only pods that have a controller',
+  FailedGetScale: 'set spec.scaleTargetRef to the apiVersion, kind and name of a workload in its namespace',
+  FailedGetResourceMetric:
+    'give every container of the target a request for that resource; a new pod has metrics after a minute',
+  FailedGetContainerResourceMetric: 'name a container of the target that has a request for that resource',
+  FailedGetPodsMetric: metricsAdapter,
+  FailedGetObjectMetric: metricsAdapter,
+  FailedGetExternalMetric: metricsAdapter,
+  AmbiguousSelector: 'delete all but one of the autoscalers that select these pods',
+  // Ingresses
+  HostConflict: shareHost,
+  PathConflict: shareHost,
+  DeniedByNetworkPolicy: "let a pod of this namespace connect there, in the destination's NetworkPolicy",
+  InvalidPath:
+    'write the path without white space, and a regular expression in the syntax of docs/guide/ingress-annotations.md',
+  LiteralPath: 'write a plain prefix, or set the annotation nginx.ingress.kubernetes.io/use-regex to "true"',
+  PlainHTTP: "set appProtocol on the Service's port: https if the backend expects TLS, and otherwise http",
+  RouteClosed: `${annotation}; removing a guard opens the route to everybody`,
+  InvalidAnnotation: annotation,
+  UnsupportedAnnotation: annotation,
+  InvalidAuthSecret:
+    'create the Secret from a file of htpasswd, with kubectl create secret generic and --from-file=auth',
+  CanaryWithoutMain:
+    'create an Ingress with the same host and path that is no canary, or remove the canary annotations',
+  UnsupportedBackend: 'replace backend.resource with backend.service',
+  NameNotResolved: 'use a name that resolves on the nodes, to an address that is neither loopback nor link-local',
+  RejectedByHAProxy: 'replace the certificate or the rule that HAProxy quotes; an RSA key needs 2048 bits',
+  PortUnavailable: 'stop the program that has the port on that node, which ss -ltnp names, or use another port',
+  NotServed: 'install HAProxy on that node; balsactl doctor there checks it',
+  // Gateway API
+  NotAllowedByListeners: "admit the route's namespace and kind in the listener's allowedRoutes",
+  NotAllowed: "admit its namespace in the Gateway's allowedListeners",
+  NoMatchingListenerHostname: "give the route a hostname that the listener's hostname covers",
+  NoMatchingParent: "set sectionName and port in parentRefs to those of one of the Gateway's listeners",
+  RefNotPermitted: "create a ReferenceGrant in the target's namespace, from this kind and namespace",
+  BackendNotFound: 'let backendRefs name a Service that exists, and one of its ports',
+  InvalidKind: 'refer to a Service as a backend, and to a ConfigMap as a CA',
+  InvalidRouteKinds: "remove from allowedRoutes.kinds those that the listener's protocol cannot carry",
+  InvalidCertificateRef:
+    'let tls.certificateRefs name a Secret of type kubernetes.io/tls with a certificate and its key',
+  InvalidCACertificateRef: caBundle,
+  NoValidCACertificate: caBundle,
+  Pending:
+    'if this lasts, check that its controller runs; for a Gateway of class balsa, that is HAProxy on a Ready node',
+  ListenersNotValid: 'give it a listener with a name, a port and a protocol',
+  InvalidParameters: 'remove parametersRef',
+  HostnameConflict: 'give each listener of one port its own hostname',
+  ProtocolConflict: 'give listeners of different protocols different ports',
+  UnsupportedProtocol: 'use the protocol HTTP, HTTPS, TLS or TCP',
+  UnsupportedValue: 'remove the quoted field or filter from the rule',
+  UnsupportedAddress: address,
+  AddressNotUsable: address,
+  AddressNotAssigned: address,
+};
+
+/** A reason that is not in the table is another controller's, and only that one knows more. */
+export function stepForReason(object: KubernetesObject, reason: string | undefined, source = 'its controller'): Step {
+  const next = own(byReason, reason ?? '');
+  if (next !== undefined) return { next };
+  if (reason === 'ReconcileFailed' && /plug-?in/.test(source))
+    return {
+      next: "change the object or the plug-in's reconcile so that this call succeeds; see where it fails",
+      command: 'balsactl plugin list',
+    };
+  return {
+    next: `search the log of ${source} for ${object.metadata?.name}, and see whether a change of the object came just before`,
+    command: commandFor(object, 'balsactl history', shortName(object)),
+  };
+}

@@ -1,0 +1,62 @@
+import { isIP } from 'node:net';
+import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import { type Finding, warning } from '../explanation.ts';
+import type { Check } from '../walk.ts';
+import { createCommand, editCommand, patchCommand } from '../words.ts';
+import { addressesOfName } from './host-name.ts';
+
+function isAddress(service: Service, address: string): Finding {
+  const { name } = service.metadata;
+  const slice = {
+    apiVersion: 'discovery.k8s.io/v1',
+    kind: 'EndpointSlice',
+    metadata: { name, labels: { 'kubernetes.io/service-name': name } },
+    addressType: 'IPv4',
+    endpoints: [{ addresses: [address] }],
+    ports: service.spec.ports?.map(({ name, port, protocol, targetPort }) => ({
+      name,
+      protocol,
+      port: Number(targetPort) || port,
+    })),
+  };
+  const headless = { spec: { type: 'ClusterIP', clusterIP: 'None', externalName: null, selector: null } };
+  return {
+    id: 'ExternalName',
+    severity: 'fault',
+    summary: `its externalName ${address} is an address, which DNS takes for a name, so pods cannot resolve it`,
+    next: 'make it a headless Service with that address as its endpoint',
+    command: `${createCommand(service, slice)} && ${patchCommand(service, headless)}`,
+  };
+}
+
+export const checkExternalName: Check<Service> = (service, { facts, follow }) => {
+  if (service.spec.type !== 'ExternalName') return undefined;
+  const target = service.spec.externalName?.replace(/\.$/, '') ?? '';
+  if (isIP(target)) return isAddress(service, target);
+  if (!facts.thorough) return undefined;
+  const [name = '', namespace = service.metadata.namespace, svc = 'svc', ...domain] = target.split('.');
+  const isFull = domain.join('.') === 'cluster.local';
+  const meant = svc === 'svc' ? facts.get(services, namespace, name, { quiet: !isFull, optional: true }) : undefined;
+  if (meant && domain.length > 0) return follow(meant);
+  const found = { id: 'ExternalName', severity: 'fault' } as const;
+  if (meant && meant.metadata.uid !== service.metadata.uid)
+    return {
+      ...found,
+      summary: `its externalName ${target} is not a full name, and no search domain is added to an alias`,
+      next: "give the full name, with your cluster's domain",
+      command: patchCommand(service, { spec: { externalName: `${name}.${namespace}.svc.cluster.local` } }),
+    };
+  const step = { next: 'correct spec.externalName', command: editCommand(service) };
+  if (isFull)
+    return meant === null
+      ? { ...found, summary: `it is an alias of Service ${namespace}/${name}, which does not exist`, ...step }
+      : undefined;
+  if (addressesOfName(target, facts)?.length !== 0) return undefined;
+  return {
+    ...warning,
+    id: 'NameNotResolved',
+    summary: `its externalName ${target} does not resolve on this machine`,
+    next: `unless the nodes use other name servers, create that DNS record or ${step.next}`,
+  };
+};

@@ -1,0 +1,167 @@
+/** What a client of an Ingress or an HTTPRoute does: resolve, connect, verify, request. */
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { type ServingNode, type SourceName, servingNodes } from '../../../daemon/haproxy/serving-nodes.ts';
+import { hostPort } from '../../../daemon/lib/host-port.ts';
+import { type Reply, requestAt } from '../active/request.ts';
+import { type Finding, warning } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
+import { commandFor, shortName } from '../words.ts';
+import { certificateFlaw } from './certificate.ts';
+import { checkHostName } from './host-name.ts';
+import { type Backend, backendEndpoint } from './service.ts';
+import { requestEndpoint } from './service-client.ts';
+
+export interface Visit {
+  /** Where the proxy serves the route. The first gets the request, whatever the host resolves to. */
+  readonly addresses: readonly string[];
+  readonly port: number;
+  readonly tls: boolean;
+  readonly host?: string | undefined;
+  readonly path: string;
+  readonly backend?: Backend | undefined;
+}
+
+interface Answered {
+  readonly route: KubernetesObject;
+  readonly visit: Visit;
+  readonly url: URL;
+  readonly reply: Reply;
+  readonly facts: Facts;
+}
+
+export function skipRequests(route: KubernetesObject, reason: string, facts: Facts): Finding[] {
+  facts.skip({ what: `requests to ${shortName(route)}`, reason, forbidden: false }, false);
+  return [];
+}
+
+/** The nodes that report a running proxy for this source of routes. Simulated nodes report none. */
+export function proxiesFor(route: KubernetesObject, source: SourceName, facts: Facts): ServingNode[] {
+  const all = facts.list(nodes, { quiet: true });
+  const proxies = servingNodes(all ?? []).filter(({ report }) => report?.ports[source] !== undefined);
+  if (proxies.length === 0)
+    skipRequests(
+      route,
+      all ? 'no node reports a running proxy' : "the nodes, which name the proxy's ports, cannot be listed",
+      facts,
+    );
+  return proxies;
+}
+
+function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: Answered): Finding | undefined {
+  if (certificate === undefined || host === undefined) return undefined;
+  const evidence = [`issued by ${certificate.issuer.replaceAll('\n', ', ')}`];
+  const flaw = certificateFlaw(certificate, [host], facts.now);
+  if (flaw !== undefined) {
+    const next = `give it a TLS Secret with a current certificate for ${host}; of several for one host, the oldest route's is served`;
+    return {
+      id: 'Certificate',
+      severity: 'fault',
+      summary: `the certificate that is served for ${host} ${flaw}`,
+      evidence,
+      next,
+    };
+  }
+  if (distrust === undefined) return undefined;
+  return {
+    ...warning,
+    id: 'Certificate',
+    summary: `this machine does not trust the certificate of ${host} (${distrust})`,
+    evidence,
+    next: `${distrust.includes('SELF_SIGNED') ? 'get one from a public CA' : 'append the intermediate certificates to tls.crt'}, or give your own CA to the clients; balsactl reads NODE_EXTRA_CA_CERTS`,
+  };
+}
+
+function redirectLoop({ url, reply: { status = 0, location } }: Answered): Finding | undefined {
+  if (status < 300 || status > 399 || (location !== url.href && location !== url.pathname)) return undefined;
+  return {
+    ...warning,
+    id: 'RequestFailed',
+    summary: `GET ${url} redirects to itself`,
+    next: 'the proxy ends TLS, so make the program trust the header X-Forwarded-Proto, or turn its redirect off',
+  };
+}
+
+function backendWantsTls({ route, visit, url, reply: { status }, facts }: Answered): Finding | undefined {
+  const endpoint = (status === 400 || status === 502) && visit.backend && backendEndpoint(visit.backend, facts);
+  const annotation = 'nginx.ingress.kubernetes.io/backend-protocol';
+  if (
+    !endpoint ||
+    route.metadata?.annotations?.[annotation] ||
+    /(https|wss|grpcs)$/.test(endpoint.port.appProtocol ?? '')
+  )
+    return undefined;
+  if (requestEndpoint(endpoint, 'https', facts)?.certificate === undefined) return undefined;
+  const summary = `GET ${url} answers ${status}, and ${shortName(endpoint.pod)} expects TLS`;
+  if (route.kind !== 'Ingress')
+    return { ...warning, id: 'RequestFailed', summary, next: `give ${shortName(endpoint.service)} a BackendTLSPolicy` };
+  const command = commandFor(route, 'balsactl annotate', shortName(route), `${annotation}=HTTPS`);
+  return { id: 'RequestFailed', severity: 'fault', summary, next: 'make the proxy speak TLS to it', command };
+}
+
+function notFound({ route, visit: { path, backend }, url, reply, facts }: Answered): Finding | undefined {
+  if (reply.status !== 404) return undefined;
+  const endpoint = path !== '/' && backend ? backendEndpoint(backend, facts) : undefined;
+  const servesRoot = ((endpoint && requestEndpoint(endpoint, 'http', facts)?.status) ?? 404) < 400;
+  const strip =
+    route.kind === 'Ingress'
+      ? `set the path to ${path.replace(/\/$/, '')}(/|$)(.*), pathType to ImplementationSpecific, and the annotation nginx.ingress.kubernetes.io/rewrite-target to /$2`
+      : 'add a URLRewrite filter with replacePrefixMatch: /';
+  return {
+    ...warning,
+    id: 'RequestFailed',
+    summary: `GET ${url} answers 404${servesRoot ? ', though its backend serves /' : ''}`,
+    next: servesRoot
+      ? `the backend gets the whole path; to strip the prefix, ${strip}`
+      : `unless clients ask only for longer paths, make the program serve ${path}, or name another backend`,
+  };
+}
+
+function failed({
+  visit: { backend, addresses, port },
+  url,
+  reply: { status, failure },
+  facts,
+}: Answered): Finding | undefined {
+  if (status !== undefined && status < 500) return undefined;
+  if (failure?.includes('certificate required')) return undefined;
+  const summary = `GET ${url} ${status ? `answers ${status}` : `fails: ${failure}`}`;
+  if (failure === 'connection refused')
+    return { ...warning, id: 'RequestFailed', summary, next: `open port ${port} in the firewall of ${addresses[0]}` };
+  const pod = backend && backendEndpoint(backend, facts)?.pod;
+  const protocol =
+    status === 502 ? "if the backend speaks gRPC or HTTP/2, set appProtocol on the Service's port; otherwise " : '';
+  return {
+    ...(status ? { severity: 'fault' } : warning),
+    id: 'RequestFailed',
+    summary,
+    next: `${protocol}find the request, whose User-Agent is balsactl-why, in the backend's log`,
+    command: pod && commandFor(pod, 'balsactl logs', pod.metadata.name),
+  };
+}
+
+function urlOf({ tls, host, addresses, port, path }: Visit): URL {
+  const url = new URL(
+    `${tls ? 'https' : 'http'}://${hostPort(host?.replace(/^\*/, 'any-name') ?? addresses[0]!, port)}`,
+  );
+  url.pathname = path;
+  return url;
+}
+
+export const replyTo = (visit: Visit, facts: Facts): Reply | undefined =>
+  facts.attempt({
+    what: `GET ${urlOf(visit)} at ${visit.addresses[0]}`,
+    run: () => requestAt(visit.addresses[0]!, urlOf(visit)),
+    outcome: ({ status, certificate, distrust }) =>
+      status && `${status}${certificate && !distrust ? ', with a trusted certificate' : ''}`,
+  });
+
+export function checkVisit(route: KubernetesObject, visit: Visit, facts: Facts): Finding[] {
+  const reply = replyTo(visit, facts);
+  const answered = reply && { route, visit, url: urlOf(visit), reply, facts };
+  return [
+    checkHostName(visit.host, visit.addresses, facts),
+    answered && verifies(answered),
+    answered && (redirectLoop(answered) ?? backendWantsTls(answered) ?? notFound(answered) ?? failed(answered)),
+  ].flatMap((finding) => finding ?? []);
+}

@@ -1,0 +1,88 @@
+import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumes, storageclasses } from '../../../daemon/apimachinery/types/resources.ts';
+import { classOf, isReservedFor, mismatch, noProvisioner } from '../../../daemon/apimachinery/volume-match.ts';
+import { type Finding, warning } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
+import type { Check } from '../walk.ts';
+import { patchCommand } from '../words.ts';
+
+type Claim = PersistentVolumeClaim;
+
+const holderOf = ({ spec: { claimRef } }: PersistentVolume): string => `${claimRef?.namespace}/${claimRef?.name}`;
+
+/** The volume that a claim names, or else those of its class if that provisions none. */
+function candidatesFor(claim: Claim, facts: Facts): readonly PersistentVolume[] {
+  const { volumeName } = claim.spec;
+  if (volumeName) return [facts.get(persistentvolumes, undefined, volumeName) ?? []].flat();
+  const storageClass = facts.get(storageclasses, undefined, classOf(claim));
+  if (storageClass !== null && storageClass?.provisioner !== noProvisioner) return [];
+  return (
+    facts.list(persistentvolumes, { optional: true })?.filter((volume) => classOf(volume) === classOf(claim)) ?? []
+  );
+}
+
+function misfit(volume: PersistentVolume, claim: Claim): string | undefined {
+  const { selector, volumeName } = claim.spec;
+  const isSelected = volumeName || !selector || labelSelectorMatcher(selector).matches(volume.metadata.labels);
+  return mismatch(volume, claim) ?? (isSelected ? undefined : "its labels do not match the claim's selector");
+}
+
+function retained(volume: PersistentVolume, { metadata: { namespace, name } }: Claim): Finding {
+  return {
+    id: 'VolumeReleased',
+    severity: 'fault',
+    summary: `PersistentVolume ${volume.metadata.name} fits it, but its claimRef still names the deleted claim ${holderOf(volume)}`,
+    next: "if this claim may have that one's data, reserve the volume for it",
+    // Without any claimRef, another claim could take the data first.
+    command: patchCommand(volume, { spec: { claimRef: { namespace, name, uid: null, resourceVersion: null } } }),
+  };
+}
+
+/** Why none of the volumes that exist for an unbound claim binds to it. */
+export const checkCandidates: Check<Claim> = (claim, { facts }) => {
+  const candidates = candidatesFor(claim, facts);
+  const fitting = candidates.filter((volume) => misfit(volume, claim) === undefined);
+  if (candidates.length === 0 || fitting.some(({ spec }) => !spec.claimRef || isReservedFor(spec.claimRef, claim)))
+    return undefined;
+  const released = fitting.filter(
+    ({ spec, status }) => status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Retain',
+  );
+  const own =
+    released.find((volume) => holderOf(volume) === `${claim.metadata.namespace}/${claim.metadata.name}`) ?? released[0];
+  if (own !== undefined) return retained(own, claim);
+  const { accessModes, resources } = claim.spec;
+  return {
+    id: 'ClaimUnbound',
+    severity: 'fault',
+    summary: 'no PersistentVolume that it could have is both free and fitting',
+    evidence: [
+      `it wants ${resources?.requests?.['storage']}, ${accessModes}, class "${classOf(claim)}"`,
+      ...candidates.map(
+        (volume) =>
+          `${volume.metadata.name} has ${volume.spec.capacity?.['storage']}, ${volume.spec.accessModes}, class "${classOf(volume)}": ${misfit(volume, claim) ?? `it belongs to claim ${holderOf(volume)}`}`,
+      ),
+    ],
+    next: "create the claim again with a free volume's size, access modes and storageClassName, or create a volume for it",
+  };
+};
+
+export const checkVolume: Check<PersistentVolume> = (volume) => {
+  const { phase, message = '' } = volume.status ?? {};
+  if (phase !== 'Released' && phase !== 'Failed') return undefined;
+  const found = { id: 'VolumeReleased', evidence: [message] } as const;
+  if (volume.spec.persistentVolumeReclaimPolicy !== 'Retain')
+    return {
+      ...found,
+      severity: phase === 'Failed' || message ? 'fault' : 'waiting',
+      summary: `its claim ${holderOf(volume)} is gone, and its storage has not been reclaimed`,
+      next: 'bring back its node or its provisioner; or remove the data yourself, and delete the PersistentVolume',
+    };
+  return {
+    ...found,
+    ...warning,
+    summary: `its claimRef names the deleted claim ${holderOf(volume)}, so no claim can bind it`,
+    next: 'to give its data to a new claim of that name, remove the old uid',
+    command: patchCommand(volume, { spec: { claimRef: { uid: null, resourceVersion: null } } }),
+  };
+};
