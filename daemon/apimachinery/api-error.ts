@@ -24,10 +24,23 @@ export const statusReasons = {
 
 export type StatusReason = keyof typeof statusReasons | '';
 
+/** `balsa/sdk` and `balsa/testing` are bundles with a copy of the class each. */
+const brand = Symbol.for('balsa.ApiError');
+
 /** A failed API request: thrown on both sides of the API, and sent over it as a `Status`. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly status: Status;
+
+  static {
+    Object.defineProperty(ApiError.prototype, brand, { value: true });
+    Object.defineProperty(ApiError, Symbol.hasInstance, {
+      value(this: typeof ApiError, value: object): boolean {
+        // A user's subclass inherits this method.
+        return this === ApiError ? brand in Object(value) : Object.prototype.isPrototypeOf.call(this.prototype, value);
+      },
+    });
+  }
 
   constructor(status: Status) {
     super(status.message ?? status.reason ?? 'unknown error');
