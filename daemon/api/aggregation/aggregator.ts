@@ -10,6 +10,7 @@ import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
+import { trustWholeBundle } from '../../transport/tls/bundle.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
 import { byteText } from '../codec/byte-text.ts';
@@ -273,6 +274,7 @@ export class Aggregator {
     before?.agent.destroy();
     return liveAgent(this.#client ?? {}, {
       ...(spec.caBundle ? { ca: Buffer.from(spec.caBundle, 'base64').toString() } : {}),
+      ...trustWholeBundle,
       ...(spec.insecureSkipTLSVerify === true ? { rejectUnauthorized: false } : {}),
       ...(target === undefined ? {} : { servername: target.servername }),
     });

@@ -1,6 +1,7 @@
 import { compactVerify, decodeProtectedHeader, errors, type JSONWebKeySet, type JWTPayload } from 'jose';
 import { goQuoted } from '../../apimachinery/go-value.ts';
 import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
+import { trustWholeBundle } from '../../transport/tls/bundle.ts';
 import { requestJson } from './https-json.ts';
 
 export interface IdTokenIssuer {
@@ -75,7 +76,7 @@ export class IdTokenVerifier {
 
   async #fetch(): Promise<JSONWebKeySet> {
     const { issuerUrl, discoveryUrl, ca } = this.#issuer;
-    const agent = new ProxyAgent({ ca });
+    const agent = new ProxyAgent({ ca, ...trustWholeBundle });
     const discovery = discoveryUrl ?? `${issuerUrl.replace(/\/$/, '')}/.well-known/openid-configuration`;
     const found = (await requestJson(discovery, { agent })) as { issuer?: string; jwks_uri?: string };
     if (found.issuer !== issuerUrl || found.jwks_uri === undefined)

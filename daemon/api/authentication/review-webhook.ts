@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { KubeconfigContext } from '../../client/kubeconfig.ts';
 import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
 import { keepAliveOptions } from '../../transport/http/stale-connection.ts';
+import { trustWholeBundle } from '../../transport/tls/bundle.ts';
 import { NoAnswerError, requestJson } from './https-json.ts';
 
 const maxCached = 4096;
@@ -27,6 +28,7 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
     this.#ttlOf = ttlOf;
     const { ca, cert, key } = target;
     this.#agent = new ProxyAgent({
+      ...trustWholeBundle,
       ca,
       ...keepAliveOptions,
       ...(cert === undefined || key === undefined ? {} : { cert, key }),

@@ -27,3 +27,6 @@ export function isSignedBy(cas: readonly X509Certificate[], raw: Buffer): boolea
   const certificate = new X509Certificate(raw);
   return cas.some(({ publicKey }) => certificate.verify(publicKey));
 }
+
+/** TLS options with which every certificate of `ca` is trusted, as in Go: also an intermediate CA, or the server's own certificate. */
+export const trustWholeBundle = { allowPartialTrustChain: true } as const;

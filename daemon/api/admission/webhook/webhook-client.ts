@@ -4,15 +4,17 @@ import { parseExact, stringifyExact } from '../../../apimachinery/exact-json.ts'
 import type { WebhookClientConfig } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Service } from '../../../apimachinery/types/core-v1.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
-import { requestText, targetOf } from '../../../transport/http/client.ts';
+import { sendRequest, type TextResponse, targetOf, textChunks } from '../../../transport/http/client.ts';
 import { type Dialer, DialingAgent } from '../../../transport/http/dialer.ts';
 import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
 import { keepAliveOptions } from '../../../transport/http/stale-connection.ts';
+import { trustWholeBundle } from '../../../transport/tls/bundle.ts';
 import type { Egress } from '../../egress/egress.ts';
 import { goNetworkError } from '../../http/network-error.ts';
 import type { Registry } from '../../registry/registry.ts';
 
 const maxAnswerBytes = 8 * 1024 * 1024;
+const maxRedirects = 10;
 
 /** Where a webhook listens, and under which name. */
 interface Target {
@@ -27,6 +29,37 @@ interface Target {
 /** A call that failed; the message is in the words of Go's HTTP client. */
 export class WebhookCallError extends Error {
   override readonly name = 'WebhookCallError';
+}
+
+/** Without empty segments, as client-go sends it. envtest registers every webhook as `https://host//path`. */
+function cleanUrl(text: string): URL {
+  const url = new URL(text);
+  url.pathname = url.pathname.split('/').filter(Boolean).join('/');
+  return url;
+}
+
+/** Follows the redirects that keep the body, such as one that adds a trailing slash, but not to another server. */
+async function send(
+  { url, host, servername, dialer }: Target,
+  agent: Agent,
+  body: string,
+  timeoutMs: number,
+): Promise<TextResponse> {
+  const deadline = performance.now() + timeoutMs;
+  const headers = { host: url.host, 'content-type': 'application/json', accept: 'application/json, */*' };
+  const request = { host, servername, dialer, agent, method: 'POST', headers, body, isIdempotent: true };
+  for (let redirects = 0, current = url; redirects < maxRedirects; redirects++) {
+    const { port, path } = targetOf(current);
+    const leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
+    const response = await sendRequest({ ...request, port, path, timeoutMs: leftMs });
+    let text = '';
+    for await (const chunk of textChunks(response, maxAnswerBytes)) text += chunk;
+    const [code, location] = [response.statusCode ?? 0, response.headers.location];
+    if ((code !== 307 && code !== 308) || location === undefined) return { code, text };
+    current = new URL(location, current);
+    if (current.origin !== url.origin) throw new Error(`a redirect to ${current.origin} is not followed`);
+  }
+  throw new Error(`stopped after ${maxRedirects} redirects`);
 }
 
 /** Calls webhooks over HTTPS: by URL, or by the Service in front of them. Connections are kept. */
@@ -47,26 +80,11 @@ export class WebhookClient {
 
   /** POSTs `body` and returns the parsed answer. Throws a `WebhookCallError`. */
   async post(config: WebhookClientConfig, body: object, timeoutMs: number, query = true): Promise<unknown> {
-    const { url, host, servername, isExternal, dialer } = this.#target(
-      config,
-      query ? `?timeout=${Math.round(timeoutMs / 1000)}s` : '',
-    );
-    const { port, path } = targetOf(url);
-    const { code, text } = await requestText({
-      host,
-      port,
-      path,
-      servername,
-      dialer,
-      agent: this.#agent(config.caBundle, isExternal),
-      method: 'POST',
-      headers: { host: url.host, 'content-type': 'application/json', accept: 'application/json, */*' },
-      body: stringifyExact(body),
-      isIdempotent: true,
-      timeoutMs,
-      maxBytes: maxAnswerBytes,
-    }).catch((error) => {
-      throw new WebhookCallError(`Post "${url.href}": ${goNetworkError(error, host, port)}`);
+    const target = this.#target(config, query ? `?timeout=${Math.round(timeoutMs / 1000)}s` : '');
+    const agent = this.#agent(config.caBundle, target.isExternal);
+    const { code, text } = await send(target, agent, stringifyExact(body), timeoutMs).catch((error) => {
+      const { url, host } = target;
+      throw new WebhookCallError(`Post "${url.href}": ${goNetworkError(error, host, targetOf(url).port)}`);
     });
     if (code < 200 || code > 299) {
       throw new WebhookCallError(
@@ -84,7 +102,7 @@ export class WebhookClient {
 
   #target({ url, service }: WebhookClientConfig, query: string): Target {
     if (url !== undefined) {
-      const parsed = new URL(url + query);
+      const parsed = cleanUrl(url + query);
       const host = unbracketHost(parsed.hostname);
       return { url: parsed, host, servername: isIP(host) === 0 ? host : '', isExternal: true };
     }
@@ -104,7 +122,7 @@ export class WebhookClient {
       throw new WebhookCallError(`Post ${JSON.stringify(shown)}: no endpoints available for service "${name}"`);
     }
     const dialer = this.#egress.toService(object, port);
-    return { url: new URL(shown), host, servername, dialer, isExternal: spec.type === 'ExternalName' };
+    return { url: cleanUrl(shown), host, servername, dialer, isExternal: spec.type === 'ExternalName' };
   }
 
   #agent(caBundle: string | undefined, isExternal: boolean): Agent {
@@ -112,7 +130,7 @@ export class WebhookClient {
     let agent = this.#agents.get(key);
     if (agent === undefined) {
       const ca = caBundle === undefined ? {} : { ca: Buffer.from(caBundle, 'base64').toString() };
-      agent = new (isExternal ? ProxyAgent : DialingAgent)({ ...ca, ...keepAliveOptions });
+      agent = new (isExternal ? ProxyAgent : DialingAgent)({ ...ca, ...trustWholeBundle, ...keepAliveOptions });
       this.#agents.set(key, agent);
     }
     return agent;
