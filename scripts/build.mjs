@@ -66,6 +66,7 @@ async function bundles() {
       testing: 'sdk/test-cluster/index.ts',
       'testing-client': 'sdk/test-cluster/cluster.ts',
       'test-cluster': 'sdk/test-cluster/process/cached-main.ts',
+      'envtest-etcd': 'sdk/test-cluster/envtest/etcd.ts',
     },
     'dist',
     define,

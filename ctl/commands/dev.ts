@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
+import { type Part, partNames } from '../../daemon/config/parts.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { describeShape, down, list, up } from '../dev/clusters.ts';
+import { writeEnvtestAssets } from '../dev/envtest-assets.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
@@ -8,6 +10,7 @@ interface DevFlags extends OutputFlags {
   readonly name: string;
   readonly nodes?: string;
   readonly real?: true;
+  readonly disable?: readonly string[];
 }
 
 function nameOf({ name }: DevFlags): string {
@@ -22,7 +25,15 @@ function nodesOf({ nodes, real }: DevFlags): number | undefined {
   throw new UsageError(`--nodes: ${JSON.stringify(nodes)} must be a number from ${least} to ${most}`);
 }
 
-/** `balsactl dev up | down | list`. */
+function partsOf({ disable }: DevFlags): Part[] | undefined {
+  if (disable === undefined) return undefined;
+  const unknown = disable.find((name) => !partNames.some((part) => part === name));
+  if (unknown !== undefined)
+    throw new UsageError(`--disable: ${JSON.stringify(unknown)} is not one of ${partNames.join(', ')}`);
+  return partNames.filter((part) => disable.includes(part)).sort();
+}
+
+/** `balsactl dev up | down | list | envtest`. */
 export function addDev(program: Command): void {
   const dev = program.command('dev').description('throwaway clusters on this machine, for development and tests');
   const named = (name: string, description: string): Command =>
@@ -35,9 +46,14 @@ export function addDev(program: Command): void {
   named('up', 'start a cluster in the background, unless it is up, and print its kubeconfig')
     .option('--nodes <number>', 'number of nodes (default: 1)')
     .option('--real', 'run real nodes with containers instead of simulated ones; needs root')
+    .option(
+      '--disable <parts>',
+      'built-in parts to leave out, such as controllers,scheduler',
+      (list, earlier: string[] = []) => [...earlier, ...list.split(',')],
+    )
     .action(async (flags: DevFlags) => {
       const name = nameOf(flags);
-      const cluster = await up(name, { nodes: nodesOf(flags), real: flags.real });
+      const cluster = await up(name, { nodes: nodesOf(flags), real: flags.real, disable: partsOf(flags) });
       if (flags.output === 'json') return void process.stdout.write(toJson({ name, ...cluster }));
       process.stdout.write(cluster.kubeconfig);
       process.stderr.write(
@@ -55,16 +71,26 @@ export function addDev(program: Command): void {
     .command('list')
     .description("list this user's clusters")
     .addOption(jsonOption())
-    .action((flags: OutputFlags) => {
-      const clusters = list();
-      const rows = clusters.map(({ name, status, nodes, real = false, kubeconfigPath }) => [
+    .action(async (flags: OutputFlags) => {
+      const clusters = await list();
+      const rows = clusters.map(({ name, status, nodes, real = false, disable, kubeconfigPath }) => [
         name,
         status,
-        nodes === undefined ? '' : describeShape({ nodes, real }),
+        nodes === undefined ? '' : describeShape({ nodes, real, disable }),
         kubeconfigPath,
       ]);
       process.stdout.write(
         flags.output === 'json' ? toJson(clusters) : formatColumns(['name', 'status', 'nodes', 'kubeconfig'], rows),
       );
+    });
+
+  dev
+    .command('envtest')
+    .description("print a directory for KUBEBUILDER_ASSETS, with which envtest starts Balsa's API server")
+    .option('--dir <directory>', 'where to write the programs (default: below ~/.cache/balsa)')
+    .addOption(jsonOption())
+    .action((flags: OutputFlags & { readonly dir?: string }) => {
+      const directory = writeEnvtestAssets(flags.dir);
+      tell(flags, directory, { directory });
     });
 }

@@ -1,21 +1,29 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { refuseMountsBelow } from '../../daemon/kubelet/mount-table.ts';
 import { realCluster } from './real/real-cluster.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
-import { ClusterState, clusterNames, type Shape, withLock } from './state.ts';
+import { ClusterState, clusterNames, type Shape } from './state.ts';
 
 const isRoot = (): boolean => process.geteuid?.() === 0;
-const isRunning = (state: ClusterState, { real }: Shape): boolean =>
+const mayBeReal = (state: ClusterState): boolean =>
+  isRoot() && !simulatedCluster.owns(state) && existsSync('/proc/self');
+const isRunning = async (state: ClusterState, { real }: Shape): Promise<boolean> =>
   (real ? realCluster : simulatedCluster).isRunning(state);
 
-export const describeShape = ({ nodes, real }: Shape): string =>
-  `${nodes} ${real ? 'real' : 'simulated'} node${nodes === 1 ? '' : 's'}`;
+export const describeShape = ({ nodes, real, disable }: Shape): string =>
+  `${nodes} ${real ? 'real' : 'simulated'} node${nodes === 1 ? '' : 's'}${disable ? `, without ${disable.join(', ')}` : ''}`;
+
+/** What is not asked for may be anything. */
+const isAsWanted = (shape: Shape, wanted: Partial<Shape>): boolean =>
+  (['nodes', 'real', 'disable'] as const).every((key) => String(wanted[key] ?? shape[key]) === String(shape[key]));
 
 /** Of either kind: a start that was killed has not said which it was. */
 async function remove(state: ClusterState): Promise<void> {
   await simulatedCluster.stop(state);
-  if (isRoot()) await realCluster.stop(state);
-  await refuseMountsBelow(state.directory);
+  if (mayBeReal(state)) {
+    await realCluster.stop(state);
+    await refuseMountsBelow(state.directory);
+  }
   state.remove();
 }
 
@@ -26,10 +34,7 @@ async function start(state: ClusterState, shape: Shape): Promise<void> {
   for (const signal of signals) process.on(signal, interrupt);
   try {
     state.create();
-    state.markReady(
-      shape,
-      await (shape.real ? realCluster : simulatedCluster).start(state, shape.nodes, interrupted.signal),
-    );
+    state.markReady(shape, await (shape.real ? realCluster : simulatedCluster).start(state, shape, interrupted.signal));
   } catch (error) {
     await remove(state);
     interrupted.signal.throwIfAborted();
@@ -49,11 +54,11 @@ export async function up(name: string, wanted: Partial<Shape>): Promise<RunningC
   if (wanted.real && !isRoot())
     throw new Error('--real needs root for namespaces and containers: use sudo, or leave it out for simulated nodes');
   const state = new ClusterState(name);
-  return withLock(state.id, async () => {
+  return state.locked(async () => {
     const down = `balsactl dev down --name ${name}`;
     let { shape } = state;
-    if (shape !== undefined && isRunning(state, shape)) {
-      if ((wanted.nodes ?? shape.nodes) !== shape.nodes || (wanted.real ?? shape.real) !== shape.real)
+    if (shape !== undefined && (await isRunning(state, shape))) {
+      if (!isAsWanted(shape, wanted))
         throw new Error(
           `the cluster ${name} is up with ${describeShape(shape)}: use another --name, or end it with ${down}`,
         );
@@ -62,8 +67,8 @@ export async function up(name: string, wanted: Partial<Shape>): Promise<RunningC
         throw new Error(
           `the cluster ${name} has stopped, and its volumes are in ${state.directory}: remove it with ${down}`,
         );
-      await remove(state);
-      shape = { nodes: wanted.nodes ?? 1, real: wanted.real ?? false };
+      if (state.exists || wanted.real) await remove(state);
+      shape = { nodes: wanted.nodes ?? 1, real: wanted.real ?? false, disable: wanted.disable };
       await start(state, shape);
     }
     const { kubeconfigPath } = state;
@@ -74,8 +79,8 @@ export async function up(name: string, wanted: Partial<Shape>): Promise<RunningC
 /** Ends the cluster and removes all that it has on this host. Returns whether there was one. */
 export function down(name: string): Promise<boolean> {
   const state = new ClusterState(name);
-  return withLock(state.id, async () => {
-    const existed = state.exists || simulatedCluster.isRunning(state) || (isRoot() && realCluster.isRunning(state));
+  return state.locked(async () => {
+    const existed = state.exists || (mayBeReal(state) && realCluster.isRunning(state));
     await remove(state);
     return existed;
   });
@@ -87,11 +92,12 @@ export interface ListedCluster extends Partial<Shape> {
   readonly kubeconfigPath: string;
 }
 
-export function list(): ListedCluster[] {
-  return clusterNames().map((name) => {
+export function list(): Promise<ListedCluster[]> {
+  const listed = clusterNames().map(async (name): Promise<ListedCluster> => {
     const state = new ClusterState(name);
     const { shape, kubeconfigPath } = state;
-    const status = shape === undefined ? 'incomplete' : isRunning(state, shape) ? 'running' : 'stopped';
+    const status = shape === undefined ? 'incomplete' : (await isRunning(state, shape)) ? 'running' : 'stopped';
     return { name, status, ...shape, kubeconfigPath };
   });
+  return Promise.all(listed);
 }

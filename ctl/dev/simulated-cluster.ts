@@ -1,14 +1,17 @@
-import { closeSync, openSync, readdirSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { commandLineOf, killProcesses } from '../../daemon/lib/processes.ts';
 import { launchCluster, processArgument } from '../../sdk/test-cluster/launch.ts';
 import { checkOptions } from '../../sdk/test-cluster/options.ts';
-import type { ClusterState } from './state.ts';
+import { hasSocket, isListening, stopThroughSocket } from '../../sdk/test-cluster/stop-socket.ts';
+import type { ClusterState, Shape } from './state.ts';
 
 const directoryOf = (state: ClusterState): string => join(state.directory, 'simulated');
+const logOf = (state: ClusterState): string => join(state.directory, 'log');
 
-/** By its command line: a remembered process id may be another program's by now. */
-function processesOf(state: ClusterState): number[] {
+/** A cluster of release ae63be5 has no socket, and is known by its command line. */
+function legacyProcessesOf(state: ClusterState): number[] {
+  if (!existsSync(directoryOf(state)) || hasSocket(directoryOf(state)) || !existsSync('/proc/self')) return [];
   const isOwn = (pid: number): boolean =>
     statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid === process.geteuid?.();
   return readdirSync('/proc')
@@ -20,10 +23,10 @@ function processesOf(state: ClusterState): number[] {
 
 /** The cluster of `balsa/testing`, left running. */
 export const simulatedCluster = {
-  async start(state: ClusterState, nodes: number, signal: AbortSignal): Promise<string> {
-    const options = checkOptions({ nodes, config: { logLevel: 'warn' } });
+  async start(state: ClusterState, { nodes, disable }: Shape, signal: AbortSignal): Promise<string> {
+    const options = checkOptions({ nodes, disable, config: { logLevel: 'warn' } });
     const request = { ...options, name: `balsa-${state.name}`, directory: directoryOf(state), isDetached: true };
-    const log = openSync(join(state.directory, 'log'), 'a');
+    const log = openSync(logOf(state), 'a');
     const { child, ready } = launchCluster(request, log);
     closeSync(log);
     signal.addEventListener('abort', () => child.kill('SIGKILL'));
@@ -32,6 +35,11 @@ export const simulatedCluster = {
     child.unref();
     return kubeconfig;
   },
-  isRunning: (state: ClusterState): boolean => processesOf(state).length > 0,
-  stop: (state: ClusterState): Promise<void> => killProcesses(processesOf(state)),
+  owns: (state: ClusterState): boolean => existsSync(logOf(state)),
+  isRunning: async (state: ClusterState): Promise<boolean> =>
+    (await isListening(directoryOf(state))) || legacyProcessesOf(state).length > 0,
+  async stop(state: ClusterState): Promise<void> {
+    await killProcesses(legacyProcessesOf(state));
+    await stopThroughSocket(directoryOf(state));
+  },
 };

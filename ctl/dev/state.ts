@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmdirSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { withLock } from '../../bin/process-lock.js';
+import type { Part } from '../../daemon/config/parts.ts';
 import { replaceFile } from '../../daemon/lib/replace-file.ts';
 
 /** What a cluster was started with. */
 export interface Shape {
   readonly nodes: number;
   readonly real: boolean;
+  /** Sorted; absent if no part is disabled. */
+  readonly disable?: readonly Part[];
 }
 
 const uid = (): number => process.geteuid?.() ?? 0;
-const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
 
 /** Holds a directory for each of this user's clusters. Not in /tmp, which may be memory and is swept of old files. */
 function stateRoot(): string {
@@ -28,23 +28,12 @@ function requirePrivate(directory: string): void {
   throw new Error(`${directory} must be a directory that only you can use: remove it, or set TMPDIR to another place`);
 }
 
-export const clusterNames = (): string[] => (existsSync(stateRoot()) ? readdirSync(stateRoot()).sort() : []);
-
-/** Runs `work` while no other process runs work under this name. The kernel frees an abstract socket with its process. */
-export async function withLock<T>(name: string, work: () => Promise<T>): Promise<T> {
-  for (let tries = 0; ; tries++) {
-    const lock = createServer((socket) => socket.destroy()).listen(`\0balsa-dev-${name}`);
-    try {
-      await once(lock, 'listening');
-    } catch (error) {
-      if (codeOf(error) !== 'EADDRINUSE') throw error;
-      if (tries === 20) process.stderr.write('waiting for another balsactl dev\n');
-      await delay(100);
-      continue;
-    }
-    return work().finally(() => lock.close());
-  }
-}
+export const clusterNames = (): string[] =>
+  existsSync(stateRoot())
+    ? readdirSync(stateRoot())
+        .filter((name) => !name.startsWith('.'))
+        .sort()
+    : [];
 
 /** The files of one development cluster. Whether it runs is never read from them. */
 export class ClusterState {
@@ -74,7 +63,6 @@ export class ClusterState {
 
   create(): void {
     mkdirSync(this.directory, { recursive: true, mode: 0o700 });
-    requirePrivate(this.#root);
   }
 
   markReady(shape: Shape, kubeconfig: string): void {
@@ -84,10 +72,13 @@ export class ClusterState {
 
   remove(): void {
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
-    try {
-      rmdirSync(this.#root);
-    } catch (error) {
-      if (!['ENOTEMPTY', 'ENOENT'].includes(codeOf(error))) throw error;
-    }
+  }
+
+  /** Runs `work` while no other process starts or ends this cluster. */
+  locked<T>(work: () => Promise<T>): Promise<T> {
+    return withLock(this.#root, this.name, () => {
+      requirePrivate(this.#root);
+      return work();
+    });
   }
 }

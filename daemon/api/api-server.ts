@@ -38,6 +38,8 @@ export interface ApiServerOptions {
     readonly key: string;
     readonly clientCa: string;
     readonly requestHeaderCa?: string;
+    /** The common names of those proxies; empty allows any. Default: `front-proxy-client`. */
+    readonly requestHeaderNames?: readonly string[];
     /** When these have other values, as certificates are renewed. */
     readonly renewals?: Renewals | undefined;
     readonly isRevoked?: ClientTrust['isRevoked'];
@@ -45,6 +47,8 @@ export interface ApiServerOptions {
   /** Default: TLS 1.2. */
   readonly tlsMinVersion?: TlsVersion;
   readonly serviceAccount: TokenSettings;
+  /** Of the tokens that this server accepts. Default: the issuers. */
+  readonly audiences?: readonly string[];
   /** What this server shows to kubelets, and the CA of their serving certificates. PEM. */
   readonly kubeletClient: { readonly cert: string; readonly key: string; readonly ca: string };
   /** What this server shows to extension servers: a certificate of the front proxy's CA. PEM. */
@@ -74,6 +78,8 @@ export interface ApiServerOptions {
   readonly withoutLocalPath?: boolean;
   /** `metrics.k8s.io` is not served. */
   readonly withoutMetrics?: boolean;
+  /** Those of `--disable`, which `componentstatuses` leaves out. */
+  readonly disabledParts?: readonly string[];
   /** When a request that has not begun to answer is given up; default: a minute. */
   readonly requestTimeoutMs?: number;
   /** How long requests are still served after `readyz` has begun to fail; default: not at all. */

@@ -24,7 +24,12 @@ export const defaultAdmissionPlugins = [
 ] as const;
 
 /** Those that are off unless `--enable-admission-plugins` names them. */
-export const optionalAdmissionPlugins = ['AlwaysPullImages', 'DenyServiceExternalIPs', 'EventRateLimit'] as const;
+export const optionalAdmissionPlugins = [
+  'AlwaysPullImages',
+  'DenyServiceExternalIPs',
+  'EventRateLimit',
+  'OwnerReferencesPermissionEnforcement',
+] as const;
 
 /** Those that cannot be turned off: without NodeRestriction, one node could change every other node and its volumes. */
 export const requiredAdmissionPlugins = ['NodeRestriction'] as const;

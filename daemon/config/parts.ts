@@ -10,6 +10,8 @@ export const partNames = [
   'local-path',
   'metrics',
   'helm',
+  'controllers',
+  'scheduler',
 ] as const;
 
 export type Part = (typeof partNames)[number];

@@ -16,8 +16,16 @@ interface MountPoint {
   readonly isSourceDeleted: boolean;
 }
 
+let hasMounts = true;
+
+/** For a process whose nodes are all simulated: they mount nothing, and their host may have no /proc. */
+export function assumeNoMounts(): void {
+  hasMounts = false;
+}
+
 /** Everything that is mounted, in the order it was. Paths have spaces and the like written in octal. */
 async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]> {
+  if (!hasMounts) return [];
   const decode = (text: string): string =>
     text.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
   const lines = (await readFile(`/proc/${pid}/mountinfo`, 'utf8')).trimEnd().split('\n');

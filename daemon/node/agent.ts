@@ -268,6 +268,10 @@ export async function waitUntilReady(
         logger.info({ waitsFor: ready.message }, 'the node will be Ready once a CNI network is installed');
         return;
       }
+      if (ready !== undefined && node.spec?.podCIDR === undefined && isDisabled(config, 'controllers')) {
+        logger.warn('--disable controllers: the node will be Ready once your controller manager gives it a pod CIDR');
+        return;
+      }
       waitsFor = ready?.message;
     } catch (error) {
       waitsFor = errorMessage(error);

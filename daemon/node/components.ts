@@ -237,12 +237,14 @@ export const nodeComponents = {
   leader: on('leader', { needs: ['store', 'api'], start: leader.becomeLeader }),
   'leader-leases': on('leader', { needs: ['store', 'leader'], start: leader.startLeaderLeases }),
   scheduler: on('leader', {
+    part: 'scheduler',
     needs: ['plugins', 'leader'],
     start: leader.startLeaderScheduler,
   }),
   informers: on('leader', { needs: ['leader'], start: leader.createControllerInformers }),
   'server-labels': on('leader', { needs: ['store', 'leader', 'informers'], start: leader.startServerLabels }),
   controllers: on('leader', {
+    part: 'controllers',
     needs: ['certificates', 'api', 'leader', 'informers'],
     start: leader.startLeaderControllers,
   }),

@@ -106,9 +106,12 @@ export function startLeaderLeases(
   { store, leader }: NodeNeeds<'store' | 'leader'>,
   { config, logger }: NodeContext,
 ): Stoppable {
-  // The election writes the other Lease.
-  const only = isExternal(store.running) ? (['kube-scheduler'] as const) : undefined;
-  return showLeader(leader.clientFor(administrator), config.nodeName, logger, only);
+  // What replaces a disabled part needs its Lease. On an external etcd, the election writes that of the controllers.
+  const names = [
+    ...(isDisabled(config, 'controllers') || isExternal(store.running) ? [] : (['kube-controller-manager'] as const)),
+    ...(isDisabled(config, 'scheduler') ? [] : (['kube-scheduler'] as const)),
+  ];
+  return showLeader(leader.clientFor(administrator), config.nodeName, logger, names);
 }
 
 export function startLeaderScheduler(
@@ -129,16 +132,27 @@ export function createControllerInformers(
   return createSharedInformers(leader.clientFor(systemUser('kube-controller-manager')), logger, { signal });
 }
 
+/** Runs a component that leaves the start of the shared informers to the controllers, which may be disabled. */
+async function withInformers(
+  running: Stoppable,
+  informers: SharedInformers,
+  { config, onStop }: NodeContext,
+): Promise<void> {
+  onStop(() => running.stop());
+  if (isDisabled(config, 'controllers')) await informers.start();
+}
+
 export function startServerLabels(
   { store, leader, informers }: NodeNeeds<'store' | 'leader' | 'informers'>,
-  { logger }: NodeContext,
-): Stoppable {
-  return labelServers({
+  context: NodeContext,
+): Promise<void> {
+  const labeller = labelServers({
     client: leader.clientFor(administrator),
     nodes: informers.informer(nodes),
     serverNames: async () => (await store.running.store.members()).map(({ name }) => name),
-    logger,
+    logger: context.logger,
   });
+  return withInformers(labeller, informers, context);
 }
 
 export function startLeaderControllers(
@@ -234,9 +248,10 @@ export function startDnsConfigCheck({ leader }: NodeNeeds<'leader'>, { config, l
 
 export function startDnsMetricsTargets(
   { leader, informers }: NodeNeeds<'leader' | 'informers'>,
-  { logger }: NodeContext,
-): Stoppable {
-  return publishMetricsTargets(leader.clientFor(administrator), informers, logger);
+  context: NodeContext,
+): Promise<void> {
+  const publisher = publishMetricsTargets(leader.clientFor(administrator), informers, context.logger);
+  return withInformers(publisher, informers, context);
 }
 
 export function startHelmController(

@@ -62,6 +62,12 @@ function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return Promise.race([work, once(signal, 'abort').then(() => Promise.reject(signal.reason))]);
 }
 
+/** Without one of these parts, the start does not wait for what replaces it. */
+const readyConditions = [
+  { part: 'network', condition: 'while a CNI network runs on it' },
+  { part: 'controllers', condition: 'once it has a pod CIDR' },
+] as const;
+
 /** Starts the components of this node, and resolves when it is Ready. On `stopping`, stops what has started and rejects. */
 export async function startNode(
   configured: Config,
@@ -117,10 +123,8 @@ export async function startNode(
   };
   const env = await start();
   const seconds = Number(process.hrtime.bigint() - startedAt) / 1e9;
-  const needsNetwork = config.role.includes('agent') && isDisabled(config, 'network');
-  const [state, further] = needsNetwork
-    ? ['has started', '; it is Ready while a CNI network runs on it']
-    : ['is Ready', ''];
+  const awaited = readyConditions.find(({ part }) => config.role.includes('agent') && isDisabled(config, part));
+  const [state, further] = awaited ? ['has started', `; it is Ready ${awaited.condition}`] : ['is Ready', ''];
   logger.info({ node: config.nodeName, seconds }, `node ${state}`);
   const tour = isServer ? `  export KUBECONFIG=${adminKubeconfigPath(config)}\n  kubectl get nodes\n\n` : '';
   process.stdout.write(

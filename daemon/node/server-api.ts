@@ -15,7 +15,6 @@ import { writeSecretFile } from '../cluster/pki/pki.ts';
 import { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import type { Config } from '../config/config.ts';
 import { nodeExternalIpsOf } from '../config/node-options.ts';
-import { isDisabled } from '../config/parts.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import { isDiskFull } from '../lib/replace-file.ts';
@@ -23,7 +22,7 @@ import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
-import { accessOf } from './api-access.ts';
+import { apiOptionsOf } from './api-options.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 
@@ -47,9 +46,8 @@ export async function startApi(
   ]);
   onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
   const api = await startApiServer({
+    ...apiOptionsOf(config),
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
-    listen: { host: config.bindAddress, port: config.apiPort },
-    advertiseAddress: config.nodeIp,
     externalAddresses: nodeExternalIpsOf(config),
     withoutPodNetwork: !config.role.includes('agent'),
     tls: live<ApiServerOptions['tls']>({
@@ -60,7 +58,6 @@ export async function startApi(
       renewals: () => renewals,
       isRevoked: () => removedNodes.isRevoked,
     }),
-    tlsMinVersion: config.tlsMinVersion,
     serviceAccount: live<ApiServerOptions['serviceAccount']>({
       signingKey: () => pki.serviceAccount.privateKey,
       verificationKeys: () => [pki.serviceAccount.publicKey],
@@ -69,42 +66,13 @@ export async function startApi(
     }),
     kubeletClient: clientTlsOf(pki, pki.leaves['apiserver-kubelet-client']),
     proxyClient: pki.leaves['front-proxy-client'],
-    serviceCidr: config.serviceCidr,
-    nodePortRange: config.nodePortRange,
-    clusterDomain: config.clusterDomain,
-    access: accessOf(config),
-    maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
-    maxStoredBytes: config.maxStoredBytes,
     history: {
       directory: join(config.dataDir, 'history'),
       retentionMs: config.historyRetention,
       maxBytes: config.historyMaxBytes,
       encrypted: { store: running.store, keys: needs['secrets-encryption'] },
     },
-    enableAdmissionPlugins: config.enableAdmissionPlugins,
-    disableAdmissionPlugins: config.disableAdmissionPlugins,
-    admissionConfigFile: config.admissionControlConfigFile || undefined,
     plugins: needs.plugins,
-    withoutLocalPath: isDisabled(config, 'local-path'),
-    withoutMetrics: isDisabled(config, 'metrics'),
-    requestTimeoutMs: config.requestTimeout,
-    shutdownDelayMs: config.shutdownDelayDuration,
-    ...(config.encryptionProviderConfig === '' ? {} : { encryptionConfig: config.encryptionProviderConfig }),
-    ...(config.auditPolicyFile === ''
-      ? {}
-      : {
-          audit: {
-            policyFile: config.auditPolicyFile,
-            logPath: config.auditLogPath || join(config.dataDir, 'audit.log'),
-            rotation: {
-              // A number or an age of backups asks for rotation; this size is kube-apiserver's default.
-              maxBytes:
-                (config.auditLogMaxsize || (config.auditLogMaxbackup + config.auditLogMaxage > 0 ? 100 : 0)) * 2 ** 20,
-              maxBackups: config.auditLogMaxbackup,
-              maxAgeMs: config.auditLogMaxage * 86_400_000,
-            },
-          },
-        }),
     storeProblem: () => running.problem(),
     failedComponents: node.failedServerComponents,
     leaderProblem: () => node.leaderWatchdog?.essentialProblem(),

@@ -71,6 +71,17 @@ export class MemoryStore implements Store {
   #delivering = false;
   #closed = false;
 
+  /** Starts with the result of another store's range over all keys, compacted and without leases. */
+  constructor(saved?: Pick<RangeResult, 'revision' | 'kvs'>) {
+    if (saved === undefined) return;
+    const { revision, kvs } = saved;
+    this.#revision = revision;
+    this.#compactRevision = revision;
+    const writing: Writing = { revision, changes: [] };
+    for (const kv of kvs)
+      this.#record({ revision: kv.modRevision, name: kv.key.toString('latin1'), kv: { ...kv, lease: 0n } }, writing);
+  }
+
   async range(request: RangeRequest): Promise<RangeResult> {
     this.#assertOpen();
     checkRange(request);

@@ -72,7 +72,7 @@ export function connectCluster({ child, ended }: ClusterProcess, access: Cluster
   const server = `https://127.0.0.1:${apiPort}`;
   const client = createHttpsClient({ servers: [server], tls, userAgent: 'balsa-testing' });
   const callers = createRestCallers({ host: '127.0.0.1', port: apiPort, tls });
-  const objects = new Objects(callers.as(administrator));
+  const objects = new Objects(callers.as(administrator), access.hasControllers);
   let whyGone: string | undefined;
   const close = (why: string): void => {
     whyGone ??= why;

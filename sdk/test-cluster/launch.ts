@@ -21,11 +21,14 @@ const lazyCas = {
 /** The last argument of a cluster's process. It only tells the process from others. */
 export const processArgument = (directory: string): string => `balsa-test-cluster=${directory}`;
 
-function programArguments(): string[] {
+const sources = { 'test-cluster': './process/main.ts', 'envtest-etcd': './envtest/etcd.ts' };
+
+/** Node's arguments for one of the programs, by the name of its bundle. */
+export function programArguments(name: keyof typeof sources): string[] {
   const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
   // No V8 options: with any, Node cannot use the code cache of its own modules.
-  if (!import.meta.url.endsWith('.ts')) return [path('./test-cluster.js')];
-  return [`--import=${import.meta.resolve('tsx')}`, path('./process/main.ts')];
+  if (!import.meta.url.endsWith('.ts')) return [path(`./${name}.js`)];
+  return [`--import=${import.meta.resolve('tsx')}`, path(sources[name])];
 }
 
 /**
@@ -36,7 +39,7 @@ export function launchCluster(request: StartRequest, stderr: 'inherit' | number)
   // The loaders, debuggers and coverage of a test runner are not meant for the cluster.
   const env = { ...process.env, ...lazyCas, NODE_V8_COVERAGE: '' };
   // In a process group of its own, so that it survives a kill of the test's group.
-  const child = spawn(process.execPath, [...programArguments(), processArgument(request.directory)], {
+  const child = spawn(process.execPath, [...programArguments('test-cluster'), processArgument(request.directory)], {
     env,
     detached: true,
     stdio: ['ignore', 'ignore', stderr, 'ipc'],

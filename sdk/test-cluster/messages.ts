@@ -15,6 +15,7 @@ export interface ClusterAccess {
   readonly kubeconfigPath: string;
   readonly apiPort: number;
   readonly controlPort: number;
+  readonly hasControllers: boolean;
   /** PEM: the CA, and the administrator's certificate and key. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
 }

@@ -28,9 +28,11 @@ const templatePaths: Readonly<Record<string, readonly string[]>> = {
 /** A cluster's objects by the names that kubectl takes: `pods`, `deploy/web`, `widgets.example.com/one`. */
 export class Objects {
   readonly #api: RestCaller;
+  readonly #hasControllers: boolean;
   readonly #resources = new Map<string, ServedResource>();
 
-  constructor(api: RestCaller) {
+  constructor(api: RestCaller, hasControllers: boolean) {
+    this.#hasControllers = hasControllers;
     this.#api = api;
   }
 
@@ -92,7 +94,12 @@ export class Objects {
       this.#resources.clear();
       await wait(`customresourcedefinitions.apiextensions.k8s.io/${name}`, '', 'Established');
     }
-    if (kind === 'Namespace' && apiVersion === 'v1' && value.metadata?.deletionTimestamp === undefined)
+    if (
+      this.#hasControllers &&
+      kind === 'Namespace' &&
+      apiVersion === 'v1' &&
+      value.metadata?.deletionTimestamp === undefined
+    )
       await wait('serviceaccounts/default', name, () => true);
     return value;
   }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { type Part, partNames } from '../../daemon/config/parts.ts';
 import { checkFields, type FieldRule, text } from './fields.ts';
 
 export interface NodeOptions {
@@ -18,6 +19,8 @@ export interface ClusterOptions {
   readonly nodes?: number | readonly NodeOptions[];
   /** Options of the API server and the controllers, named as in balsad's configuration file. */
   readonly config?: Readonly<Record<string, unknown>>;
+  /** Built-in parts to leave out, as for `--disable`, such as `controllers` and `scheduler`. */
+  readonly disable?: readonly Part[];
   /** A directory of plug-ins, as for `--plugin-dir`. The start fails if one does not load. */
   readonly pluginDir?: string;
 }
@@ -36,6 +39,10 @@ const clusterFields: Record<keyof ClusterOptions, FieldRule> = {
   },
   config: { expected: 'an object', accepts: isMap },
   pluginDir: text,
+  disable: {
+    expected: `a list with some of ${partNames.join(', ')}`,
+    accepts: (value) => Array.isArray(value) && value.every((part) => partNames.includes(part)),
+  },
 };
 
 const nodeFields: Record<keyof NodeOptions, FieldRule> = {
@@ -59,7 +66,7 @@ export interface CheckedOptions {
 
 /** Returns the options with their defaults. Throws a TypeError that names the one that is wrong. */
 export function checkOptions(options: ClusterOptions): CheckedOptions {
-  const { nodes = 1, config = {}, pluginDir } = checkFields<ClusterOptions>(options, clusterFields, 'options');
+  const { nodes = 1, config = {}, pluginDir, disable } = checkFields<ClusterOptions>(options, clusterFields, 'options');
   const each = (typeof nodes === 'number' ? Array.from({ length: nodes }, () => ({})) : nodes).map((node, index) => {
     const given = checkFields<NodeOptions>(node, nodeFields, `nodes[${index}]`);
     const { name = `node-${index + 1}`, labels = {}, cpus = 32, memory = '128Gi', maxPods = 110 } = given;
@@ -67,5 +74,8 @@ export function checkOptions(options: ClusterOptions): CheckedOptions {
   });
   const twice = each.find(({ name }, index) => each.findIndex((other) => other.name === name) !== index);
   if (twice !== undefined) throw new TypeError(`nodes: two are named ${JSON.stringify(twice.name)}`);
-  return { nodes: each, config: pluginDir === undefined ? config : { ...config, pluginDir: resolve(pluginDir) } };
+  if (disable !== undefined && config['disable'] !== undefined)
+    throw new TypeError('options: give either disable or config.disable');
+  const plugins = pluginDir === undefined ? {} : { pluginDir: resolve(pluginDir) };
+  return { nodes: each, config: { ...config, ...plugins, ...(disable && { disable }) } };
 }

@@ -129,7 +129,13 @@ t.test('every flag that a guide names on its own exists', async (t) => {
     ...command.options.flatMap(({ long }) => long ?? []),
     ...command.commands.flatMap(flagsOf),
   ];
-  const ofOtherPrograms = ['--set', '--out', '--no-build'];
+  const ofOtherPrograms = [
+    ...['--set', '--out', '--no-build'],
+    // kube-apiserver and kube-controller-manager
+    ...['--advertise-address', '--api-audiences', '--service-node-port-range', '--feature-gates', '--runtime-config'],
+    ...['--tls-cert-file', '--tls-private-key-file'],
+    ...['--leader-elect-resource-name', '--allocate-node-cidrs', '--cluster-cidr'],
+  ];
   const known = new Set([...[balsad, balsactl, installScript].flatMap(flagsOf), ...ofOtherPrograms]);
   const unknown = pages
     .filter(({ path }) => path === 'README.md' || path.startsWith('docs/guide/'))

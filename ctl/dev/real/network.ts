@@ -2,8 +2,9 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { withLock } from '../../../bin/process-lock.js';
 import { type Prefix, parsePrefix, prefixContains } from '../../../daemon/lib/ip.ts';
-import { type ClusterState, withLock } from '../state.ts';
+import type { ClusterState } from '../state.ts';
 import { createCgroups } from './cgroups.ts';
 import { inCgroups, run, startDetached } from './programs.ts';
 
@@ -67,7 +68,7 @@ export async function createNetwork(state: ClusterState): Promise<Network> {
   run('ip', 'link', 'add', link, 'type', 'veth', 'peer', 'name', 'host', 'netns', namespace);
   inSwitch('link set host master br0 up');
   run('ip', 'link', 'set', link, 'up');
-  const prefix = await withLock('network', async () => {
+  const prefix = await withLock('/run/balsa-dev-locks', 'network', async () => {
     const routes = JSON.parse(run('ip', '-4', '-json', 'route', 'show', 'table', 'all') || '[]') as { dst: string }[];
     const free = freePrefix(routes.map(({ dst }) => dst));
     run('ip', 'address', 'add', `${free}.1/24`, 'dev', link);

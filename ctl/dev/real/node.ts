@@ -77,7 +77,7 @@ export async function startNode(
       throw new Error(
         `${name} ${hasEnded ? 'has ended' : 'is not Ready'}; its last lines:\n${text.trim().split('\n').slice(-8).join('\n')}`,
       );
-    if (text.includes(`node ${name} is Ready`)) return;
+    if (['is Ready', 'has started'].some((state) => text.includes(`node ${name} ${state}`))) return;
     await delay(100, undefined, { signal });
   }
 }

@@ -6,7 +6,7 @@ import type { CreateTokenResponse } from '../../../proto/generated/balsa/control
 import { call } from '../../client/call.ts';
 import { connect } from '../../client/connection.ts';
 import { rawJson } from '../../client/raw.ts';
-import type { ClusterState } from '../state.ts';
+import type { ClusterState, Shape } from '../state.ts';
 import { hasProcesses, removeCgroups } from './cgroups.ts';
 import { createNetwork, hostForwards, removeNetwork } from './network.ts';
 import { adminKubeconfigOf, nodeName, startNode } from './node.ts';
@@ -34,9 +34,9 @@ async function waitForDefaultAccount(kubeconfig: string, signal: AbortSignal): P
 
 /** One server and its agents, each a balsad with its own containerd. All their processes are in the cluster's cgroup. */
 export const realCluster = {
-  async start(state: ClusterState, nodes: number, signal: AbortSignal): Promise<string> {
+  async start(state: ClusterState, { nodes, disable }: Shape, signal: AbortSignal): Promise<string> {
     const network = await createNetwork(state);
-    await startNode(state, network, 1, {}, signal);
+    await startNode(state, network, 1, { BALSA_DISABLE: disable?.join() }, signal);
     const kubeconfig = adminKubeconfigOf(state);
     const options = nodes > 1 ? await joinOptions(kubeconfig) : {};
     const failed = new AbortController();
@@ -45,7 +45,7 @@ export const realCluster = {
       startNode(state, network, index + 2, options, either),
     );
     await Promise.all(agents).finally(() => failed.abort());
-    await waitForDefaultAccount(kubeconfig, signal);
+    if (!disable?.includes('controllers')) await waitForDefaultAccount(kubeconfig, signal);
     if (!hostForwards())
       process.stderr.write(
         'hint: the nodes reach only this host, since net.ipv4.ip_forward is 0; load images with balsactl image import\n',

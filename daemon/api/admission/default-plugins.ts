@@ -18,6 +18,7 @@ import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeRestriction } from './node-restriction.ts';
+import { ownerReferencesPermission } from './owner-references.ts';
 import { noPodSecurityConfig } from './pod-security/configuration.ts';
 import { podSecurity } from './pod-security/pod-security.ts';
 import { priority, priorityClasses } from './priority.ts';
@@ -73,6 +74,7 @@ export function defaultPlugins({
     ...optional(eventRateLimit(config.EventRateLimit ?? [])),
     defaultStorageClass(registry),
     storageObjectInUse,
+    ...optional(ownerReferencesPermission(registry, authorizer)),
     claimResize(registry),
     runtimeClass(registry),
     certificateApproval(authorizer),

@@ -20,7 +20,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
   readonly #names: readonly string[];
   readonly #trusted = new WeakMap<TLSSocket, Validity | undefined>();
 
-  /** `names`: common names that may act as a front proxy. */
+  /** `names`: common names that may act as a front proxy; empty allows any. */
   constructor(trust: ProxyTrust, names: readonly string[]) {
     this.#trust = trust;
     this.#names = names;
@@ -49,7 +49,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
   #validityAsProxy(socket: TLSSocket): Validity | undefined {
     const certificate = peerChainOf(socket);
     if (certificate === undefined) return undefined;
-    if (!this.#names.includes(commonNameOf(certificate.subject) ?? '')) return undefined;
+    if (this.#names.length > 0 && !this.#names.includes(commonNameOf(certificate.subject) ?? '')) return undefined;
     return chainValidity(certificate, certificatesOf(this.#trust.requestHeaderCa ?? ''), socket.authorized);
   }
 }

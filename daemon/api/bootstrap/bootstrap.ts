@@ -125,12 +125,16 @@ export async function publishServiceRange(registry: Registry, ranges: readonly s
 /** `kube-system/extension-apiserver-authentication`: how an extension API server knows requests from this one. */
 export async function publishAuthentication(
   registry: Registry,
-  options: { readonly clientCa: string; readonly requestHeaderCa?: string },
+  options: {
+    readonly clientCa: string;
+    readonly requestHeaderCa?: string;
+    readonly requestHeaderNames?: readonly string[];
+  },
 ): Promise<void> {
   const data: Record<string, string> = { 'client-ca-file': options.clientCa };
   if (options.requestHeaderCa !== undefined) {
     data['requestheader-client-ca-file'] = options.requestHeaderCa;
-    data['requestheader-allowed-names'] = JSON.stringify(['front-proxy-client']);
+    data['requestheader-allowed-names'] = JSON.stringify(options.requestHeaderNames ?? ['front-proxy-client']);
     data['requestheader-extra-headers-prefix'] = JSON.stringify(['X-Remote-Extra-']);
     data['requestheader-group-headers'] = JSON.stringify(['X-Remote-Group']);
     data['requestheader-username-headers'] = JSON.stringify(['X-Remote-User']);

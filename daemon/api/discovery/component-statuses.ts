@@ -10,7 +10,7 @@ function healthy(object: KubernetesObject): { status: string; message?: string }
 }
 
 /** `componentstatuses`, deprecated and still asked for: what stands behind the API, as one list. */
-export function componentStatuses(store: Store): VirtualResource {
+export function componentStatuses(store: Store, disabled: readonly string[] = []): VirtualResource {
   const status = (name: string, healthy: boolean, message: string) => ({
     metadata: { name },
     conditions: [{ type: 'Healthy', status: healthy ? 'True' : 'False', message }],
@@ -21,8 +21,8 @@ export function componentStatuses(store: Store): VirtualResource {
       (error: unknown) => errorMessage(error),
     );
     return [
-      status('controller-manager', true, 'ok'),
-      status('scheduler', true, 'ok'),
+      ...(disabled.includes('controllers') ? [] : [status('controller-manager', true, 'ok')]),
+      ...(disabled.includes('scheduler') ? [] : [status('scheduler', true, 'ok')]),
       status('etcd-0', etcd === undefined, etcd ?? 'ok'),
     ];
   };

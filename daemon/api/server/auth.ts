@@ -48,7 +48,7 @@ export function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop
     metadataOf: (resource, namespace, name) => cacheOf('', resource).get(cacheKey(namespace, name))?.object.metadata,
     catchUp: () => registry.reads.reach(undefined),
   });
-  const audiences = [...tokens.issuers];
+  const audiences = [...(options.audiences ?? tokens.issuers)];
   const config = followAuthenticationConfig(access, issuer, { logger, onStop });
   const bearers = bearerTokens(
     access,
@@ -64,7 +64,7 @@ export function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop
     [
       ...(options.tls.requestHeaderCa === undefined
         ? []
-        : [new RequestHeaderAuthenticator(options.tls, [frontProxyName])]),
+        : [new RequestHeaderAuthenticator(options.tls, options.tls.requestHeaderNames ?? [frontProxyName])]),
       new ClientCertificateAuthenticator(options.tls),
     ],
     bearers,

@@ -26,7 +26,7 @@ export interface Resources {
 /** The verbs on resources, for HTTP and in-process clients alike. */
 export function createResources(
   { registry, egress, auth, admission: { chain: admission } }: ApiNeeds<'registry' | 'egress' | 'auth' | 'admission'>,
-  { options: { kubeletClient, withoutMetrics, logger }, later, onStop }: ApiContext,
+  { options: { kubeletClient, withoutMetrics, disabledParts, logger }, later, onStop }: ApiContext,
 ): Resources {
   const { authorizer, rbac, bearers, tokens, audiences } = auth;
   const extensions = later('extensions');
@@ -40,7 +40,7 @@ export function createResources(
     ...reviews,
     tokenReviews(bearers),
     bindings,
-    componentStatuses(registry.store),
+    componentStatuses(registry.store, disabledParts),
     ...(withoutMetrics ? [] : resourceMetrics(registry, usage)),
   ];
   const api = new ResourceApi(registry, authorizer, rbac, {

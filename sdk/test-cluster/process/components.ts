@@ -4,6 +4,8 @@ import { RemovedNodes, removedNodesFile } from '../../../daemon/cluster/pki/remo
 import { ServerRotation } from '../../../daemon/cluster/pki/rotation.ts';
 import { NodeSettings } from '../../../daemon/cluster/settings/node-settings.ts';
 import type { Config } from '../../../daemon/config/config.ts';
+import { isDisabled } from '../../../daemon/config/parts.ts';
+import { assumeNoMounts } from '../../../daemon/kubelet/mount-table.ts';
 import { type ComponentTable, componentsOf } from '../../../daemon/lib/components/component.ts';
 import { ComponentManager } from '../../../daemon/lib/components/manager.ts';
 import type { Logger } from '../../../daemon/lib/logger.ts';
@@ -50,6 +52,7 @@ export function createCluster(
   const config = { ...given };
   const listeners = new Set<string>();
   confineNetwork([config.podCidr, config.serviceCidr], listeners);
+  assumeNoMounts();
   const pki = createPki(config);
   const table: ComponentTable<ClusterParts, NodeEnv> = {
     ...nodeComponents,
@@ -105,7 +108,8 @@ export function createCluster(
         const kubeconfig = writeKubeconfig(request.name, `${request.name}-admin`, context);
         const kubeconfigPath = adminKubeconfigPath(config);
         writeFileSync(kubeconfigPath, kubeconfig, { mode: 0o600 });
-        return { kubeconfig, kubeconfigPath, apiPort: config.apiPort, controlPort, tls };
+        const hasControllers = !isDisabled(config, 'controllers');
+        return { kubeconfig, kubeconfigPath, apiPort: config.apiPort, controlPort, hasControllers, tls };
       },
     }),
   };

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type Config, ConfigError, loadConfig } from '../../../daemon/config/config.ts';
 import { optionGroups, optionRows } from '../../../daemon/config/options.ts';
+import { isDisabled } from '../../../daemon/config/parts.ts';
 import type { StartRequest } from '../messages.ts';
 import { loadBalancerPool, serverIp } from './network.ts';
 
@@ -46,5 +47,8 @@ export function clusterConfig({ config, directory, nodes }: StartRequest): Confi
   if (loaded.podCidr.includes(',')) throw new ConfigError('config: simulated pods have IPv4 addresses only');
   if (2 ** (loaded.nodeCidrMaskSize - Number(loaded.podCidr.split('/')[1])) < nodes.length)
     throw new ConfigError(`config: podCidr ${loaded.podCidr} has no /24 for each of ${nodes.length} nodes`);
+  // Without the controllers no namespace has a ServiceAccount, so this plug-in would refuse every pod.
+  if (isDisabled(loaded, 'controllers') && !loaded.enableAdmissionPlugins.includes('ServiceAccount'))
+    return { ...loaded, disableAdmissionPlugins: [...loaded.disableAdmissionPlugins, 'ServiceAccount'] };
   return loaded;
 }

@@ -1,11 +1,13 @@
-// The process of one test cluster. ../launch.ts starts it.
+// The process of one test cluster. ../launch.ts starts it, or envtest as its kube-apiserver.
 import { once } from 'node:events';
 import { mkdirSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { catchUncaught } from '../../../daemon/lib/uncaught-errors.ts';
+import { runKubeApiserver } from '../envtest/kube-apiserver.ts';
 import type { StartReply, StartRequest } from '../messages.ts';
+import { listenForStop } from '../stop-socket.ts';
 import { createCluster } from './components.ts';
 import { clusterConfig } from './config.ts';
 
@@ -29,6 +31,7 @@ async function run(request: StartRequest): Promise<void> {
     const config = clusterConfig(request);
     const logger = createLogger(undefined, config.logLevel);
     catchUncaught(logger);
+    if (request.isDetached) await listenForStop(request.directory);
     cluster = createCluster(request, config, logger);
     await cluster.start(stopping.signal);
     if (request.isDetached) process.off('disconnect', stop);
@@ -42,4 +45,5 @@ async function run(request: StartRequest): Promise<void> {
   process.exit();
 }
 
-process.once('message', (request: StartRequest) => void run(request));
+if (process.argv[2] === 'kube-apiserver') void runKubeApiserver(process.argv.slice(3));
+else process.once('message', (request: StartRequest) => void run(request));

@@ -5,7 +5,10 @@ import { configmaps, nodes, serviceaccounts } from '../../../daemon/apimachinery
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { createEventRecorder } from '../../../daemon/client/event-recorder.ts';
 import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
+import type { Config } from '../../../daemon/config/config.ts';
 import { kubeletSettings } from '../../../daemon/config/kubelet-settings.ts';
+import { isDisabled } from '../../../daemon/config/parts.ts';
+import { nthAddress } from '../../../daemon/lib/ip.ts';
 import type { NodeContext } from '../../../daemon/node/components.ts';
 import { administrator } from '../../../daemon/node/identities.ts';
 import type { CheckedOptions } from '../options.ts';
@@ -20,10 +23,15 @@ const takesPods = ({ spec, status }: Node): boolean =>
   !spec.taints?.some(({ key }) => key.startsWith('node.kubernetes.io/'));
 
 /** Says what a first pod would have to wait for. */
-async function missing(client: ApiClient, names: readonly string[]): Promise<string | undefined> {
+async function missing(
+  client: ApiClient,
+  names: readonly string[],
+  hasControllers: boolean,
+): Promise<string | undefined> {
   const ready = (await client.list(nodes)).items.filter(takesPods).map(({ metadata }) => metadata.name);
   const late = names.find((name) => !ready.includes(name));
   if (late !== undefined) return `the node ${late} is not Ready, or has no pod CIDR`;
+  if (!hasControllers) return undefined;
   for (const namespace of ['default', 'kube-system'])
     for (const [resource, name] of [
       [serviceaccounts, 'default'],
@@ -33,6 +41,15 @@ async function missing(client: ApiClient, names: readonly string[]): Promise<str
       if (items.length === 0) return `the controllers have not created the ${resource.kind} ${namespace}/${name}`;
     }
   return undefined;
+}
+
+/** Does once what the node controllers would: gives each node its pod CIDR, and removes the taint of a new node. */
+async function initializeNodes(client: ApiClient, names: readonly string[], config: Config): Promise<void> {
+  const bits = config.nodeCidrMaskSize;
+  for (const [index, name] of names.entries()) {
+    const podCIDR = `${nthAddress(config.podCidr, index * 2 ** (32 - bits))}/${bits}`;
+    await client.patch(nodes, { name }, { spec: { podCIDR, podCIDRs: [podCIDR], taints: null } }, { type: 'merge' });
+  }
 }
 
 /** Starts the simulated nodes, and resolves when pods can run on them. */
@@ -52,9 +69,11 @@ export async function startNodes(
   informers.informer(nodes).addHandler({ onAdd: follow, onUpdate: follow });
   await informers.start();
   await Promise.all([...simulated.values()].map((node) => node.start()));
+  const hasControllers = !isDisabled(config, 'controllers');
+  if (!hasControllers) await initializeNodes(client, [...simulated.keys()], config);
   const deadline = performance.now() + readyTimeoutMs;
   for (;;) {
-    const problem = await missing(client, [...simulated.keys()]);
+    const problem = await missing(client, [...simulated.keys()], hasControllers);
     if (problem === undefined) return;
     if (performance.now() > deadline) throw new Error(problem);
     await delay(5, undefined, { signal });

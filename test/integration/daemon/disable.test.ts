@@ -20,6 +20,8 @@ const { namespace } = node;
 const [confDir, binDir] = [join(node.directory, 'net.d'), join(node.directory, 'cni-bin')];
 node.configure(`--external-cni-conf-dir=${confDir}`, `--external-cni-bin-dir=${binDir}`);
 
+/** The DaemonSet below needs the other two. */
+const addOns = partNames.filter((part) => part !== 'controllers' && part !== 'scheduler');
 const apply = (input) => node.apply(input);
 const curl = (...args) => namespace.exec(['curl', '-sS', '--fail', '-m', '2', ...args]);
 const ownObjects = ['ingressclass/balsa', 'storageclass/local-path', 'service/kube-dns'];
@@ -60,7 +62,7 @@ await t.test('a HelmChart in the manifests directory is installed, or fails in t
 });
 
 await t.test('--disable takes away their objects, rules and processes', async (t) => {
-  node.configure(`--disable=${partNames}`);
+  node.configure(`--disable=${addOns}`);
   await node.start();
   await eventually('no objects of the parts', async () => (await present()) === 0);
   t.same(await tables(), []);

@@ -38,8 +38,8 @@ t.teardown(async () => {
 const run = promisify(execFile);
 const env = { PATH: process.env['PATH'], TMPDIR: temporary, HOME: directory, KUBECONFIG: cluster.kubeconfigPath };
 const kubectl = async (...args: string[]) => (await run('kubectl', args, { env })).stdout;
-const balsactl = (...args: string[]) =>
-  run(process.execPath, [fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url)), ...args], { env });
+const balsactlPath = fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url));
+const balsactl = (...args: string[]) => run(process.execPath, [balsactlPath, ...args], { env });
 
 const simulatedPod = (name: string, simulation = '', spec = {}, container = {}) =>
   pod(
@@ -223,6 +223,62 @@ await t.test('mistakes get a clear error', async (t) => {
   await t.rejects(cluster.simulate('service/lb', {}), /cannot simulate service\/lb/);
 });
 
+await t.test("balsa/sdk knows the errors of a cluster's client", async (t) => {
+  const { ApiError, isApiError } = await import(new URL('../../../dist/sdk.js', import.meta.url).href);
+  const error = await cluster.client.get(pods, { namespace: 'default', name: 'absent' }).catch((error) => error);
+  t.same(
+    [isApiError(error, 'NotFound'), isApiError(error, 'Conflict'), error instanceof ApiError],
+    [true, false, true],
+  );
+  t.notOk([null, 'text', new Error(), { ...error }].some((other) => isApiError(other)));
+  t.notOk(error instanceof class extends ApiError {});
+});
+
+await t.test('without the controllers and the scheduler, only a bound pod runs', async (t) => {
+  const bare = await startCluster({ nodes: 2, disable: ['controllers', 'scheduler'] });
+  try {
+    await bare.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
+    await bare.apply(simulatedPod('unbound'), simulatedPod('bound', '', { nodeName: 'node-2' }));
+    t.equal((await bare.waitFor('pod/bound', 'Ready')).status.podIP, '10.244.1.2');
+    t.equal((await bare.get('pod/unbound')).spec.nodeName, undefined);
+    t.same(await bare.get('serviceaccounts'), []);
+    t.same(await bare.get('leases', { namespace: 'kube-system' }), []);
+    t.match(await bare.get('componentstatuses'), { length: 1 });
+  } finally {
+    await bare.stop();
+  }
+});
+
+await t.test('balsactl dev runs and ends pods on a host without /proc, in a long path', async (t) => {
+  const TMPDIR = join(directory, 'long'.repeat(30));
+  mkdirSync(TMPDIR);
+  const script = `mount -t tmpfs none /proc
+    dev() { "$0" "$balsactl" dev "$@"; }
+    trap 'dev down' EXIT
+    dev up --disable controllers > "$KUBECONFIG"
+    echo "$1" | kubectl create --validate=false -f -
+    kubectl wait --for condition=Ready --timeout 2m pod/a
+    kubectl delete --timeout 2m pod/a
+    dev list
+    cat "$TMPDIR"/*/dev/log`;
+  const withVolume = simulatedPod(
+    'a',
+    '',
+    { volumes: [{ name: 'v' }] },
+    { volumeMounts: [{ name: 'v', mountPath: '/v' }] },
+  );
+  const { stdout } = await run(
+    'unshare',
+    ['--mount', 'sh', '-ec', script, process.execPath, JSON.stringify(withVolume)],
+    {
+      env: { ...env, TMPDIR, balsactl: balsactlPath, KUBECONFIG: join(directory, 'kubeconfig') },
+    },
+  );
+  t.match(stdout, /running +1 simulated node, without controllers .*cluster dev removed/s);
+  t.notMatch(stdout, '/proc');
+  t.same(readdirSync(TMPDIR), []);
+});
+
 await t.test('clusters share nothing, and leave nothing', async (t) => {
   const apiPort = Number(new URL(cluster.server).port);
   const [other] = await Promise.all([
@@ -263,10 +319,15 @@ await t.test('a test with fake timers is silent and ends; one that is killed lea
 await t.test('balsactl dev keeps clusters by name, and gets over one that has died', async (t) => {
   const dev = async (...args: string[]) => (await balsactl('dev', ...args)).stdout;
   t.teardown(async () => void (await Promise.all([dev('down'), dev('down', '--name=other')])));
+  const locks = join(temporary, `balsa-dev-${process.geteuid()}`);
+  mkdirSync(locks, { mode: 0o700 });
+  writeFileSync(join(locks, `.dev.lock.${2 ** 22 + 1}.of-a-killed-process`), '');
   const [first, again, other] = await Promise.all([dev('up'), dev('up'), dev('up', '--name=other', '--nodes=0')]);
   t.equal(first, again, 'two at once start one cluster');
   t.not(first, other);
   await t.rejects(dev('up', '--nodes=2'), /is up with 1 simulated node/);
+  await t.rejects(dev('up', '--disable=scheduler'), /is up with 1 simulated node/);
+  await t.rejects(dev('up', '--disable=schedular'), { code: 2 });
   await t.rejects(dev('down', '--name=../x'), { code: 2 });
 
   const [pid] = processesWith(

@@ -1,0 +1,46 @@
+import { join } from 'node:path';
+import type { ApiServerOptions } from '../api/api-server.ts';
+import type { Config } from '../config/config.ts';
+import { isDisabled } from '../config/parts.ts';
+import { accessOf } from './api-access.ts';
+
+/** The options of the API server that come from the configuration alone. */
+export function apiOptionsOf(
+  config: Config,
+): Omit<ApiServerOptions, 'store' | 'tls' | 'serviceAccount' | 'kubeletClient' | 'logger'> {
+  return {
+    listen: { host: config.bindAddress, port: config.apiPort },
+    advertiseAddress: config.nodeIp,
+    tlsMinVersion: config.tlsMinVersion,
+    serviceCidr: config.serviceCidr,
+    nodePortRange: config.nodePortRange,
+    clusterDomain: config.clusterDomain,
+    access: accessOf(config),
+    maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
+    maxStoredBytes: config.maxStoredBytes,
+    enableAdmissionPlugins: config.enableAdmissionPlugins,
+    disableAdmissionPlugins: config.disableAdmissionPlugins,
+    admissionConfigFile: config.admissionControlConfigFile || undefined,
+    disabledParts: config.disable,
+    withoutLocalPath: isDisabled(config, 'local-path'),
+    withoutMetrics: isDisabled(config, 'metrics'),
+    requestTimeoutMs: config.requestTimeout,
+    shutdownDelayMs: config.shutdownDelayDuration,
+    ...(config.encryptionProviderConfig === '' ? {} : { encryptionConfig: config.encryptionProviderConfig }),
+    ...(config.auditPolicyFile === ''
+      ? {}
+      : {
+          audit: {
+            policyFile: config.auditPolicyFile,
+            logPath: config.auditLogPath || join(config.dataDir, 'audit.log'),
+            rotation: {
+              // A number or an age of backups asks for rotation; this size is kube-apiserver's default.
+              maxBytes:
+                (config.auditLogMaxsize || (config.auditLogMaxbackup + config.auditLogMaxage > 0 ? 100 : 0)) * 2 ** 20,
+              maxBackups: config.auditLogMaxbackup,
+              maxAgeMs: config.auditLogMaxage * 86_400_000,
+            },
+          },
+        }),
+  };
+}
