@@ -13,6 +13,7 @@ const shareHost = 'give it another host or path, or remove that one from the oth
 const annotation = 'remove the quoted annotation, or give it a value that docs/guide/ingress-annotations.md lists';
 const caBundle = 'let caCertificateRefs name a ConfigMap with a PEM certificate in ca.crt';
 const address = "remove spec.addresses, or name a free address of the load balancer's pool";
+const failedPod = 'see in balsactl events what ended that pod; against evictions, request what it uses';
 const schedule = 'set spec.schedule to five cron fields that some date matches, such as "0 3 * * *"';
 const metricsAdapter = 'install a metrics adapter that serves this metric, or remove it from spec.metrics';
 
@@ -31,7 +32,25 @@ const byReason: Readonly<Record<string, string>> = {
     "build the image for the node's architecture, or add a nodeSelector for kubernetes.io/arch",
   FieldIgnored: 'remove the field, or do not rely on it: docs/reference/limits.md lists such fields',
   OwnerRefInvalidNamespace: 'remove the ownerReference: an owner must be in the same namespace',
+  BandwidthNotLimited: "load the kernel's traffic shaping modules on the node, or remove the bandwidth annotations",
+  UnsupportedMountOption: 'remove those mountOptions, and set them where the node mounts the file system',
+  ResizeError: 'resize the pod to more than it uses now, or create it again with the new size',
+  // Nodes, and the cluster's own objects
+  FailedNodeAllocatableEnforcement:
+    "let balsad write to the pods' cgroup; balsactl doctor on that node checks the cgroups",
+  ImageImportFailed: 'replace that file with an archive from docker save, or remove it',
+  TaintsNotApplied: 'add the taints with the quoted command, or remove --node-taint',
+  UnsupportedDNSConfig: 'keep to forward, hosts, rewrite and template, in the ConfigMap coredns-custom',
+  TopologyAwareHintsDisabled:
+    'label each node with its zone and run pods in every zone, or use spec.trafficDistribution',
+  ServiceNotFound: 'create the Service that it names, or delete the object if its add-on was uninstalled',
+  MissingEndpoints: 'get a pod of its Service ready: balsactl why for that Service says what is lacking',
+  FailedDiscoveryCheck: "let the servers reach its Service's pods, and set caBundle to the CA of their certificate",
   // Workloads
+  RecreatingFailedPod: failedPod,
+  FailedDaemonPod: failedPod,
+  FailedComputeMetricsReplicas:
+    'give every container of the target the requests, and the cluster the adapter, that spec.metrics needs',
   InvalidSchedule: schedule,
   UnparseableSchedule: schedule,
   UnknownTimeZone: 'set spec.timeZone to a name such as Europe/Paris',
@@ -96,6 +115,10 @@ const byReason: Readonly<Record<string, string>> = {
 export function stepForReason(object: KubernetesObject, reason: string | undefined, source = 'its controller'): Step {
   const next = own(byReason, reason ?? '');
   if (next !== undefined) return { next };
+  if (object.kind === 'HelmChart')
+    return {
+      next: 'if helm has failed, correct the repo, chart, version or values that it quotes; any change starts it again',
+    };
   if (reason === 'ReconcileFailed' && /plug-?in/.test(source))
     return {
       next: "change the object or the plug-in's reconcile so that this call succeeds; see where it fails",

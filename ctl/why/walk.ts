@@ -11,6 +11,8 @@ export interface Walk {
   readonly start: KubernetesObject;
   /** The pod of `--from`, whose connections to the object are in question. */
   readonly client: Pod | undefined;
+  /** How many objects lie on the way from `start` to the one being checked, with both. */
+  depth(): number;
   /** The causes of another object. None if the walk has come from there. */
   follow(object: KubernetesObject): readonly Cause[];
 }
@@ -74,6 +76,6 @@ export function walkFrom(start: KubernetesObject, check: Check<KubernetesObject>
       visiting.delete(key);
     }
   };
-  const walk: Walk = { facts, start, client, follow };
+  const walk: Walk = { facts, start, client, follow, depth: () => visiting.size };
   return follow(start);
 }

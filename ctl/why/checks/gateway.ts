@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import {
   type BackendTlsPolicy,
   certificateRefsOf,
@@ -11,6 +12,8 @@ import {
   type Reference,
 } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
+import { socketName } from '../../../daemon/haproxy/encoding.ts';
+import type { ServingNode } from '../../../daemon/haproxy/serving-nodes.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
@@ -18,7 +21,7 @@ import { allOf, type Check, findingsOf, ifSound, type Walk } from '../walk.ts';
 import { editCommand } from '../words.ts';
 import { checkIssuance } from './acme.ts';
 import { checkConditions, failing } from './conditions.ts';
-import { checkVisit, proxiesFor, skipRequests, type Visit } from './route-client.ts';
+import { checkVisit, proxyFor, skipRequests, type Visit } from './route-client.ts';
 import { checkBackend } from './service.ts';
 
 const custom = { group: gatewayGroup, version: 'v1', verbs: [], subresources: [], definition: '' };
@@ -114,9 +117,17 @@ const asClient: Check<GatewayRoute> = (route, { facts }) => {
     .flatMap(({ parentRef }) => entryOf(route, parentRef, facts) ?? [])
     .flatMap((entry) => pathsOf(route).map((path) => ({ ...entry, ...path })));
   if (visits.length === 0) return skipRequests(route, "no plain GET at a Gateway of Balsa's matches it", facts);
-  return proxiesFor(route, 'gateway', facts).length > 0
-    ? visits.flatMap((visit) => checkVisit(route, visit, facts))
-    : undefined;
+  return visits.flatMap((visit) => {
+    const {
+      port,
+      addresses: [address = ''],
+    } = visit;
+    const serves = ({ addresses, report }: ServingNode) =>
+      addresses.includes(address)
+        ? report?.ports.gateway?.includes(port)
+        : isIP(address) && report?.sockets?.includes(socketName({ address, port }));
+    return proxyFor(route, serves, facts) ? checkVisit(route, visit, facts) : [];
+  });
 };
 
 export const checkRoute = ifSound(checkRouteState, asClient);

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { classNameOf, isOurs } from '../../../daemon/apimachinery/ingress-class.ts';
+import { className, classNameOf, isOurs } from '../../../daemon/apimachinery/ingress-class.ts';
 import type { Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress, IngressBackend } from '../../../daemon/apimachinery/types/networking-v1.ts';
 import { ingressclasses, secrets } from '../../../daemon/apimachinery/types/resources.ts';
@@ -12,7 +12,7 @@ import { commandFor, editCommand, patchCommand, some } from '../words.ts';
 import { checkIssuance } from './acme.ts';
 import { certificateFlaw } from './certificate.ts';
 import { addressesOf, checkProblems } from './ingress-problems.ts';
-import { checkVisit, proxiesFor, replyTo, skipRequests } from './route-client.ts';
+import { checkVisit, proxyFor, replyTo, skipRequests } from './route-client.ts';
 import { type Backend, checkBackend } from './service.ts';
 
 const withoutClass: Check<Ingress> = (ingress, { facts }) => {
@@ -20,6 +20,8 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
   // Some controllers serve Ingresses without an IngressClass.
   if (addressesOf(ingress).length > 0 || facts.get(ingressclasses, undefined, name ?? '') !== null) return undefined;
   const classes = namesOf(facts, ingressclasses);
+  const likely =
+    classes.length === 1 ? classes[0] : !didYouMean(name ?? '', classes) && classes.find((one) => one === className);
   return {
     id: 'IngressClass',
     severity: 'fault',
@@ -27,8 +29,8 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
     next: 'name a class that exists',
     command:
-      classes.length === 1 && (name === undefined || ingress.spec.ingressClassName)
-        ? patchCommand(ingress, { spec: { ingressClassName: classes[0] } })
+      likely && (name === undefined || ingress.spec.ingressClassName)
+        ? patchCommand(ingress, { spec: { ingressClassName: likely } })
         : editCommand(ingress),
   };
 };
@@ -109,8 +111,10 @@ const asClient: Check<Ingress> = (ingress, { facts }) => {
   if (!facts.isActive || published.length === 0) return undefined;
   const classes = facts.list(ingressclasses, { quiet: true });
   if (classes && !isOurs(ingress, classes)) return skipRequests(ingress, 'another controller serves it', facts);
-  const [proxy] = proxiesFor(ingress, 'ingress', facts).filter(({ addresses }) =>
-    published.includes(addresses[0] ?? ''),
+  const proxy = proxyFor(
+    ingress,
+    ({ addresses, report }) => report?.ports.ingress?.length && published.includes(addresses[0] ?? ''),
+    facts,
   );
   if (proxy === undefined) return undefined;
   const addresses = [...proxy.addresses, ...published];

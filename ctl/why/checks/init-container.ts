@@ -7,10 +7,14 @@ import { didYouMean, namesOf } from '../near-miss.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import type { Check, Walk } from '../walk.ts';
 import { age, commandFor, since, some } from '../words.ts';
+import { checkServicePolicies } from './network-policy.ts';
 import { changeTemplate } from './pod-owner.ts';
+import { hasSelector, selectedPods } from './service.ts';
 
 /** An init container that has run this long is stuck, even if nothing says why. */
 const finishingMs = 600_000;
+/** Where many pods wait for each other, the ways between them multiply with each step. */
+const maxDepth = 6;
 const maxScriptLength = 10_000;
 
 /** How scripts name what they wait for. The groups are the host and the port. */
@@ -71,7 +75,11 @@ function checkAwaited(pod: Pod, title: string, host: string, port: number | unde
     const next = "unless it waits for another replica, remove the wait, or narrow the Service's selector";
     return [{ ...found, severity: 'waiting', summary: `${waitsFor}, which selects this very pod`, next }];
   }
-  const causes = walk.follow(service).filter((cause) => !isNote(cause) || cause.warns);
+  if (!facts.thorough || walk.depth() > maxDepth) return [];
+  const behind = hasSelector(service) ? (selectedPods(service, facts) ?? []) : [];
+  const awaited = { ...service, spec: { ...service.spec, ports: ports.filter((one) => one.port === port) } };
+  const blocked = checkServicePolicies(awaited, behind, { ...walk, client: pod });
+  const causes = (blocked.length > 0 ? blocked : walk.follow(service)).filter((cause) => !isNote(cause) || cause.warns);
   // A Service without endpoints harms whoever waits for it.
   return causes.map((cause) =>
     ['ScaledToZero', 'NoEndpoints'].includes(cause.id) ? { ...cause, severity: 'fault', warns: undefined } : cause,

@@ -5,7 +5,7 @@ import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.t
 import { jobs } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Cause, isFault } from '../explanation.ts';
+import { type Cause, isFault, warning } from '../explanation.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
 import { commandFor, count, patchCommand } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
@@ -64,7 +64,8 @@ const failed: Check<Job> = (job, walk) => {
 const running: Check<Job> = (job, walk) => {
   const active = ownedPods(job, walk)?.filter(isPodActive);
   if (active === undefined) return undefined;
-  if (active.length > 0) return followPods(active, walk);
+  if (active.length > 0)
+    return [...followPods(active, walk), ...lastFailedAttempt(job, walk).map((cause) => ({ ...cause, ...warning }))];
   return firstOf<Job>(checkLastCreate, lastFailedAttempt)(job, walk);
 };
 
@@ -95,7 +96,7 @@ const recentJobs: Check<CronJob> = (cronJob, { facts, follow }) => {
   const retry = commandFor(
     cronJob,
     'kubectl create job',
-    `${cronJob.metadata.name}-retry`,
+    `${cronJob.metadata.name}-${Math.floor(facts.now / 1000)}`,
     `--from=cronjob/${cronJob.metadata.name}`,
   );
   return owned

@@ -1,7 +1,7 @@
 /** What a client of an Ingress or an HTTPRoute does: resolve, connect, verify, request. */
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { type ServingNode, type SourceName, servingNodes } from '../../../daemon/haproxy/serving-nodes.ts';
+import { type ServingNode, servingNodes } from '../../../daemon/haproxy/serving-nodes.ts';
 import { hostPort } from '../../../daemon/lib/host-port.ts';
 import { type Reply, requestAt } from '../active/request.ts';
 import { type Finding, warning } from '../explanation.ts';
@@ -35,17 +35,21 @@ export function skipRequests(route: KubernetesObject, reason: string, facts: Fac
   return [];
 }
 
-/** The nodes that report a running proxy for this source of routes. Simulated nodes report none. */
-export function proxiesFor(route: KubernetesObject, source: SourceName, facts: Facts): ServingNode[] {
+/** A node that reports a proxy for the route, so that no request goes where only a status points. Simulated nodes report none. */
+export function proxyFor(
+  route: KubernetesObject,
+  serves: (node: ServingNode) => unknown,
+  facts: Facts,
+): ServingNode | undefined {
   const all = facts.list(nodes, { quiet: true });
-  const proxies = servingNodes(all ?? []).filter(({ report }) => report?.ports[source] !== undefined);
-  if (proxies.length === 0)
+  const proxy = servingNodes(all ?? []).find(serves);
+  if (proxy === undefined)
     skipRequests(
       route,
       all ? 'no node reports a running proxy' : "the nodes, which name the proxy's ports, cannot be listed",
       facts,
     );
-  return proxies;
+  return proxy;
 }
 
 function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: Answered): Finding | undefined {
@@ -129,6 +133,13 @@ function failed({
   if (failure === 'connection refused')
     return { ...warning, id: 'RequestFailed', summary, next: `open port ${port} in the firewall of ${addresses[0]}` };
   const pod = backend && backendEndpoint(backend, facts)?.pod;
+  if (status === 503 && !pod)
+    return {
+      id: 'RequestFailed',
+      severity: 'fault',
+      summary,
+      next: `give its backend ${backend?.name ?? 'Service'} an endpoint that is ready and accepts connections`,
+    };
   const protocol =
     status === 502 ? "if the backend speaks gRPC or HTTP/2, set appProtocol on the Service's port; otherwise " : '';
   return {

@@ -8,7 +8,7 @@ import { type Reply, requestPod } from '../active/request.ts';
 import { type Finding, type Step, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Walk } from '../walk.ts';
-import { commandFor, patchCommand, shortName } from '../words.ts';
+import { commandFor, shortName } from '../words.ts';
 import { changeTemplate } from './pod-owner.ts';
 import { targetPortIn } from './target-port.ts';
 
@@ -71,18 +71,15 @@ function dnsStep(from: Pod, walk: Walk): Step {
   };
 }
 
-function connectionStep(service: Service, from: Pod, hasPods: boolean): Step {
-  if (!hasPods) return { next: 'start the server that it leads to, or correct the address and the port' };
-  if (service.spec.internalTrafficPolicy !== 'Local')
-    return {
-      next: `check the service proxy and the firewall; on node ${from.spec.nodeName}, run`,
-      command: 'balsactl doctor',
-    };
-  return {
-    next: "it leads only to pods on the client's node: run one there, or let it use all nodes",
-    command: patchCommand(service, { spec: { internalTrafficPolicy: 'Cluster' } }),
-  };
-}
+const connectionStep = (from: Pod, hasPods: boolean): Step =>
+  hasPods
+    ? {
+        next: `check the service proxy and the firewall; on node ${from.spec.nodeName}, run`,
+        command: 'balsactl doctor',
+      }
+    : {
+        next: 'start the server that it leads to, or correct its address and port; an egress policy of the client must allow both, and DNS',
+      };
 
 /** By name first. If only the address works, the name is to blame. */
 function connects(
@@ -111,14 +108,25 @@ function connects(
       ...dnsStep(from, walk),
     };
   const summary = `${shortName(from)} cannot connect to ${name}:${port}`;
-  return { ...found, id: 'ConnectionFailed', summary, ...connectionStep(service, from, hasPods) };
+  return { ...found, id: 'ConnectionFailed', summary, ...connectionStep(from, hasPods) };
 }
 
 /** Without `--from`, one of the Service's own pods is the client, unless policies or its DNS settings make it unlike one. */
 export function checkAsClient(service: Service, pods: readonly Pod[], walk: Walk): Finding[] {
   const { facts, client } = walk;
   const ports = service.spec.ports?.filter(({ protocol = 'TCP' }) => protocol === 'TCP') ?? [];
-  if (!facts.isActive || service.spec.clusterIP === 'None' || ports.length === 0) return [];
+  const isHeadless = service.spec.clusterIP === 'None';
+  if (isHeadless || ports.length === 0) {
+    facts.skip(
+      {
+        what: `connections to ${shortName(service)}`,
+        reason: isHeadless ? 'it is headless' : 'it has no TCP port',
+        forbidden: false,
+      },
+      false,
+    );
+    return [];
+  }
   const pod = pods.find(isPodReady);
   const from = client ?? (pod && usesClusterDns(pod) && policiesBeside(pod, facts)?.length === 0 ? pod : undefined);
   if (from === undefined)

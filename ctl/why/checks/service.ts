@@ -32,7 +32,7 @@ type Workload = KubernetesObject & { spec?: { replicas?: number; template?: PodT
 export const hasSelector = ({ spec }: Service): boolean =>
   spec.type !== 'ExternalName' && Object.keys(spec.selector ?? {}).length > 0;
 
-const selectedPods = ({ metadata, spec }: Service, facts: Facts): readonly Pod[] | undefined =>
+export const selectedPods = ({ metadata, spec }: Service, facts: Facts): readonly Pod[] | undefined =>
   facts.list(pods, { namespace: metadata.namespace, labels: matchLabels(spec.selector) });
 
 /** The selector matches no running pod. It may be right, and the pods' workload may be the cause. */
@@ -96,6 +96,27 @@ function withoutPods(service: Service, matching: readonly Pod[], walk: Walk): Fo
   };
 }
 
+function keptLocal(service: Service, active: readonly Pod[], { client }: Walk): Finding[] {
+  const node = client?.spec.nodeName;
+  const { internalTrafficPolicy, clusterIP } = service.spec;
+  if (
+    !node ||
+    internalTrafficPolicy !== 'Local' ||
+    clusterIP === 'None' ||
+    active.some(({ spec }) => spec.nodeName === node)
+  )
+    return [];
+  return [
+    {
+      id: 'NoEndpoints',
+      severity: 'fault',
+      summary: `its internalTrafficPolicy is Local, and it has no pod on the client's node ${node}`,
+      next: 'run one there, or let it use the pods of all nodes',
+      command: patchCommand(service, { spec: { internalTrafficPolicy: 'Cluster' } }),
+    },
+  ];
+}
+
 const selected: Check<Service> = (service, walk) => {
   const matching = hasSelector(service) ? selectedPods(service, walk.facts) : undefined;
   if (matching === undefined) return undefined;
@@ -106,6 +127,7 @@ const selected: Check<Service> = (service, walk) => {
   return [
     ...checkTargetPorts(service, active, walk),
     ...checkServicePolicies(service, active, walk),
+    ...keptLocal(service, active, walk),
     ...ofPods,
     ...followPaths(active, walk),
   ];

@@ -58,7 +58,9 @@ const settled: Readonly<Record<string, (object: never, event: Event) => boolean>
   StatefulSet: ofWorkload,
   DaemonSet: ofWorkload,
   Job: ofWorkload,
-  CronJob: (cronJob, event) => ofWorkload(cronJob, event) || lastSeen(event) < lastEdited(cronJob),
+  // A run that is started with kubectl create job is an UnexpectedJob.
+  CronJob: (cronJob, event) =>
+    judged(/^(FailedCreate|UnexpectedJob)$/)(cronJob, event) || lastSeen(event) < lastEdited(cronJob),
   Service: judged(/^SyncLoadBalancerFailed$/),
   Ingress: (_, { reason = '' }) => isJudgedForIngress(reason),
   Gateway: judged(/^Certificate/),
@@ -75,12 +77,18 @@ const isReadyAgain = (object: KubernetesObject, event: Event): boolean => trueSi
 
 export const isRecent = (event: Event, { now }: Facts): boolean => now - lastSeen(event) < recentMs;
 
+const timesOf = (event: Event): number => event.series?.count ?? event.count ?? 1;
+
+/** A write that lost a race, which its controller repeats at once. */
+const isLostRace = (event: Event): boolean =>
+  timesOf(event) < 3 && /the object has been modified/.test(event.message ?? '');
+
 /** The newest recent Warning event of each reason, unless it is known to be over. */
 export function openWarnings(object: KubernetesObject, facts: Facts): Event[] {
   const isSettled = own(settled, object.kind ?? '') ?? isReadyAgain;
   return facts
     .warnings(object)
-    .filter((event) => isRecent(event, facts) && !isSettled(object as never, event))
+    .filter((event) => isRecent(event, facts) && !isLostRace(event) && !isSettled(object as never, event))
     .filter((event, index, all) => all.findIndex(({ reason }) => reason === event.reason) === index);
 }
 
@@ -91,7 +99,7 @@ export function checkWarnings(object: KubernetesObject, found: readonly Finding[
     .map((event) => {
       const { reason = '', message = '' } = event;
       const source = event.source?.component || event.reportingComponent || 'its controller';
-      const times = event.series?.count ?? event.count ?? 1;
+      const times = timesOf(event);
       const agoMs = Math.max(0, facts.now - lastSeen(event));
       const keepsFailing =
         reason === 'ReconcileFailed' && times > 2 && agoMs < retryMs && lastSeen(event) >= lastEdited(object);

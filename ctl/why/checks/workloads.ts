@@ -6,11 +6,12 @@ import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
-import { type Finding, isFault, warning } from '../explanation.ts';
+import { type Finding, isFault, type Step, warning } from '../explanation.ts';
 import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
 import { commandFor, editCommand, labelText, shortName } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
 import { followPods } from './pod.ts';
+import { openWarnings } from './warning-events.ts';
 
 type Workload = Deployment | ReplicaSet | StatefulSet | DaemonSet;
 
@@ -50,7 +51,10 @@ const checkPods: Check<Workload> = (workload, walk) => {
   return [
     ...followPods(owned.filter(isPodActive), walk),
     ...followPods(leaving, walk).filter(isFault),
-    ...(ready < wanted ? followPods(evicted, walk).map((cause) => ({ ...cause, severity: 'note' as const })) : []),
+    ...followPods(
+      evicted.filter((pod) => ready < wanted || openWarnings(pod, walk.facts).length > 0),
+      walk,
+    ).map((cause) => ({ ...cause, ...warning })),
   ];
 };
 
@@ -108,7 +112,12 @@ function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): F
   const current = sets.filter((set) => revisionsOf(deployment, [set]).some((one) => isCurrent(deployment, one)));
   // The rollout may be what replaces the broken pods.
   if (hasFault && !current.flatMap(walk.follow).some(isFault)) return [];
-  const canUndo = sets.length > 1;
+  const undo = {
+    next: 'if the last change is to blame, roll it back',
+    command: commandFor(deployment, 'balsactl rollout undo', shortName(deployment)),
+  };
+  const { next = 'if its pods only start slowly, raise progressDeadlineSeconds', command }: Step =
+    sets.length > 1 ? undo : (found.find((one) => one.severity === 'waiting' && one.next) ?? {});
   return [
     {
       id: 'RolloutStuck',
@@ -117,12 +126,8 @@ function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): F
         ? `its rollout has made no progress for over ${deployment.spec.progressDeadlineSeconds}s`
         : 'its rollout is not complete: pods of an earlier revision still run',
       evidence: hasFault ? [] : found.flatMap(({ summary, evidence = [] }) => [`a pod: ${summary}`, ...evidence]),
-      next: canUndo
-        ? 'if the last change is to blame, roll it back'
-        : 'if its pods only start slowly, raise progressDeadlineSeconds; ask about one of them for its own next step',
-      command: canUndo
-        ? commandFor(deployment, 'balsactl rollout undo', shortName(deployment))
-        : commandFor(deployment, 'balsactl get pods'),
+      next,
+      command,
     },
   ];
 }

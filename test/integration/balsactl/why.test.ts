@@ -113,7 +113,7 @@ const answer = (namespace: string, setup: Setup, verdict: string) =>
   );
 
 await t.test('all set-ups are applied', async () => {
-  for (const name of ['down', 'drained'])
+  for (const name of ['down', 'drained', 'resting'])
     await cluster.client.patch(resources.nodes, { name }, { spec: reserved }, { type: 'merge' });
   const [{ spec }] = gatewayCrds;
   const widgets = object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', 'widgets.example.com', {

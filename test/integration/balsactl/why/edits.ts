@@ -14,7 +14,6 @@ export const edits: Record<string, string> = {
   'policy-that-forgets-the-proxy': addRule('ingress'),
   'ingress-without-service': rename('webb', 'web'),
   'ingress-to-the-target-port': rename('number: 8080', 'number: 80'),
-  'ingress-class': rename('traefik', 'balsa'),
   'ingress-to-quota': rename('pods: .0.', 'pods: "9"'),
   'route-without-gateway-and-service': `${rename('name: api', 'name: web')};${rename('name: edge', 'name: main')}`,
   'tls-route-to-a-listener-set-without-gateway': rename('name: edge', 'name: main'),

@@ -46,12 +46,13 @@ export interface Setup {
 }
 
 const zone = 'topology.kubernetes.io/zone';
-/** Only pods that tolerate the taint `reserved` go to the last two. */
+/** Only pods that tolerate the taint `reserved` go to the last three. */
 export const testNodes = [
   { name: 'a', cpus: 4, memory: '8Gi', labels: { [zone]: 'east', disk: 'hdd' } },
   { name: 'b', cpus: 2, memory: '8Gi', labels: { [zone]: 'west' } },
   { name: 'down' },
   { name: 'drained' },
+  { name: 'resting' },
 ];
 export const reserved = { taints: [{ key: 'reserved', value: 'yes', effect: 'NoSchedule' }] };
 
@@ -136,6 +137,10 @@ async function warn({ cluster, namespace, waitFor }: Place, target: string, even
     ),
   );
 }
+async function ownedBy({ waitFor }: Place, target: string): Promise<object> {
+  const { apiVersion, kind, metadata } = await waitFor(target, () => true);
+  return { ownerReferences: [{ apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true }] };
+}
 const retained = (name, namespace) =>
   volume(name, { storageClassName: name, claimRef: { namespace, name: 'data', uid: 'of-a-deleted-claim' } });
 const alias = (externalName) => service('db', { type: 'ExternalName', externalName });
@@ -195,6 +200,13 @@ export const broken: Record<string, Setup> = {
     objects: [deployment('web', http), service('web', { ports: [{ port: 80, targetPort: 'htp' }] })],
     causes: ['TargetPort'],
     says: /targetPort htp, but no pod has a TCP port of that name; did you mean http\?/,
+  },
+  'local-traffic-policy': {
+    ask: 'service/web',
+    from: 'client',
+    objects: [demoPod('web', on('a')), demoPod('client', on('b')), service('web', { internalTrafficPolicy: 'Local' })],
+    causes: ['NoEndpoints'],
+    says: /no pod on the client's node b/,
   },
   'load-balancer': {
     ask: 'service/web',
@@ -416,6 +428,14 @@ export const broken: Record<string, Setup> = {
     causes: ['InitWaits'],
     says: /wait for one of the Service's ports: 80/,
   },
+  'init-waits-behind-a-policy': {
+    ask: 'pod/app',
+    objects: [...web, demoPod('app', waitingFor('web 80')), policy('out', 'app', { policyTypes: ['Egress'] })],
+    causes: ['NetworkPolicy', 'InitWaits', 'NetworkPolicy'],
+    // A simulated init container never ends.
+    mendedBy: 1,
+    says: /Cause: NetworkPolicy out blocks egress from pod\/app to port 8080/,
+  },
   'autoscaler-without-target': {
     ask: 'namespace',
     objects: [
@@ -517,7 +537,7 @@ export const broken: Record<string, Setup> = {
     ask: 'pod/big',
     objects: [demoPod('big', { ...requests({ cpu: '3' }), nodeSelector: { disk: 'ssd' } })],
     causes: ['Unschedulable'],
-    says: /\| a: lacks the nodeSelector's label disk=ssd \(it has hdd\)\n {2}\| b: lacks .*ssd; not enough cpu: the pod requests 3, and 2 of 2 is free\n[\s\S]*drained: cordoned; untolerated taint reserved=yes:NoSchedule/,
+    says: /\| a: lacks the nodeSelector's label disk=ssd \(it has hdd\)\n {2}\| b: lacks .*ssd; not enough cpu: the pod requests 3, and 2 of 2 is free\n[\s\S]*drained, resting: cordoned; untolerated taint reserved=yes:NoSchedule/,
   },
   'too-much-memory': {
     ask: 'deployment/web',
@@ -709,12 +729,7 @@ export const broken: Record<string, Setup> = {
   'custom-resource-with-a-broken-pod': {
     ask: 'widget/blue',
     objects: [object('example.com/v1', 'Widget', 'blue')],
-    async next({ waitFor, apply }) {
-      const { apiVersion, kind, metadata } = await waitFor('widget/blue', () => true);
-      await apply(
-        demoPod('blue', unpullable, { ownerReferences: [{ apiVersion, kind, name: 'blue', uid: metadata.uid }] }),
-      );
-    },
+    next: async (place) => place.apply(demoPod('blue', unpullable, await ownedBy(place, 'widget/blue'))),
     causes: ['ImagePull'],
     says: /Cause: pod\/blue/,
   },
@@ -791,6 +806,34 @@ export const broken: Record<string, Setup> = {
     says: /suspended, and starts no Jobs/,
   },
 
+  'cron-job-whose-last-run-failed': {
+    ask: 'cronjob/report',
+    objects: [cronJob('report')],
+    async next(place) {
+      const run = job('report-1', { simulate: { exitCode: 3 } }, { backoffLimit: 0 });
+      await place.apply({ ...run, metadata: { ...run.metadata, ...(await ownedBy(place, 'cronjob/report')) } });
+    },
+    causes: ['ContainerFailed', 'JobFailed'],
+    mendedBy: 1,
+    says: /kubectl create job report-\d+ --from=cronjob\/report/,
+  },
+
+  'cordoned-node': {
+    ask: 'pod/web',
+    async next({ cluster, apply, waitFor }) {
+      await cluster.client.patch(nodes, { name: 'resting' }, { spec: { unschedulable: true } }, { type: 'merge' });
+      await waitFor('node/resting', ({ spec }) => spec.taints.length === 2);
+      const nodeSelectorTerms = [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['resting'] }] }];
+      await apply(
+        demoPod('web', {
+          ...on('resting'),
+          affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } },
+        }),
+      );
+    },
+    causes: ['Unschedulable'],
+    says: /balsactl node uncordon resting/,
+  },
   'node-down': {
     ask: 'deployment/web',
     objects: [deployment('web', on('down'), { replicas: 2 })],
@@ -1011,6 +1054,21 @@ export const warned: Record<string, Setup> = {
     next: (place) => warn(place, 'pod/db-1', { reason: 'Unhealthy', message: 'Liveness probe failed: timeout' }),
     causes: ['WarningEvent'],
     says: /has warnings: 2 of 2[\s\S]*pod\/db-1: tester warns of it: Unhealthy[\s\S]*raise the probe's timeoutSeconds/,
+  },
+  'job-after-a-failed-attempt': {
+    ask: 'job/import',
+    objects: [job('import', { simulate: { running: true } })],
+    async next(place) {
+      const { spec } = await place.waitFor('job/import', ({ status }) => status.ready === 1);
+      const failing = { restartPolicy: 'Never', simulate: { exitCode: 3 } };
+      await place.apply(demoPod('earlier', failing));
+      await place.waitFor('pod/earlier', ({ status }) => status.phase === 'Failed');
+      await place.apply(
+        demoPod('earlier', { ...failing, labels: spec.selector.matchLabels }, await ownedBy(place, 'job/import')),
+      );
+    },
+    causes: ['ContainerFailed'],
+    says: /Note: pod\/earlier: container main failed with exit code 3/,
   },
   'warning-of-any-kind': {
     ask: 'namespace',
