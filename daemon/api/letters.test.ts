@@ -54,3 +54,18 @@ t.test('a compressed object has its letters, too', async (t) => {
   const text = gunzipSync(Buffer.from(await response.body.arrayBuffer())).toString();
   t.equal(JSON.parse(text).data.letters, letters.repeat(5000));
 });
+
+t.test('a role can have them in its name', async (t) => {
+  const http = clients[0]!;
+  const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/letters/roles';
+  for (const name of ['jürgen', letters]) await http.post(roles, { metadata: { name } });
+  t.equal((await http.get(`${roles}/${encodeURIComponent(letters)}`)).code, 200);
+  const first = (await http.get(`${roles}?limit=1`)).body;
+  t.equal((await http.delete(roles)).code, 200);
+  t.same((await http.get(roles)).body.items, []);
+  const rest = (await http.get(`${roles}?continue=${first.metadata.continue}`)).body;
+  t.same(
+    [...first.items, ...rest.items].map(({ metadata }) => metadata.name),
+    ['jürgen', letters],
+  );
+});

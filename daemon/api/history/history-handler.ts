@@ -138,7 +138,7 @@ export class HistoryHandler {
     const kv = { key, value, modRevision: revision, createRevision, version, lease: 0n };
     const stored = decodeKeyValue(
       this.#parts.registry.hub.cacheOf(row).row,
-      entry.key.slice(row.storage.length + 1),
+      key.toString('utf8', registryPrefix.length + row.storage.length + 1),
       kv,
     );
     if (stored instanceof UnreadableObject) {

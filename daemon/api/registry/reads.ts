@@ -216,7 +216,7 @@ export class Reads {
     for await (const page of storePages(this.#store, first, rangeEnd, revision)) {
       if (count === 0) count = page.count;
       const states = page.kvs.flatMap((kv) => {
-        const key = kv.key.toString('latin1', cut);
+        const key = kv.key.toString('utf8', cut);
         const cached = cache.get(key);
         const state = cached?.revision === kv.modRevision ? cached : decodeKeyValue(cache.row, key, kv);
         if (!(state instanceof UnreadableObject)) return [state];

@@ -146,7 +146,7 @@ export class WatchCaches {
       revision = page.revision;
       for (const kv of page.kvs) {
         heldBytes += kv.value.length + objectOverheadBytes;
-        objects.push(this.#decode(row, kv.key.toString('latin1', prefix.length), kv, heldBytes));
+        objects.push(this.#decode(row, kv.key.toString('utf8', prefix.length), kv, heldBytes));
       }
     }
     return { objects, revision };
@@ -277,7 +277,7 @@ export class WatchCaches {
   }
 
   #noteJoining(event: WatchEvent): void {
-    const text = event.kv.key.toString('latin1', registryPrefix.length);
+    const text = event.kv.key.toString('utf8', registryPrefix.length);
     for (const [storage, changes] of this.#joining) {
       if (!text.startsWith(`${storage}/`)) continue;
       const key = text.slice(storage.length + 1);
@@ -327,7 +327,7 @@ export class WatchCaches {
 
   /** Which cache a store key belongs to: `pods/ns/name`, `services/specs/ns/name`, `example.com/widgets/ns/name`. */
   #place(storeKeyBytes: Buffer): { cache: ResourceCache; key: string } | undefined {
-    const text = storeKeyBytes.toString('latin1', registryPrefix.length);
+    const text = storeKeyBytes.toString('utf8', registryPrefix.length);
     const first = text.indexOf('/');
     if (first === -1) return undefined;
     const second = text.indexOf('/', first + 1);
