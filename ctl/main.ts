@@ -5,6 +5,10 @@ import { program } from './program.ts';
 
 guardTerminal(process.stdout);
 guardTerminal(process.stderr);
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  // EPIPE: the reader has left, as `head` does.
+  process.exit(error.code === 'EPIPE' ? exitCodes.refused : explainFailure(error));
+});
 try {
   await program.parseAsync();
 } catch (error) {
