@@ -1,9 +1,10 @@
 // What an undo of one object cannot do, or does besides.
 import { isConditionTrue, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
+import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
-import { type ApiObject, groupKind } from './api.ts';
+import { type ApiObject, crdKind, groupKind } from './api.ts';
 import { isTokenSecret, valueAt } from './cluster-fields.ts';
 import { controllerOf, ownerName } from './owners.ts';
 
@@ -37,8 +38,18 @@ function keeps(old: ApiObject, present: ApiObject, ...path: string[]): Caveat {
 }
 
 const onUpdate: Readonly<Record<string, (old: ApiObject, wanted: ApiObject, present: ApiObject) => Caveat>> = {
-  PersistentVolume: (old, wanted) => keeps(old, wanted, 'spec', 'claimRef', 'name'),
-  PersistentVolumeClaim: (old, wanted) => keeps(old, wanted, 'spec', 'volumeName'),
+  [crdKind]: (old, _wanted, present) =>
+    !equalJson(valueAt(old, 'spec', 'versions'), valueAt(present, 'spec', 'versions')) &&
+    'its objects lose the fields that the earlier schema does not have',
+  PersistentVolume: (old, wanted, present) =>
+    deletesData(old) && !deletesData(present)
+      ? 'its data will be deleted with its claim'
+      : keeps(old, wanted, 'spec', 'claimRef', 'name'),
+  PersistentVolumeClaim: (old, wanted) => {
+    const kept = keeps(old, wanted, 'spec', 'volumeName');
+    const wayOut = `stop its pods, delete the claim with its present data, and undo it with --to ${old.metadata.resourceVersion}`;
+    return kept && `${kept}. If that volume was retained and you want it back: ${wayOut}`;
+  },
   Pod: (old, wanted) => keeps(old, wanted, 'spec', 'nodeName'),
   Service: (old, wanted) => keeps(old, wanted, 'spec', 'clusterIP'),
   'StatefulSet.apps': (old, _wanted, present) =>

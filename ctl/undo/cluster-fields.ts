@@ -1,4 +1,5 @@
 // The fields that the cluster sets. An undo takes them from the present object, or leaves them out if there is none.
+import { servingLabel } from '../../daemon/apimachinery/ingress-class.ts';
 import { copyJson, isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts';
 import { deleteOrderAnnotation } from '../../daemon/apimachinery/local-path.ts';
@@ -64,6 +65,9 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   Namespace: (_old, present) => (present ? [['spec']] : []),
   Node: (...both) => [
     ...below('spec', 'podCIDR', 'podCIDRs', 'providerID'),
+    ...['node-role.kubernetes.io/control-plane', servingLabel]
+      .map((label) => ['metadata', 'labels', label])
+      .filter((path) => valueAt(both[1], ...path) !== undefined),
     ...annotationsLike(/^(balsa\.io|(node\.alpha|volumes|csi\.volume)\.kubernetes\.io)\//, ...both),
   ],
   // With the UID of a claim that is gone, a volume would be reclaimed.

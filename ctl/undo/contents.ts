@@ -75,9 +75,12 @@ function whyLeft({ subject, earlier, present }: Candidate): string | undefined {
   const { object, revision, deletion } = earlier;
   const command = `${subject.command} --to ${revision}`;
   if (present === undefined) {
-    // A namespace's deletion fails the pods that still run, so a pod's last state does not tell.
-    const last = groupKind(object) === 'Pod' ? object : (deletion?.last ?? object);
-    return hasFinished(last) ? `stays deleted, because it had finished. To run it again: ${command}` : undefined;
+    // A namespace's deletion ends the pods that still run, and can fail their Jobs. Only a Job's later success counts.
+    const hasCompleted =
+      groupKind(object) === 'Job.batch' && valueAt(deletion?.last, 'status', 'completionTime') !== undefined;
+    return hasFinished(object) || hasCompleted
+      ? `stays deleted, because it had finished. To run it again: ${command}`
+      : undefined;
   }
   // An undo that was cut off can leave an object without its owners.
   const differs = changesTo(subject, object, present).some(({ path }) => !path.startsWith('metadata.ownerReferences'));

@@ -75,7 +75,7 @@ export async function stateBeforeLastChange(
       present === undefined || old.metadata.uid !== present.metadata.uid || changesTo(subject, old, present).length > 0,
   );
   if (found?.undoes === undefined) {
-    const what = present === undefined ? 'does not exist, and has no state that you may read' : 'has no earlier state';
+    const what = `${present === undefined ? 'does not exist, and ' : ''}has no earlier state that you may read`;
     throw new NoEarlierStateError(`${subject.name} ${what} in the history ${formatRange(range)}`);
   }
   const { object, ...change } = found.undoes;
@@ -94,7 +94,10 @@ export async function stateAtMoment(
   const { state, lastRevision, range, warnings } = await stateAt(api.get, subject.path, to);
   const then = state && objectOf(subject, state);
   if (state === undefined || then === undefined) {
-    const hint = state && lastRevision ? `; --to ${lastRevision} restores its last state before that` : '';
+    const hint =
+      state && lastRevision
+        ? `; --to ${lastRevision} restores its last state before that`
+        : `; ${subject.command.replace('undo', 'history')} lists its revisions`;
     throw new NoEarlierStateError(
       `${subject.name} did not exist then, as far as the history ${formatRange(range)} tells, and undo deletes nothing${hint}`,
     );

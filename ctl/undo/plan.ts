@@ -1,4 +1,5 @@
 import { status } from '@grpc/grpc-js';
+import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import type { RecordedChange } from '../../daemon/apimachinery/history.ts';
 import { objectPath } from '../history/object-path.ts';
 import type { Moment } from '../history/times.ts';
@@ -18,7 +19,7 @@ import {
 import { caveatsAlone } from './caveats.ts';
 import { valueAt } from './cluster-fields.ts';
 import { hasContents, inNamespace, listContents, planContents } from './contents.ts';
-import { type EarlierState, stateAtMoment, stateBeforeLastChange } from './earlier-state.ts';
+import { type EarlierState, NoEarlierStateError, stateAtMoment, stateBeforeLastChange } from './earlier-state.ts';
 import { type Candidate, planObject } from './plan-object.ts';
 import { changeOf, type PlannedChange, type Step, type Steps } from './step.ts';
 import { writeStep } from './write-step.ts';
@@ -72,10 +73,7 @@ async function planNamed(api: UndoApi, candidate: Candidate): Promise<Steps> {
   const { name } = candidate.subject;
   const { steps, notes } = await planObject(api, candidate);
   const own = steps.at(-1);
-  if (own === undefined) {
-    const isBack = candidate.earlier.undoes?.type === 'Deleted';
-    return { steps, notes: isBack ? [...notes, `${name} was created again, and undo deletes nothing`] : notes };
-  }
+  if (own === undefined) return { steps, notes };
   const tried = await writeStep(api, own, true).catch((error: unknown) => {
     if (isOutage(error) || hasCode(error, status.PERMISSION_DENIED)) throw error;
     throw new Error(`${name} cannot be restored: ${messageOf(error)}${wayOut(candidate, error)}`);
@@ -109,7 +107,10 @@ async function lateChanges(
 
 /** Works out what going back to `to`, or to before the last change, would do. Changes nothing; throws if it cannot be done. */
 export async function planUndo(api: UndoApi, reference: ObjectReference, to?: Moment): Promise<UndoPlan> {
-  const { served } = await objectPath(api.get, reference);
+  const { served } = await objectPath(api.get, reference).catch((error: unknown) => {
+    if (!isApiError(error, 'NotFound')) throw error;
+    throw new NoEarlierStateError(`${error.message}. If its CRD was deleted: balsactl undo crd/<plural>.<group>`);
+  });
   const subject = await subjectOf(api, served, reference.namespace || 'default', reference.name);
   const present = await read(api, subject.path);
   refuseTerminating(subject, present);
@@ -124,6 +125,8 @@ export async function planUndo(api: UndoApi, reference: ObjectReference, to?: Mo
     parts.push(earlier.deletion === undefined ? alone : await planContents(api, subject, earlier));
   }
   const steps = parts.flatMap((part) => part.steps);
+  if (steps.length === 0 && earlier.undoes?.type === 'Deleted')
+    parts.push({ steps, notes: [`${subject.name} was created again, and undo deletes nothing`] });
   const preview = {
     object: subject.name,
     revision: earlier.revision,

@@ -26,7 +26,7 @@ const noteLine = (note: string): string => `Note: ${oneLine(note)}`;
 function formatPreview({ object, revision, undoes, changes, notes }: UndoPreview, withColour: boolean): string {
   const title =
     changes.length === 0
-      ? [`Nothing to restore: ${oneLine(object)} is as in revision ${revision}`]
+      ? [`Nothing to restore from revision ${revision} of ${oneLine(object)}`]
       : [
           `Restoring ${oneLine(object)} to revision ${revision}`,
           ...(undoes ? [`Taking back: ${heading(undoes)}`] : []),

@@ -200,6 +200,7 @@ t.test('a claim gets its retained volume, and says when the data is gone', async
   await phase('pvc/data', 'Bound');
   await t.rejects(plan('pvc/data'), /has no earlier state/, 'the binding is not a change to undo');
   await patch('persistentvolumes', 'disk', { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  t.match((await plan('pv/disk')).preview.notes, [/will be deleted with its claim/]);
   await remove('persistentvolumeclaims', 'data');
   await phase('pv/disk', 'Released');
   await t.rejects(plan('pv/disk'), /would delete its data/);
@@ -284,6 +285,7 @@ t.test('a CRD comes back with its objects, and then the namespace that needs it'
   await remove('namespaces', 'shop');
   await remove('customresourcedefinitions', crd.metadata.name);
   await until(async () => /their CRD is not installed/.test((await plan('ns/shop')).preview.notes.join()));
+  await t.rejects(plan('gadget/a'), /If its CRD was deleted/);
   await undo(`crd/${crd.metadata.name}`);
   t.same((await cluster.get('widget/other')).status, { size: 2 });
   await undo('ns/shop');
