@@ -9,6 +9,8 @@ import type { Facts, Selection } from './facts.ts';
  */
 export type HeldObjects = Readonly<Record<string, Iterable<KubernetesObject> | undefined>>;
 
+export type PortCheck = Facts['acceptsConnection'];
+
 type Index = Map<string, KubernetesObject[]>;
 
 const indexKeys = {
@@ -24,12 +26,14 @@ const indexKeys = {
 /** Facts from objects in memory. Indexes are built at their first use, so a survey takes linear time. */
 export class HeldFacts implements Facts {
   readonly now: number;
+  readonly acceptsConnection: PortCheck;
   readonly thorough = false;
   readonly isActive = false;
   readonly #objects = new Map<string, readonly KubernetesObject[]>();
   readonly #indexes = new Map<string, Index>();
 
-  constructor(held: HeldObjects, now: number) {
+  constructor(held: HeldObjects, now: number, acceptsConnection: PortCheck = () => undefined) {
+    this.acceptsConnection = acceptsConnection;
     this.now = now;
     for (const [resource, objects] of Object.entries(held))
       if (objects !== undefined) this.#objects.set(resource, [...objects]);
@@ -95,6 +99,5 @@ export class HeldFacts implements Facts {
   record(): void {}
   logTail(): undefined {}
   listeningPorts(): undefined {}
-  acceptsConnection(): undefined {}
   skip(): void {}
 }
