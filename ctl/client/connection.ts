@@ -60,6 +60,8 @@ export function connect(flags: ConnectionFlags, client: ClientClass<unknown> = C
   return new client(route?.target ?? target, channel, {
     ...controlChannel,
     ...route?.options,
+    // A list is one message, and the default of 4 MiB is that of a few thousand pods.
+    'grpc.max_receive_message_length': -1,
     // The default of two minutes would keep a long-running command away from a server that is back.
     'grpc.max_reconnect_backoff_ms': 3000,
   });

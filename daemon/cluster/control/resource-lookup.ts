@@ -14,7 +14,10 @@ export interface ServedResource {
 }
 
 interface DiscoveredGroups {
-  readonly groups: readonly { readonly name: string; readonly preferredVersion: { readonly groupVersion: string } }[];
+  readonly groups: readonly {
+    readonly name: string;
+    readonly versions: readonly { readonly groupVersion: string }[];
+  }[];
 }
 
 async function served(
@@ -40,7 +43,8 @@ async function served(
 
 async function groupVersions(caller: JsonReader): Promise<readonly string[]> {
   const { value } = await caller.json<DiscoveredGroups>({ method: 'GET', path: '/apis', accept: 'application/json' });
-  return ['v1', ...value.groups.map((group) => group.preferredVersion.groupVersion)];
+  // The preferred version comes first, but need not have every resource of its group.
+  return ['v1', ...value.groups.flatMap(({ versions }) => versions.map(({ groupVersion }) => groupVersion))];
 }
 
 /** Finds what a user means by `deploy`, `pods`, `Ingress` or `events.events.k8s.io`, in the order of discovery. */
