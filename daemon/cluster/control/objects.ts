@@ -154,7 +154,7 @@ export async function writeObject(caller: RestCaller, { path, replace, body }: W
 export async function deleteObjects(caller: RestCaller, request: DeleteRequest): Promise<string[]> {
   const resource = await lookupResource(caller, request.resource);
   const collection = collectionPath(resource, request.namespace || 'default');
-  let targets: { name: string; uid?: string | undefined }[] = [{ name: request.name }];
+  let targets: { name: string; uid?: string | undefined }[] = [{ name: request.name, uid: request.uid }];
   if (request.name === '') {
     if (request.labelSelector.trim() === '')
       throw apiError('BadRequest', 'name an object, or select with a label selector');
