@@ -5,7 +5,8 @@ import { applyUpdate, type Cluster, emptyCluster } from './cluster.ts';
 import { ObjectPage } from './object/object-page.tsx';
 import { Overview } from './overview/overview.tsx';
 import { Badge, Empty } from './parts.tsx';
-import { parseRoute, type Route, workloadsLink } from './route.ts';
+import { Resources } from './resources/resources.tsx';
+import { parseRoute, type Route, resourcesLink, workloadsLink } from './route.ts';
 import { followStream, signIn } from './server.ts';
 import { toggleTheme } from './theme.ts';
 import { Workloads } from './workloads/workloads.tsx';
@@ -77,6 +78,7 @@ function useCluster(onSignedOut: () => void): { cluster: Cluster; stale: string 
 function View({ route, cluster }: { route: Route; cluster: Cluster }): JSX.Element {
   if (route.view === 'object')
     return <ObjectPage key={idOf(route.target)} cluster={cluster} target={route.target} tab={route.tab} />;
+  if (route.view === 'resources') return <Resources cluster={cluster} filter={route.filter} />;
   if (!cluster.connection?.loaded) return <Empty>Loading the cluster…</Empty>;
   return route.view === 'workloads' ? (
     <Workloads cluster={cluster} filter={route.filter} />
@@ -85,16 +87,36 @@ function View({ route, cluster }: { route: Route; cluster: Cluster }): JSX.Eleme
   );
 }
 
+function titleOf(route: Route): string {
+  if (route.view === 'object') return `${route.target.name} · ${route.target.kind}`;
+  if (route.view === 'resources') return route.filter.kind;
+  return route.view === 'overview' ? 'Overview' : 'Workloads';
+}
+
+/** The keys of search boxes, and where each leads from a view that has no such box. */
+const searchKeys: ReadonlyMap<string, string> = new Map([
+  ['/', workloadsLink()],
+  [':', resourcesLink()],
+]);
+
+function focusSearch(event: KeyboardEvent): void {
+  const link = searchKeys.get(event.key);
+  if (link === undefined || event.ctrlKey || event.metaKey) return;
+  if ((event.target as Element).closest('input:not([type=checkbox]), textarea, select, dialog')) return;
+  event.preventDefault();
+  const box = (): HTMLElement | null => document.querySelector(`[aria-keyshortcuts="${event.key}"]`);
+  if (box() === null) {
+    addEventListener('hashchange', () => setTimeout(() => box()?.focus()), { once: true });
+    location.hash = link;
+  }
+  box()?.focus();
+}
+
 function Console({ route, onSignedOut }: { route: Route; onSignedOut(): void }): JSX.Element {
   const { cluster, stale } = useCluster(onSignedOut);
   const { connection } = cluster;
   const main = useRef<HTMLElement>(null);
-  const title =
-    route.view === 'object'
-      ? `${route.target.name} · ${route.target.kind}`
-      : route.view === 'overview'
-        ? 'Overview'
-        : 'Workloads';
+  const title = titleOf(route);
   useLayoutEffect(() => {
     document.title = `${title} · Balsa`;
     main.current?.scrollTo(0, 0);
@@ -102,19 +124,8 @@ function Console({ route, onSignedOut }: { route: Route; onSignedOut(): void }):
     if (document.activeElement === document.body) main.current?.focus();
   }, [title]);
   useLayoutEffect(() => {
-    const search = (event: KeyboardEvent): void => {
-      if (event.key !== '/' || event.ctrlKey || event.metaKey) return;
-      if ((event.target as Element).closest('input:not([type=checkbox]), textarea, select, dialog')) return;
-      event.preventDefault();
-      const focus = (): void => document.querySelector<HTMLElement>('input[type=search]')?.focus();
-      if (parseRoute(location.hash).view !== 'workloads') {
-        addEventListener('hashchange', () => setTimeout(focus), { once: true });
-        location.hash = workloadsLink();
-      }
-      focus();
-    };
-    addEventListener('keydown', search);
-    return () => removeEventListener('keydown', search);
+    addEventListener('keydown', focusSearch);
+    return () => removeEventListener('keydown', focusSearch);
   }, []);
   const link = (view: Route['view'], href: string, label: string): JSX.Element => (
     <a href={href} aria-current={route.view === view ? 'page' : undefined}>
@@ -131,6 +142,7 @@ function Console({ route, onSignedOut }: { route: Route; onSignedOut(): void }):
         <nav aria-label="Views">
           {link('overview', '#/', 'Overview')}
           {link('workloads', workloadsLink(), 'Workloads')}
+          {link('resources', resourcesLink(), 'Resources')}
         </nav>
         <span class="identity">{connection && `${connection.user} · ${connection.server}`}</span>
         <span role="status" aria-label="Connection">

@@ -10,7 +10,7 @@ import {
 export type Item = Row & Target;
 
 /** The page's copy of what the server watches. */
-export interface Cluster extends Pick<ClusterUpdate, 'connection' | 'servers' | 'problems' | 'metrics'> {
+export interface Cluster extends Pick<ClusterUpdate, 'connection' | 'namespaces' | 'servers' | 'problems' | 'metrics'> {
   readonly items: ReadonlyMap<string, Item>;
   readonly samples: readonly Sample[];
 }
@@ -33,7 +33,7 @@ export function applyUpdate(before: Cluster, { rows, removed, samples, ...parts 
   return after;
 }
 
-const urgency = { failing: 0, progressing: 1, healthy: 2, idle: 3 };
+const urgency = { failing: 0, warning: 1, progressing: 2, healthy: 3, idle: 4 };
 
 export const byName = (a: Item, b: Item): number => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
 export const worstFirst = (a: Item, b: Item): number => urgency[a.health] - urgency[b.health] || byName(a, b);

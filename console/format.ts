@@ -4,7 +4,11 @@ export const formatCpu = (milli: number): string =>
   milli < 1000 ? `${Math.round(milli)}m` : `${Number((milli / 1000).toFixed(1))} core${milli < 1050 ? '' : 's'}`;
 
 export const formatMemory = (bytes: number): string =>
-  bytes < 2 ** 30 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${Number((bytes / 2 ** 30).toFixed(1))} GiB`;
+  bytes < 2 ** 20
+    ? `${Math.round(bytes / 2 ** 10)} KiB`
+    : bytes < 2 ** 30
+      ? `${Math.round(bytes / 2 ** 20)} MiB`
+      : `${Number((bytes / 2 ** 30).toFixed(1))} GiB`;
 
 export const percentOf = (part: number, whole: number): string =>
   whole > 0 ? `${Math.round((part / whole) * 100)}%` : '';

@@ -4,6 +4,7 @@ import './styles/base.css';
 import './styles/overview.css';
 import './styles/workloads.css';
 import './styles/object.css';
+import './styles/resources.css';
 import { render } from 'preact';
 import { App } from './app.tsx';
 import { applyTheme } from './theme.ts';

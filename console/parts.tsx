@@ -1,12 +1,13 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Health, targetOf } from '../ctl/console/protocol.ts';
+import { type Health, targetOf, withoutGroup } from '../ctl/console/protocol.ts';
 import { objectLink } from './route.ts';
 
 /** Each state has a shape of its own, so that colour is never the only sign. */
 const marks: Readonly<Record<Health, string>> = {
   healthy: 'M5 8.2l2 2 4-4.4',
   progressing: 'M8 4.8V8l2.2 1.4',
+  warning: 'M8 4.6v4M8 11.2v.1',
   failing: 'M5.7 5.7l4.6 4.6m0-4.6l-4.6 4.6',
   idle: 'M5.2 8h5.6',
 };
@@ -29,7 +30,7 @@ export function ObjectLink({ id, short = false }: { id: string; short?: boolean 
   const target = targetOf(id);
   return (
     <a class="object-link" href={objectLink(target)}>
-      {!short && <span class="kind">{target.kind} </span>}
+      {!short && <span class="kind">{withoutGroup(target.kind)} </span>}
       {target.name}
     </a>
   );
@@ -67,6 +68,49 @@ export function Check(props: { label: string; checked: boolean; onChange(checked
       />
       {props.label}
     </label>
+  );
+}
+
+interface SearchProps {
+  readonly label: string;
+  readonly hint: string;
+  /** The key that moves the focus here. */
+  readonly shortcut?: string;
+  readonly value: string;
+  onInput(value: string): void;
+  onEnter?(backwards: boolean): void;
+}
+
+export const Search = ({ label, hint, shortcut = '/', value, onInput, onEnter }: SearchProps): JSX.Element => (
+  <span class="search">
+    <input
+      type="search"
+      aria-label={label}
+      aria-keyshortcuts={shortcut}
+      placeholder={hint}
+      size={hint.length + 2}
+      spellcheck={false}
+      value={value}
+      onInput={(event) => onInput(event.currentTarget.value)}
+      onKeyDown={({ key, shiftKey }) => key === 'Enter' && onEnter?.(shiftKey)}
+    />
+    {value === '' && <kbd>{shortcut}</kbd>}
+  </span>
+);
+
+export function NamespaceSelect(props: {
+  value: string;
+  known: Iterable<string>;
+  onChange(value: string): void;
+}): JSX.Element {
+  return (
+    <select aria-label="Namespace" value={props.value} onChange={(event) => props.onChange(event.currentTarget.value)}>
+      {[...new Set(['', props.value, ...props.known])].sort().map((name) => (
+        <option key={name} value={name}>
+          {name || 'All namespaces'}
+        </option>
+      ))}
+    </select>
   );
 }
 

@@ -6,10 +6,17 @@ export interface Filter {
   readonly unhealthy: boolean;
 }
 
+export interface ListFilter {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly search: string;
+}
+
 /** Where the user is. It lives in the URL's fragment, so links, reloads and the back button work. */
 export type Route =
   | { readonly view: 'overview' }
   | { readonly view: 'workloads'; readonly filter: Filter }
+  | { readonly view: 'resources'; readonly filter: ListFilter }
   | { readonly view: 'object'; readonly target: Target; readonly tab: string };
 
 function decoded(part: string): string {
@@ -24,8 +31,10 @@ export function parseRoute(hash: string): Route {
   const [path = '', query = ''] = hash.replace(/^#\/?/, '').split('?');
   const [view, kind, namespace, name, tab = ''] = path.split('/').map(decoded);
   const parameters = new URLSearchParams(query);
+  const text = (key: string): string => parameters.get(key) ?? '';
+  if (view === 'resources')
+    return { view, filter: { kind: kind || 'Pod', namespace: text('namespace'), search: text('search') } };
   if (view === 'workloads') {
-    const text = (key: string): string => parameters.get(key) ?? '';
     return {
       view,
       filter: { namespace: text('namespace'), search: text('search'), unhealthy: text('unhealthy') !== '' },
@@ -39,9 +48,20 @@ export function parseRoute(hash: string): Route {
 export const objectLink = ({ kind, namespace, name }: Target, tab = ''): string =>
   `#/object/${[kind, namespace || '-', name, ...(tab ? [tab] : [])].map(encodeURIComponent).join('/')}`;
 
-export function workloadsLink(filter: Partial<Filter> = {}): string {
+function queryOf(filter: object): string {
   const query = new URLSearchParams(
     Object.entries(filter).flatMap(([key, value]) => (value ? [[key, String(value)]] : [])),
   );
-  return `#/workloads${query.size === 0 ? '' : `?${query}`}`;
+  return query.size === 0 ? '' : `?${query}`;
+}
+
+export const workloadsLink = (filter: Partial<Filter> = {}): string => `#/workloads${queryOf(filter)}`;
+
+export const resourcesLink = ({ kind = 'Pod', ...filter }: Partial<ListFilter> = {}): string =>
+  `#/resources/${encodeURIComponent(kind)}${queryOf(filter)}`;
+
+/** Navigates without an entry in the browser's history, as for each letter of a search. */
+export function replaceRoute(link: string): void {
+  history.replaceState(null, '', link);
+  dispatchEvent(new HashChangeEvent('hashchange'));
 }

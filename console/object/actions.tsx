@@ -1,70 +1,18 @@
-import type { ComponentChildren, JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Target } from '../../ctl/console/protocol.ts';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ObjectView, Target } from '../../ctl/console/protocol.ts';
 import { useCall } from '../hooks.ts';
-import { Failure, Mark } from '../parts.tsx';
+import { Failure } from '../parts.tsx';
 import { callServer } from '../server.ts';
+import { Confirm, type DialogProps } from './confirm.tsx';
+import { Undo } from './review.tsx';
 
-interface DialogProps {
-  readonly verb: string;
-  readonly target: Target;
-  /** With what was done, or without if the user cancelled. */
-  onClose(done?: string): void;
+interface ActionProps extends DialogProps {
+  /** As it was when the dialog opened. */
+  readonly object: ObjectView | undefined;
 }
 
-interface ConfirmProps extends DialogProps {
-  readonly disabled?: boolean;
-  readonly children: ComponentChildren;
-  run(form: FormData): Promise<{ done: string }>;
-}
-
-/** Asks before an action, and stays open with the error if that fails. */
-function Confirm({ verb, target, disabled, children, run, onClose }: ConfirmProps): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const [state, setState] = useState<{ busy?: boolean; error?: string }>({});
-  useLayoutEffect(() => dialog.current!.showModal(), []);
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    if (state.busy) return;
-    setState({ busy: true });
-    run(new FormData(event.target as HTMLFormElement)).then(
-      ({ done }) => {
-        dialog.current?.close(done);
-        onClose(done);
-      },
-      ({ message }: Error) => setState({ error: message }),
-    );
-  };
-  return (
-    <dialog
-      ref={dialog}
-      aria-labelledby="dialog-title"
-      onClose={({ currentTarget }) => currentTarget.returnValue || onClose()}
-    >
-      <form onSubmit={submit}>
-        <h2 id="dialog-title">
-          {verb} {target.name}
-        </h2>
-        <p class="muted">
-          {target.kind} in {target.namespace}
-        </p>
-        {children}
-        <Failure text={state.error} />
-        <footer>
-          <button type="button" onClick={() => dialog.current!.close()}>
-            Cancel
-          </button>
-          <button type="submit" class="primary" disabled={disabled} aria-disabled={state.busy}>
-            {verb}
-          </button>
-        </footer>
-      </form>
-    </dialog>
-  );
-}
-
-function Scale({ replicas, ...props }: DialogProps & { replicas: number | undefined }): JSX.Element {
-  const [initial] = useState(replicas);
+function Scale({ object, ...props }: ActionProps): JSX.Element {
   return (
     <Confirm
       {...props}
@@ -77,7 +25,7 @@ function Scale({ replicas, ...props }: DialogProps & { replicas: number | undefi
           type="number"
           min={0}
           required
-          defaultValue={initial}
+          defaultValue={object?.replicas}
           onFocus={(event) => event.currentTarget.select()}
         />
       </label>
@@ -123,33 +71,85 @@ function RollBack(props: DialogProps): JSX.Element {
   );
 }
 
-const actions = [
+/** What goes with an object of these kinds. The user has to type its name. */
+const graveDeletions: ReadonlyMap<string, string> = new Map([
+  ['Namespace', 'Everything in it is deleted too. Undo cannot bring back the data of its volumes.'],
+  ['CustomResourceDefinition', 'Every object of its kind is deleted too, in all namespaces.'],
+  ['PersistentVolumeClaim', 'Unless its volume is retained, the data is deleted too. Undo cannot bring that back.'],
+  ['PersistentVolume', 'Unless it is retained, its data is deleted too. Undo cannot bring that back.'],
+  ['Node', 'Its pods are deleted too, without a drain.'],
+]);
+
+function Delete({ object, ...props }: ActionProps): JSX.Element {
+  const { target } = props;
+  const [typed, setTyped] = useState('');
+  const warning = graveDeletions.get(target.kind);
+  return (
+    <Confirm
+      {...props}
+      look="danger"
+      disabled={warning !== undefined && typed !== target.name}
+      run={() => callServer('delete', { ...target, uid: object?.uid ?? '' })}
+    >
+      <p>{warning ?? 'Objects that it owns are deleted too. If a controller owns it, that may create another.'}</p>
+      {warning !== undefined && (
+        <label class="field">
+          Type its name
+          <input
+            type="text"
+            autocomplete="off"
+            value={typed}
+            onInput={(event) => setTyped(event.currentTarget.value)}
+          />
+        </label>
+      )}
+    </Confirm>
+  );
+}
+
+interface Action {
+  readonly verb: string;
+  readonly Dialog: (props: ActionProps) => JSX.Element;
+  /** Absent: all kinds. */
+  readonly kinds?: readonly string[];
+  readonly alsoIfDeleted?: boolean;
+}
+
+const actions: readonly Action[] = [
   { verb: 'Scale', Dialog: Scale, kinds: ['Deployment', 'StatefulSet', 'ReplicaSet'] },
   { verb: 'Restart', Dialog: Restart, kinds: ['Deployment', 'StatefulSet', 'DaemonSet'] },
   { verb: 'Roll back', Dialog: RollBack, kinds: ['Deployment'] },
+  { verb: 'Undo', Dialog: Undo, alsoIfDeleted: true },
+  { verb: 'Delete', Dialog: Delete },
 ];
 
-export function Actions({ target, replicas }: { target: Target; replicas: number | undefined }): JSX.Element {
-  const [open, setOpen] = useState<(typeof actions)[number]>();
-  const [done, setDone] = useState<string>();
-  const onClose = (text?: string): void => {
+export function Actions({
+  target,
+  object,
+  onDone,
+}: {
+  target: Target;
+  object: ObjectView | undefined;
+  onDone(done?: string): void;
+}): JSX.Element {
+  const [open, setOpen] = useState<Action & Pick<ActionProps, 'object'>>();
+  const onClose = (done?: string): void => {
     setOpen(undefined);
-    setDone(text);
+    onDone(done);
   };
   return (
     <>
-      <span class="done" role="status">
-        {done !== undefined && <Mark health="healthy" />}
-        {done}
-      </span>
       {actions
-        .filter(({ kinds }) => kinds.includes(target.kind))
+        .filter(
+          ({ kinds, alsoIfDeleted }) =>
+            (kinds?.includes(target.kind) ?? true) && (object !== undefined || alsoIfDeleted),
+        )
         .map((action) => (
-          <button key={action.verb} type="button" aria-haspopup="dialog" onClick={() => setOpen(action)}>
+          <button key={action.verb} type="button" aria-haspopup="dialog" onClick={() => setOpen({ ...action, object })}>
             {action.verb}
           </button>
         ))}
-      {open !== undefined && <open.Dialog verb={open.verb} target={target} replicas={replicas} onClose={onClose} />}
+      {open !== undefined && <open.Dialog verb={open.verb} target={target} object={open.object} onClose={onClose} />}
     </>
   );
 }

@@ -3,7 +3,7 @@ import type { Target } from '../../ctl/console/protocol.ts';
 import { formatAge } from '../format.ts';
 import { useNow, useStream } from '../hooks.ts';
 import { Badge, Empty, Failure } from '../parts.tsx';
-import { Table } from './table.tsx';
+import { Table } from '../table.tsx';
 
 export function Events({ target }: { target: Target }): JSX.Element {
   const { value, error = value?.error } = useStream('events', target);

@@ -3,10 +3,16 @@ import { useMemo, useState } from 'preact/hooks';
 import type { Change, Target } from '../../ctl/console/protocol.ts';
 import { useCall, useNow } from '../hooks.ts';
 import { Check, Empty, Failure } from '../parts.tsx';
+import { Diff } from './diff.tsx';
+import { Undo } from './review.tsx';
 
-const lineClasses: Readonly<Record<string, string>> = { '+': 'added', '-': 'removed' };
-
-const ChangeView = ({ change: { action, manager, time, revision, diff } }: { change: Change }): JSX.Element => (
+const ChangeView = ({
+  change: { action, manager, time, revision, diff },
+  onRestore,
+}: {
+  change: Change;
+  onRestore?(revision: number): void;
+}): JSX.Element => (
   <details class="panel change" open={action !== 'Created'}>
     <summary>
       <b>{action}</b> {manager && `by ${manager}`}
@@ -14,13 +20,14 @@ const ChangeView = ({ change: { action, manager, time, revision, diff } }: { cha
         {time && `${new Date(time).toLocaleString()} · `}revision {revision}
       </span>
     </summary>
-    <pre>
-      {diff.map((line, index) => (
-        <div key={index} class={lineClasses[line[0] ?? '']}>
-          {line}
-        </div>
-      ))}
-    </pre>
+    {diff.length > 0 && <Diff lines={diff} />}
+    {onRestore !== undefined && action !== 'Deleted' && (
+      <footer>
+        <button type="button" aria-haspopup="dialog" onClick={() => onRestore(revision)}>
+          Restore revision {revision}
+        </button>
+      </footer>
+    )}
   </details>
 );
 
@@ -28,15 +35,25 @@ export function History({
   target,
   reveal,
   version,
+  onDone,
 }: {
   target: Target;
   reveal: boolean;
   version: string | undefined;
+  onDone(done?: string): void;
 }): JSX.Element {
+  const [restoring, setRestoring] = useState<number>();
+  const onClose = (done?: string): void => {
+    setRestoring(undefined);
+    onDone(done);
+  };
   const [withStatus, setWithStatus] = useState(false);
   const { value, error } = useCall('history', { ...target, reveal, withStatus }, `${useNow(10_000)} ${version}`);
   const changes = useMemo(
-    () => value?.changes.map((change) => <ChangeView key={change.revision} change={change} />),
+    () =>
+      value?.changes.map((change, index) => (
+        <ChangeView key={change.revision} change={change} onRestore={index === 0 ? undefined : setRestoring} />
+      )),
     [value],
   );
   return (
@@ -52,6 +69,7 @@ export function History({
         </div>
       )}
       {changes}
+      {restoring !== undefined && <Undo verb="Restore" target={target} revision={restoring} onClose={onClose} />}
     </section>
   );
 }

@@ -3,9 +3,11 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { maxLogLines } from '../../ctl/console/protocol.ts';
 import { counted } from '../format.ts';
-import { Check, Failure } from '../parts.tsx';
+import { useDebounced } from '../hooks.ts';
+import { Check, Failure, Search } from '../parts.tsx';
 import { followStream } from '../server.ts';
 import type { ContainerProps } from './container-choice.tsx';
+import { LogLines, patternOf } from './log-lines.tsx';
 
 interface Log {
   readonly lines: readonly string[];
@@ -15,21 +17,21 @@ interface Log {
 }
 
 const emptyLog: Log = { lines: [], dropped: 0 };
+/** Each search reads the whole log, so it waits for a pause in the typing. */
+const typingMs = 300;
 
-export function Logs({ pod, container, choice }: ContainerProps): JSX.Element {
-  const [previous, setPrevious] = useState(false);
-  const [timestamps, setTimestamps] = useState(false);
-  const [follow, setFollow] = useState(true);
+function useLog(
+  { pod, container }: ContainerProps,
+  options: { previous: boolean; timestamps: boolean; search: string },
+): Log {
   const [log, setLog] = useState(emptyLog);
-  const scroller = useRef<HTMLDivElement>(null);
-
   // A container that starts, or starts again, has a new log. The log of a pod that is gone stays in view.
   useEffect(() => {
     if (container === undefined) return undefined;
     setLog(emptyLog);
     return followStream(
       'logs',
-      { ...pod, container: container.name, previous, timestamps },
+      { ...pod, container: container.name, ...options },
       {
         message: ({ lines, skipped }, isFirst) =>
           setLog((held) => {
@@ -43,39 +45,69 @@ export function Logs({ pod, container, choice }: ContainerProps): JSX.Element {
         end: ({ error }) => setLog((before) => ({ ...before, end: { error } })),
       },
     );
-  }, [pod.name, container?.name, container?.instance, previous, timestamps]);
+  }, [pod.name, container?.name, container?.instance, JSON.stringify(options)]);
+  return log;
+}
+
+function amountOf(lines: number, matches: number | undefined): string {
+  const amount = `${lines === maxLogLines ? 'last ' : ''}${counted(lines, 'line')}`;
+  return matches === undefined || matches === lines ? amount : `${matches.toLocaleString('en')} of ${amount}`;
+}
+
+export function Logs(props: ContainerProps): JSX.Element {
+  const [previous, setPrevious] = useState(false);
+  const [timestamps, setTimestamps] = useState(false);
+  const [follow, setFollow] = useState(true);
+  const [search, setSearch] = useState('');
+  const [onlyMatches, setOnlyMatches] = useState(true);
+  const [current, setCurrent] = useState<number>();
+  const filter = useDebounced(onlyMatches ? search : '', typingMs);
+  const log = useLog(props, { previous, timestamps, search: filter });
+  const scroller = useRef<HTMLDivElement>(null);
+  // The matches of a long log arrive bit by bit.
+  useEffect(() => setFollow(true), [filter]);
 
   // Without "Follow" the lines stand still, so that they can be read and selected.
   const held = useRef(log);
   if (follow || held.current.lines.length === 0 || log.lines.length === 0) held.current = log;
   const { lines, dropped } = held.current;
-  const content = useMemo(
-    () => (
-      <pre>
-        {lines.map((line, index) => (
-          <div key={dropped + index}>{line || ' '}</div>
-        ))}
-      </pre>
-    ),
-    [lines],
-  );
+  const { content, matches } = useMemo(() => {
+    const pattern = patternOf(search);
+    return {
+      content: <LogLines lines={lines} first={dropped} current={current} pattern={pattern} />,
+      matches: pattern && lines.flatMap((line, index) => (pattern.test(line) ? dropped + index : [])),
+    };
+  }, [lines, search, current]);
   useLayoutEffect(() => {
-    if (follow) scroller.current!.scrollTop = scroller.current!.scrollHeight;
+    if (!follow) return;
+    scroller.current!.scrollTop = scroller.current!.scrollHeight;
+    setCurrent(undefined);
   }, [lines, follow]);
+  useLayoutEffect(
+    () => void scroller.current!.querySelector('[aria-current]')?.scrollIntoView({ block: 'center' }),
+    [current],
+  );
   const stopFollowingIf = (isUpwards: boolean): void => {
     if (isUpwards && scroller.current!.scrollTop > 0) setFollow(false);
   };
+  const step = (backwards: boolean): void => {
+    if (onlyMatches || !matches?.length) return;
+    const at = matches.indexOf(current ?? -1);
+    setFollow(false);
+    setCurrent(matches.at(backwards ? Math.max(at, 0) - 1 : (at + 1) % matches.length));
+  };
 
-  const amount = lines.length === maxLogLines ? `last ${counted(maxLogLines, 'line')}` : counted(lines.length, 'line');
   return (
     <>
       <div class="toolbar">
-        {choice}
+        {props.choice}
         <Check label="Follow" checked={follow} onChange={setFollow} />
         <Check label="Previous" checked={previous} onChange={setPrevious} />
         <Check label="Timestamps" checked={timestamps} onChange={setTimestamps} />
+        <Search label="Search" hint="Search the log" value={search} onInput={setSearch} onEnter={step} />
+        <Check label="Only matches" checked={onlyMatches} onChange={setOnlyMatches} />
         <span class="muted end">
-          {amount}
+          {amountOf(lines.length, matches?.length)}
           {log.end !== undefined && ' · ended'}
         </span>
       </div>

@@ -1,13 +1,15 @@
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { idOf, type ObjectView, type Target } from '../../ctl/console/protocol.ts';
-import { type Cluster, itemsOf, worstFirst } from '../cluster.ts';
-import { useStream } from '../hooks.ts';
-import { Badge, Check, Empty, Failure } from '../parts.tsx';
-import { objectLink, workloadsLink } from '../route.ts';
+import { type Cluster, type Item, itemsOf, worstFirst } from '../cluster.ts';
+import { useCall, useNow, useStream } from '../hooks.ts';
+import { Check, Empty, Failure, Mark } from '../parts.tsx';
+import { objectLink } from '../route.ts';
 import { Actions } from './actions.tsx';
 import { ContainerChoice } from './container-choice.tsx';
+import { drafts, Editor } from './editor.tsx';
 import { Events } from './events.tsx';
+import { ObjectHeader } from './header.tsx';
 import { History } from './history.tsx';
 import { Logs } from './logs.tsx';
 import { Summary } from './summary.tsx';
@@ -16,19 +18,25 @@ import { Yaml } from './yaml.tsx';
 
 const kindsWithPods = ['Pod', 'Deployment', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob'];
 
+function podsOf(cluster: Cluster, target: Target): Item[] {
+  const owners = new Set([idOf(target), ...(cluster.items.get(idOf(target))?.targets ?? [])]);
+  return itemsOf(cluster, 'Pod')
+    .filter((pod) => (target.kind === 'Node' ? pod.node === target.name : owners.has(pod.owner ?? pod.id)))
+    .sort(worstFirst);
+}
+
 export function ObjectPage({ cluster, target, tab }: { cluster: Cluster; target: Target; tab: string }): JSX.Element {
   const id = idOf(target);
   const item = cluster.items.get(id);
   const [reveal, setReveal] = useState(false);
   const { value, error = value?.error } = useStream('object', { ...target, reveal });
   const object = value?.object;
-  const pods = useMemo(() => {
-    const owners = new Set([id, ...(item?.targets ?? [])]);
-    const isOwn = target.kind === 'Node' ? (pod: { node?: string }) => pod.node === target.name : undefined;
-    return itemsOf(cluster, 'Pod')
-      .filter(isOwn ?? ((pod) => owners.has(pod.owner ?? pod.id)))
-      .sort(worstFirst);
-  }, [cluster.items, id]);
+  const pods = useMemo(() => podsOf(cluster, target), [cluster.items, id]);
+  // A cause can lie in another object, or in the passing of time. Only the summary polls: a tried port may show in the log.
+  const now = useNow(10_000);
+  const diagnosis = useCall('why', target, `${tab === '' && now} ${item?.health} ${object?.yaml}`);
+  const [done, onDone] = useState<string>();
+  const shared = { target, reveal, onDone };
 
   const ofObject = (show: (object: ObjectView) => JSX.Element) => (): JSX.Element | false =>
     object !== undefined ? show(object) : error === undefined && <Empty>Loading…</Empty>;
@@ -40,15 +48,18 @@ export function ObjectPage({ cluster, target, tab }: { cluster: Cluster; target:
     {
       name: '',
       label: 'Summary',
-      view: ofObject((own) => <Summary cluster={cluster} target={target} object={own} pods={pods} />),
+      view: ofObject((own) => (
+        <Summary cluster={cluster} target={target} object={own} pods={pods} diagnosis={diagnosis} />
+      )),
     },
     { name: 'yaml', label: 'YAML', view: ofObject(({ yaml }) => <Yaml text={yaml} />) },
-    { name: 'events', label: 'Events', view: () => <Events target={target} /> },
     {
-      name: 'history',
-      label: 'History',
-      view: () => <History target={target} reveal={reveal} version={object?.yaml} />,
+      name: 'edit',
+      label: drafts.has(id) && tab !== 'edit' ? 'Edit (unsaved)' : 'Edit',
+      view: () => <Editor {...shared} object={object} />,
     },
+    { name: 'events', label: 'Events', view: () => <Events target={target} /> },
+    { name: 'history', label: 'History', view: () => <History {...shared} version={object?.yaml} /> },
     ...(kindsWithPods.includes(target.kind)
       ? [
           { name: 'logs', label: 'Logs', view: ofContainer(Logs) },
@@ -58,23 +69,15 @@ export function ObjectPage({ cluster, target, tab }: { cluster: Cluster; target:
   ];
   const current = tabs.find(({ name }) => name === tab) ?? tabs[0]!;
   return (
-    <div class={['yaml', 'logs', 'terminal'].includes(current.name) ? 'page fills' : 'page'}>
-      <header class="object-header">
-        <p class="muted">
-          {target.namespace !== '' && (
-            <>
-              <a href={workloadsLink({ namespace: target.namespace })}>{target.namespace}</a> /{' '}
-            </>
-          )}
-          {target.kind}
-        </p>
-        <h1>{target.name}</h1>
-        {item !== undefined && <Badge health={item.health}>{item.status || item.health}</Badge>}
-        <div class="end">
-          {target.kind === 'Secret' && <Check label="Show values" checked={reveal} onChange={setReveal} />}
-          {object !== undefined && <Actions target={target} replicas={object.replicas} />}
-        </div>
-      </header>
+    <div class={['yaml', 'edit', 'logs', 'terminal'].includes(current.name) ? 'page fills' : 'page'}>
+      <ObjectHeader target={target} object={object} item={item} diagnosis={diagnosis.value}>
+        <span class="done" role="status">
+          {done !== undefined && <Mark health="healthy" />}
+          {done}
+        </span>
+        {target.kind === 'Secret' && <Check label="Show values" checked={reveal} onChange={setReveal} />}
+        {(object !== undefined || value?.absent) && <Actions target={target} onDone={onDone} object={object} />}
+      </ObjectHeader>
       <nav class="tabs" aria-label="Object">
         {tabs.map(({ name, label }) => (
           <a key={name} href={objectLink(target, name)} aria-current={name === current.name ? 'page' : undefined}>
@@ -82,7 +85,13 @@ export function ObjectPage({ cluster, target, tab }: { cluster: Cluster; target:
           </a>
         ))}
       </nav>
-      <Failure text={error} />
+      {value?.absent ? (
+        <p class="notice" role="note">
+          It does not exist. If it was deleted, Undo brings it back from the history.
+        </p>
+      ) : (
+        <Failure text={error} />
+      )}
       {current.view()}
     </div>
   );

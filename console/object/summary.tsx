@@ -1,21 +1,28 @@
 import { Fragment, type JSX } from 'preact';
-import { idOf, type ObjectView, type Pairs, type Target } from '../../ctl/console/protocol.ts';
+import {
+  type Amount,
+  type Diagnosis,
+  idOf,
+  type ObjectView,
+  type Pairs,
+  type Target,
+  type TextTable,
+} from '../../ctl/console/protocol.ts';
 import { CauseView } from '../causes.tsx';
 import type { Cluster, Item } from '../cluster.ts';
 import { formatAge } from '../format.ts';
-import { useCall, useNow } from '../hooks.ts';
+import type { Loaded } from '../hooks.ts';
 import { NodePlots } from '../overview/nodes.tsx';
 import { Badge, Failure, Mark, ObjectLink, Panel, usePages } from '../parts.tsx';
-import { Table } from './table.tsx';
+import { cellClass, Table } from '../table.tsx';
+import { PodPlots, type Usage, UsageCells, useUsage } from '../usage.tsx';
 
 const maxRelated = 30;
 const maxValueLength = 300;
 
-function Why({ target, version }: { target: Target; version: string }): JSX.Element | null {
-  // A cause can lie in another object, or in the passing of time.
-  const { value, error } = useCall('why', target, `${useNow(10_000)} ${version}`);
+function Why({ value, error }: Loaded<Diagnosis>): JSX.Element | null {
   if (value === undefined) return <Failure text={error} />;
-  if (value.causes.length === 0 && value.notChecked.length === 0) return null;
+  if (value.causes.length === 0) return null;
   return (
     <Panel title="Why" aside={<span class="muted">{value.state}</span>}>
       <ul class="rows">
@@ -26,18 +33,35 @@ function Why({ target, version }: { target: Target; version: string }): JSX.Elem
           </li>
         ))}
       </ul>
-      {value.notChecked.length > 0 && <footer class="muted">Not checked: {value.notChecked.join('; ')}</footer>}
     </Panel>
   );
 }
 
-function Pods({ pods }: { pods: readonly Item[] }): JSX.Element {
+function Checks({ value }: Loaded<Diagnosis>): JSX.Element | null {
+  const lines = [...(value?.checked ?? []), ...(value?.notChecked ?? []).map((what) => `Not checked: ${what}`)];
+  if (lines.length === 0) return null;
+  return (
+    <Panel title="Checked">
+      <ul class="related next">
+        {lines.map((line) => (
+          <li key={line}>{line}</li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+function Pods({ of, pods }: { of: Target; pods: readonly Item[] }): JSX.Element {
+  const usage = useUsage(of.namespace);
+  const headings = ['Name', 'Status', 'Containers', 'CPU', 'Memory'];
+  const isOfNode = of.kind === 'Node';
   const { shown, pager } = usePages(pods, 20);
   return (
     <Panel title="Pods" aside={pager}>
-      <Table headings={['Name', 'Status', 'Containers', 'Node']}>
-        {shown.map(({ id, health, status, detail, node }) => (
+      <Table headings={isOfNode ? ['Namespace', ...headings] : [...headings, 'Node']}>
+        {shown.map(({ id, health, status, detail, node, namespace }) => (
           <tr key={id}>
+            {isOfNode && <td>{namespace}</td>}
             <td>
               <ObjectLink id={id} short />
             </td>
@@ -45,17 +69,27 @@ function Pods({ pods }: { pods: readonly Item[] }): JSX.Element {
               <Badge health={health}>{status}</Badge>
             </td>
             <td>{detail}</td>
-            <td>{node && <ObjectLink id={idOf({ kind: 'Node', namespace: '', name: node })} short />}</td>
+            <UsageCells amount={usage.pods[id]} />
+            {!isOfNode && (
+              <td>{node && <ObjectLink id={idOf({ kind: 'Node', namespace: '', name: node })} short />}</td>
+            )}
           </tr>
         ))}
       </Table>
+      {usage.error !== undefined && <footer class="muted">{usage.error}</footer>}
     </Panel>
   );
 }
 
-const Containers = ({ object }: { object: ObjectView }): JSX.Element => (
+const Containers = ({
+  object,
+  usage,
+}: {
+  object: ObjectView;
+  usage: Usage['pods'][string] | undefined;
+}): JSX.Element => (
   <Panel title="Containers">
-    <Table headings={['Name', 'State', 'Restarts', 'Image']}>
+    <Table headings={['Name', 'State', 'Restarts', 'CPU', 'Memory', 'Image']}>
       {object.containers.map(({ name, init, health, state, restarts, image }) => (
         <tr key={name}>
           <td>
@@ -65,6 +99,7 @@ const Containers = ({ object }: { object: ObjectView }): JSX.Element => (
             <Badge health={health}>{state}</Badge>
           </td>
           <td>{restarts}</td>
+          <UsageCells amount={usage?.containers.find((each) => each.name === name)} />
           <td class="wraps">
             <code>{image}</code>
           </td>
@@ -73,6 +108,35 @@ const Containers = ({ object }: { object: ObjectView }): JSX.Element => (
     </Table>
   </Panel>
 );
+
+function PodPanels({ target, object, limits }: { target: Target; object: ObjectView; limits: Amount }): JSX.Element {
+  const usage = useUsage(target.namespace, target.name);
+  return (
+    <>
+      <Containers object={object} usage={usage.pods[idOf(target)]} />
+      <PodPlots id={idOf(target)} usage={usage} limits={limits} />
+    </>
+  );
+}
+
+const TablePanel = ({ title, headings, rows }: TextTable): JSX.Element => (
+  <Panel title={title}>
+    <Table headings={headings}>
+      {rows.map((cells, row) => (
+        <tr key={row}>
+          {cells.map((cell, column) => (
+            <td key={column} class={headings[column] === 'message' ? 'wraps' : cellClass(cell)}>
+              {cell}
+            </td>
+          ))}
+        </tr>
+      ))}
+    </Table>
+  </Panel>
+);
+
+const shortened = (pairs: Pairs): Pairs =>
+  pairs.map(([name, value]) => [name, value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value]);
 
 function PairPanel({
   title,
@@ -90,7 +154,7 @@ function PairPanel({
         {pairs.map(([name, value]) => (
           <Fragment key={name}>
             <dt>{name}</dt>
-            <dd>{value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value}</dd>
+            <dd>{value}</dd>
           </Fragment>
         ))}
       </dl>
@@ -103,20 +167,23 @@ interface SummaryProps {
   readonly target: Target;
   readonly object: ObjectView;
   readonly pods: readonly Item[];
+  readonly diagnosis: Loaded<Diagnosis>;
 }
 
-export function Summary({ cluster, target, object, pods }: SummaryProps): JSX.Element {
+export function Summary({ cluster, target, object, pods, diagnosis }: SummaryProps): JSX.Element {
   const id = idOf(target);
   const item = cluster.items.get(id);
   const sources = [...cluster.items.values()]
     .filter(({ targets }) => targets?.includes(item?.owner ?? id))
     .map((source) => source.id);
   const related = [...new Set([item?.owner ?? [], object.related, sources, item?.targets ?? []].flat())];
+  const tables = object.tables.map((table) => <TablePanel key={table.title} {...table} />);
+  const leadsToPods = item?.targets !== undefined;
   const age: Pairs = object.created === '' ? [] : [['Age', formatAge(Date.parse(object.created))]];
   return (
     <div class="summary">
       <div class="stack">
-        <Why target={target} version={`${item?.health} ${object.yaml}`} />
+        <Why {...diagnosis} />
         {item?.allocatable !== undefined && cluster.samples.length > 0 && (
           <Panel title="Usage">
             <div class="usage">
@@ -124,9 +191,12 @@ export function Summary({ cluster, target, object, pods }: SummaryProps): JSX.El
             </div>
           </Panel>
         )}
-        {object.containers.length > 0 && <Containers object={object} />}
-        {target.kind !== 'Pod' && pods.length > 0 && <Pods pods={pods} />}
+        {object.limits !== undefined && <PodPanels target={target} object={object} limits={object.limits} />}
+        {leadsToPods && tables}
+        {target.kind !== 'Pod' && pods.length > 0 && <Pods of={target} pods={pods} />}
+        <PairPanel title="Data" pairs={object.data} className="pairs data" />
         <PairPanel title="Details" pairs={[...age, ...object.facts]} className="facts" />
+        {!leadsToPods && tables}
       </div>
       <div class="stack">
         {related.length > 0 && (
@@ -149,8 +219,9 @@ export function Summary({ cluster, target, object, pods }: SummaryProps): JSX.El
             </ul>
           </Panel>
         )}
+        {item !== undefined && <Checks {...diagnosis} />}
         <PairPanel title="Labels" pairs={object.labels} className="pairs" />
-        <PairPanel title="Annotations" pairs={object.annotations} className="pairs" />
+        <PairPanel title="Annotations" pairs={shortened(object.annotations)} className="pairs" />
       </div>
     </div>
   );

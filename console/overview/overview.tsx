@@ -102,9 +102,9 @@ function Attention({ cluster: { problems, servers, connection } }: { cluster: Cl
             <p>{fault}</p>
           </li>
         ))}
-        {shown.map(({ id, state, affects, causes: [cause] }) => (
+        {shown.map(({ id, health, state, affects, causes: [cause] }) => (
           <li key={id} class="problem">
-            <Mark health="failing" />
+            <Mark health={health} />
             <p>
               <ObjectLink id={id} />{' '}
               <span class="muted">

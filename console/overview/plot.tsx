@@ -5,23 +5,25 @@ import { formatCpu, formatMemory, percentOf } from '../format.ts';
 
 /** A canvas does not follow the theme, so these colours suit both. */
 export const measures = {
-  cpu: { label: 'CPU', colour: '#14a89a', format: formatCpu },
-  memory: { label: 'Memory', colour: '#7c74f2', format: formatMemory },
+  cpu: { label: 'CPU', colour: '#14a89a', format: formatCpu, smallestScale: 125 },
+  memory: { label: 'Memory', colour: '#7c74f2', format: formatMemory, smallestScale: 2 ** 22 },
 } as const;
 
 export type Measure = keyof typeof measures;
 
-const height = 56;
+const height = 64;
+/** The time axis grows by whole minutes. */
+const minute = 60;
 
 function optionsFor(colour: string, width: number, onPoint: (index: number | undefined) => void): uPlot.Options {
   return {
     width,
     height,
-    padding: [4, 0, 0, 0],
+    padding: [1, 0, 1, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     axes: [{ show: false }, { show: false }],
-    scales: { x: { time: false }, y: { range: (_, __, most) => [0, (most || 1) * 1.25] } },
+    scales: { x: { time: false }, y: { range: [0, 1] } },
     series: [{}, { stroke: colour, fill: `${colour}26`, width: 1.5, points: { show: false } }],
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? undefined)] },
   };
@@ -32,12 +34,21 @@ interface PlotProps {
   readonly subject: string;
   /** Seconds since 1970, and the value at each. */
   readonly data: [number[], (number | null)[]];
+  /** The top of the axis; 0 if there is no limit. */
   readonly capacity: number;
 }
 
 /** Usage over time. The caption has the last value, or the one under the pointer. */
 export function Plot({ measure, subject, data, capacity }: PlotProps): JSX.Element {
-  const { label, colour, format } = measures[measure];
+  const { label, colour, format, smallestScale } = measures[measure];
+  const [times, values] = data;
+  const peak = Math.max(0, ...values.map((each) => each ?? 0));
+  const top =
+    capacity > 0
+      ? Math.max(capacity, peak)
+      : smallestScale * 2 ** Math.max(0, Math.ceil(Math.log2(peak / smallestScale)));
+  const end = times.at(-1) ?? 0;
+  const minutes = Math.max(1, Math.ceil((end - (times[0] ?? 0)) / minute));
   const element = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const [pointed, setPointed] = useState<number>();
@@ -53,32 +64,47 @@ export function Plot({ measure, subject, data, capacity }: PlotProps): JSX.Eleme
     };
   }, [colour]);
   useLayoutEffect(() => {
-    const [[time = 0, ...later], [value = null]] = data;
+    const shares = values.map((each) => (each === null ? null : each / top));
     // One sample alone would draw nothing.
     plot.current?.setData(
-      later.length > 0
-        ? data
-        : [
-            [time - 1, time],
-            [value, value],
-          ],
+      times.length === 1
+        ? [
+            [end - 2, end],
+            [...shares, ...shares],
+          ]
+        : [times, shares],
+      false,
     );
-  }, [data]);
+    plot.current?.setScale('x', { min: end - minutes * minute, max: end });
+  }, [data, top]);
 
-  const [times, values] = data;
   const value = values.at(pointed ?? -1) ?? undefined;
   const time = pointed === undefined ? undefined : times[pointed];
-  const peak = Math.max(0, ...values.map((each) => each ?? 0));
+  const tick = (amount: number): string => (capacity > 0 ? percentOf(amount, capacity) : format(amount));
   return (
     <figure class="plot">
       <figcaption>
         <span class="muted">{time === undefined ? label : new Date(time * 1000).toLocaleTimeString()}</span>
         <b>{value === undefined ? 'no data' : format(value)}</b>
         <span class="muted share">
-          {value !== undefined && capacity > 0 && `${percentOf(value, capacity)} of ${format(capacity)}`}
+          {value !== undefined && (capacity > 0 ? `${percentOf(value, capacity)} of ${format(capacity)}` : 'no limit')}
         </span>
       </figcaption>
-      <div ref={element} role="img" aria-label={`${label} of ${subject} over time, at most ${format(peak)}`} />
+      <div class="y-axis">
+        <span>{tick(top)}</span>
+        <span>{tick(top / 2)}</span>
+        <span>0</span>
+      </div>
+      <div
+        class="area"
+        ref={element}
+        role="img"
+        aria-label={`${label} of ${subject} over time, at most ${format(peak)}`}
+      />
+      <div class="x-axis">
+        <span>{minutes} min ago</span>
+        <span>now</span>
+      </div>
     </figure>
   );
 }

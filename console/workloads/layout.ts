@@ -78,7 +78,7 @@ function narrow(cards: Map<string, Item>, pods: Map<string, Item[]>, { namespace
   if (namespace === '' && words.length === 0 && !unhealthy) return;
   const matches = (item: Item): boolean => {
     if (namespace !== '' && item.namespace !== namespace) return false;
-    if (unhealthy && item.health !== 'failing' && item.health !== 'progressing') return false;
+    if (unhealthy && (item.health === 'healthy' || item.health === 'idle')) return false;
     const text = `${item.id} ${item.status} ${item.detail} ${item.node ?? ''}`.toLowerCase();
     return words.every((word) => text.includes(word));
   };

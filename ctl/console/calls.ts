@@ -3,51 +3,67 @@ import type { ObjectReference } from '../objects/objects.ts';
 import { isCurrent } from '../objects/rollout.ts';
 import { deploymentOf, historyOf, restartWorkload, rollBack, scaleWorkload } from '../objects/workload-actions.ts';
 import { changesOf } from './changes.ts';
+import { deleteObject } from './delete.ts';
 import { diagnose } from './diagnosis.ts';
+import { listKinds } from './discovery.ts';
+import { reviewEdit, saveEdit } from './edit.ts';
 import type { Parameters } from './http-server.ts';
-import { referenceTo, targetIn } from './kinds.ts';
-import type { Calls } from './protocol.ts';
+import { type Located, locate, textIn, wholeNumberIn } from './parameters.ts';
+import type { Calls, Edit, RevisionView } from './protocol.ts';
+import { UndoReviews } from './undo.ts';
 
-const referenceIn = (parameters: Parameters): ObjectReference => referenceTo(targetIn(parameters));
+type Handlers = { readonly [Name in keyof Calls]: (parameters: Parameters) => Promise<Calls[Name]['reply']> };
 
-function wholeNumber(parameters: Parameters, name: string): number {
-  const value = parameters[name];
-  if (typeof value !== 'number' || !Number.isInteger(value) || value < 0)
-    throw new Error(`${name}: expected a whole number`);
-  return value;
+const editIn = (parameters: Parameters): Edit => ({
+  base: textIn(parameters, 'base'),
+  text: textIn(parameters, 'text'),
+});
+
+async function revisionsOf(client: ControlClient, reference: ObjectReference): Promise<RevisionView[]> {
+  const deployment = await deploymentOf(client, reference);
+  return (await historyOf(client, deployment)).toReversed().map((revision) => ({
+    number: revision.number,
+    images: (revision.template.spec?.containers ?? []).map(({ image }) => image).join(', '),
+    cause: revision.changeCause === '<none>' ? '' : revision.changeCause,
+    current: isCurrent(deployment, revision),
+  }));
 }
 
 /** What the page can ask for and do. The API server decides whether the user may. */
-export const callsOf = (
-  client: ControlClient,
-): { readonly [Name in keyof Calls]: (parameters: Parameters) => Promise<Calls[Name]['reply']> } => ({
-  why: (parameters) => diagnose(client, targetIn(parameters)),
-  history: (parameters) =>
-    changesOf(client, targetIn(parameters), {
-      showSecrets: parameters['reveal'] === true,
-      withoutStatus: parameters['withStatus'] !== true,
+export function callsOf(client: ControlClient): Handlers {
+  const undos = new UndoReviews(client);
+  const onObject =
+    <Reply>(handle: (object: Located, parameters: Parameters) => Promise<Reply>) =>
+    async (parameters: Parameters): Promise<Reply> =>
+      handle(await locate(client, parameters), parameters);
+  return {
+    kinds: () => listKinds(client),
+    why: onObject((object) => diagnose(client, object.reference)),
+    history: onObject((object, { reveal, withStatus }) =>
+      changesOf(client, object, { showSecrets: reveal === true, withoutStatus: withStatus !== true }),
+    ),
+    reviewEdit: onObject(({ path }, parameters) =>
+      reviewEdit(client, path, editIn(parameters), parameters['reveal'] === true),
+    ),
+    edit: onObject(async ({ path }, parameters) => ({
+      done: await saveEdit(client, path, editIn(parameters), textIn(parameters, 'precondition')),
+    })),
+    reviewUndo: onObject(({ reference }, parameters) =>
+      undos.review(reference, 'revision' in parameters ? wholeNumberIn(parameters, 'revision') : undefined),
+    ),
+    undo: async (parameters) => ({ done: await undos.apply(textIn(parameters, 'precondition')) }),
+    delete: onObject(async (object, parameters) => ({
+      done: await deleteObject(client, object, textIn(parameters, 'uid')),
+    })),
+    revisions: onObject(async ({ reference }) => ({ revisions: await revisionsOf(client, reference) })),
+    scale: onObject(async ({ reference }, parameters) => {
+      const replicas = wholeNumberIn(parameters, 'replicas');
+      return { done: `${await scaleWorkload(client, reference, replicas)} scaled to ${replicas}` };
     }),
-  async revisions(parameters) {
-    const deployment = await deploymentOf(client, referenceIn(parameters));
-    const revisions = (await historyOf(client, deployment)).map((revision) => ({
-      number: revision.number,
-      images: (revision.template.spec?.containers ?? []).map(({ image }) => image).join(', '),
-      cause: revision.changeCause === '<none>' ? '' : revision.changeCause,
-      current: isCurrent(deployment, revision),
-    }));
-    return { revisions: revisions.reverse() };
-  },
-  async scale(parameters) {
-    const replicas = wholeNumber(parameters, 'replicas');
-    return { done: `${await scaleWorkload(client, referenceIn(parameters), replicas)} scaled to ${replicas}` };
-  },
-  restart: async (parameters) => ({ done: `${await restartWorkload(client, referenceIn(parameters))} restarted` }),
-  async rollback(parameters) {
-    const { object, outcome, revision } = await rollBack(
-      client,
-      referenceIn(parameters),
-      wholeNumber(parameters, 'revision'),
-    );
-    return { done: `${object} ${outcome === 'skipped' ? 'is already at' : 'rolled back to'} revision ${revision}` };
-  },
-});
+    restart: onObject(async ({ reference }) => ({ done: `${await restartWorkload(client, reference)} restarted` })),
+    rollback: onObject(async ({ reference }, parameters) => {
+      const { object, outcome, revision } = await rollBack(client, reference, wholeNumberIn(parameters, 'revision'));
+      return { done: `${object} ${outcome === 'skipped' ? 'is already at' : 'rolled back to'} revision ${revision}` };
+    }),
+  };
+}

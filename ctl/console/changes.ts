@@ -1,20 +1,25 @@
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
-import { resourcePath } from '../../daemon/client/resource-path.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
-import { diffLines, type HistoryOptions, readHistory } from '../history/index.ts';
-import { resourceOf } from './kinds.ts';
-import type { Calls, Target } from './protocol.ts';
+import { diffLines, type FieldChange, type HistoryOptions, readHistory } from '../history/index.ts';
+import type { Located } from './parameters.ts';
+import type { Calls } from './protocol.ts';
+import { hideSecretChanges } from './secrets.ts';
 
 const maxDiffLines = 300;
+
+export const isOfStatus = ({ path }: FieldChange): boolean => /^status($|[.[])/.test(path);
+
+/** Every diff reaches the page through this. */
+export const diffText = (diff: readonly FieldChange[], hideValues: boolean): string[] =>
+  diffLines(hideValues ? hideSecretChanges(diff) : diff).map(({ sign, text }) => `${sign} ${text}`);
 
 /** An object's recorded changes, newest first. */
 export async function changesOf(
   client: ControlClient,
-  target: Target,
+  { kind, path }: Located,
   options: HistoryOptions,
 ): Promise<Calls['history']['reply']> {
-  const path = resourcePath(resourceOf(target.kind), target);
   const { changes, since, now, more, warnings } = await readHistory((url) => rawText(client, url), path, options);
   const reach = more
     ? `These are the last ${changes.length} changes; balsactl history shows more.`
@@ -22,7 +27,8 @@ export async function changesOf(
   return {
     note: [reach, ...warnings].join(' '),
     changes: changes.toReversed().map(({ revision, time, type, manager, user, diff = [], unreadable }) => {
-      const lines = diffLines(diff).map(({ sign, text }) => `${sign} ${text}`);
+      const shown = options.withoutStatus ? diff.filter((change) => !isOfStatus(change)) : diff;
+      const lines = diffText(shown, kind === 'Secret' && !options.showSecrets);
       const rest = lines.length > maxDiffLines ? [`  and ${lines.length - maxDiffLines} more lines`] : [];
       return {
         revision,

@@ -7,11 +7,13 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import type { ConnectionFlags } from '../client/connection.ts';
 import { rawJson } from '../client/raw.ts';
 import { consumptionOf, metricsApi, type NodeMetrics } from '../objects/resource-metrics.ts';
+import { acceptsConnection } from '../why/index.ts';
 import { diagnosedKinds, findProblems } from './diagnosis.ts';
 import { failureText, isForbidden } from './failure.ts';
 import { resourceOf } from './kinds.ts';
 import { Mirror } from './mirror.ts';
-import { type ClusterUpdate, type Connection, plotSeconds, type Row, type Sample } from './protocol.ts';
+import { PortProbes } from './port-probes.ts';
+import { type ClusterUpdate, type Connection, type Health, plotSeconds, type Row, type Sample } from './protocol.ts';
 import { rowFacts } from './rows.ts';
 import { readServers } from './servers.ts';
 import { buildRows } from './topology.ts';
@@ -26,7 +28,7 @@ export interface ClusterViewOptions {
 }
 
 /** The parts of an update that are sent whole. */
-type Parts = Pick<ClusterUpdate, 'connection' | 'servers' | 'problems' | 'metrics'>;
+type Parts = Pick<ClusterUpdate, 'connection' | 'namespaces' | 'servers' | 'problems' | 'metrics'>;
 
 /** Changes within this time reach the page as one message. */
 const batchMs = 250;
@@ -44,7 +46,8 @@ export class ClusterView {
   #rows: ReadonlyMap<string, Row> = new Map();
   #parts: Parts = {};
   #samples: readonly Sample[] = [];
-  #unhealthy: ReadonlySet<string> = new Set();
+  #unhealthy: ReadonlyMap<string, Health> = new Map();
+  readonly #probes = new PortProbes((pod, port) => acceptsConnection(this.#options.client, pod, port));
   #serverProblem: string | undefined;
   #builtVersion = -1;
   #diagnosed = { version: -1, at: Number.NEGATIVE_INFINITY };
@@ -112,12 +115,15 @@ export class ClusterView {
   }
 
   #diagnose(): void {
-    const version = this.#mirrors.reduce((sum, mirror) => sum + mirror.version, 0);
+    const version = this.#mirrors.reduce((sum, mirror) => sum + mirror.version, this.#probes.version);
     const dueAfterMs = version === this.#diagnosed.version ? diagnosisMs.otherwise : diagnosisMs.afterChange;
     if (performance.now() - this.#diagnosed.at < dueAfterMs) return;
     this.#diagnosed = { version, at: performance.now() };
-    const { problems, unhealthy } = findProblems(this.#mirrors);
+    const { problems, unhealthy } = findProblems(this.#mirrors, this.#probes.forSurvey(performance.now()));
     this.#set('problems', problems);
+    const namespaces = this.#mirrors.find(({ resource }) => resource.kind === 'Namespace')?.objects.values() ?? [];
+    const { only } = this.#options.scope;
+    this.#set('namespaces', only === undefined ? [...namespaces].map(({ metadata }) => metadata?.name ?? '') : [only]);
     if (isDeepStrictEqual(unhealthy, this.#unhealthy)) return;
     this.#unhealthy = unhealthy;
     this.#builtVersion = -1;

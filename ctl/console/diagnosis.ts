@@ -1,16 +1,19 @@
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ObjectReference } from '../objects/objects.ts';
 import {
   type Explanation,
   type HeldObjects,
   type ObjectName,
+  type PortCheck,
   type Severity,
   unhealthyObjects,
+  type Verdict,
   why,
 } from '../why/index.ts';
 import { failureText } from './failure.ts';
-import { referenceTo } from './kinds.ts';
+import { qualifiedKind } from './kinds.ts';
 import type { Mirror } from './mirror.ts';
-import { type Diagnosis, type Health, idOf, type Problems, type Target } from './protocol.ts';
+import { type Diagnosis, type Health, idOf, type Problems } from './protocol.ts';
 
 /** Watched only because the checks read them. */
 export const diagnosedKinds = ['Namespace', 'IngressClass', 'StorageClass', 'Event'];
@@ -20,13 +23,25 @@ const maxAffected = 6;
 
 const healthOf: Readonly<Record<Severity, Health>> = { fault: 'failing', waiting: 'progressing', note: 'idle' };
 
-const idOfName = ({ kind, namespace = '', name }: ObjectName): string => idOf({ kind, namespace, name });
+const healthOfVerdict: Readonly<Record<Verdict, Health>> = {
+  healthy: 'healthy',
+  warning: 'warning',
+  progressing: 'progressing',
+  broken: 'failing',
+  unknown: 'idle',
+};
 
-const diagnosisOf = ({ object, state, causes, notChecked }: Explanation): Diagnosis => ({
+const idOfName = ({ apiVersion, kind, namespace = '', name }: ObjectName): string =>
+  idOf({ kind: qualifiedKind(kind, apiVersion.split('/').at(-2) ?? ''), namespace, name });
+
+const diagnosisOf = ({ object, verdict, state, causes, checked, notChecked }: Explanation): Diagnosis => ({
   id: idOfName(object),
+  health: healthOfVerdict[verdict],
+  verdict,
   state,
-  causes: causes.map(({ severity, objects, summary, evidence, next, command }) => ({
-    health: healthOf[severity],
+  checked,
+  causes: causes.map(({ severity, warns, objects, summary, evidence, next, command }) => ({
+    health: warns ? 'warning' : healthOf[severity],
     culprit: idOfName(objects[0] ?? object),
     count: objects.length,
     summary,
@@ -34,12 +49,12 @@ const diagnosisOf = ({ object, state, causes, notChecked }: Explanation): Diagno
     next,
     command,
   })),
-  notChecked: notChecked.map(({ what, reason }) => `${what}: ${reason}`),
+  notChecked: notChecked.map(({ what, reason }) => `${what}: ${reason === 'passive' ? 'run balsactl why' : reason}`),
 });
 
 /** Passive, because merely opening a page must run nothing in a pod. */
-export const diagnose = async (client: ControlClient, target: Target): Promise<Diagnosis> =>
-  diagnosisOf(await why(client, referenceTo(target), { passive: true, connect: true }));
+export const diagnose = async (client: ControlClient, reference: ObjectReference): Promise<Diagnosis> =>
+  diagnosisOf(await why(client, reference, { passive: true, connect: true }));
 
 /** The checks take a missing object for a fault, so they get only resources that are complete where the pods are. */
 function heldIn(mirrors: readonly Mirror[]): HeldObjects {
@@ -64,7 +79,7 @@ const orderOf = ({ object: { namespace = '', kind, name } }: Explanation): strin
 function grouped(broken: readonly Explanation[]): Problems['shown'] {
   const groups = new Map<string, Diagnosis & { affects: string[] }>();
   for (const diagnosis of broken.map(diagnosisOf)) {
-    const faults = diagnosis.causes.filter(({ health }) => health === 'failing');
+    const faults = diagnosis.causes.filter(({ health }) => health === diagnosis.health);
     const key = JSON.stringify(faults.map(({ culprit, summary }) => [culprit, summary]));
     const group = groups.get(key);
     if (group === undefined) groups.set(key, { ...diagnosis, affects: [] });
@@ -73,21 +88,28 @@ function grouped(broken: readonly Explanation[]): Problems['shown'] {
   return [...groups.values()];
 }
 
-/** What is broken among the watched objects. `unhealthy` has the id of every object that has a fault or suffers from one. */
-export function findProblems(mirrors: readonly Mirror[]): { problems: Problems; unhealthy: ReadonlySet<string> } {
+/** What is broken among the watched objects. `unhealthy` has every object that has a fault or suffers from one, by id. */
+export function findProblems(
+  mirrors: readonly Mirror[],
+  acceptsConnection: PortCheck,
+): { problems: Problems; unhealthy: ReadonlyMap<string, Health> } {
   try {
-    const broken = unhealthyObjects(heldIn(mirrors)).sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
+    const broken = unhealthyObjects(heldIn(mirrors), Date.now(), acceptsConnection).sort((a, b) =>
+      orderOf(a) < orderOf(b) ? -1 : 1,
+    );
     const all = grouped(broken);
     const faults = broken.flatMap(({ causes }) => causes.filter(({ severity }) => severity === 'fault'));
-    const names = [...broken.map(({ object }) => object), ...faults.flatMap(({ objects }) => objects)];
     return {
       problems: { shown: all.slice(0, maxProblems), total: all.length },
-      unhealthy: new Set(names.map(idOfName)),
+      unhealthy: new Map([
+        ...broken.map(({ object, verdict }) => [idOfName(object), healthOfVerdict[verdict]] as const),
+        ...faults.flatMap(({ objects }) => objects.map((name) => [idOfName(name), 'failing'] as const)),
+      ]),
     };
   } catch (error) {
     return {
       problems: { shown: [], total: 0, error: `The checks failed: ${failureText(error)}` },
-      unhealthy: new Set(),
+      unhealthy: new Map(),
     };
   }
 }

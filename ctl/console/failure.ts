@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { plainly } from '../command-line/exit-codes.ts';
 
-const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
+export const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
 
 export const isForbidden = (error: unknown): boolean => codeOf(error) === status.PERMISSION_DENIED;
 export const isNotFound = (error: unknown): boolean => codeOf(error) === status.NOT_FOUND;

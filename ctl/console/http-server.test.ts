@@ -3,7 +3,7 @@ import { request } from 'node:http';
 import t from 'tap';
 import { WebSocket } from 'ws';
 import { Access, tokenMinutes } from './access.ts';
-import { startHttpServer } from './http-server.ts';
+import { maxRequestBytes, startHttpServer } from './http-server.ts';
 import { subprotocol } from './protocol.ts';
 
 let now = 0;
@@ -97,6 +97,9 @@ t.test('bad requests get an answer', async (t) => {
   t.equal((await post('/calls/constructor', session)).status, 404);
   t.equal(await stream('/streams/constructor', session, { origin }), 404);
   t.equal((await post('/calls/echo', session, { origin }, '{')).status, 400);
-  t.match(await post('/calls/echo', session, { origin }, ' '.repeat(100_000)), { status: 400, text: /larger than/ });
+  t.match(await post('/calls/echo', session, { origin }, ' '.repeat(maxRequestBytes + 1)), {
+    status: 400,
+    text: /larger than/,
+  });
   await t.rejects(startHttpServer({ ...options, port }), /it is in use; choose another with --port/);
 });

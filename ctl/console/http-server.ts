@@ -26,7 +26,8 @@ export interface HttpOptions {
 
 type Reply = Asset & { readonly status: number };
 
-const maxRequestBytes = 64 * 1024;
+/** An edit carries the largest object twice, as YAML. */
+export const maxRequestBytes = 16 << 20;
 
 const json = (status: number, value: object): Reply => ({
   status,

@@ -1,9 +1,6 @@
 import { gatewayGroup } from '../../daemon/apimachinery/gateway-api.ts';
 import type { Resource } from '../../daemon/apimachinery/resource.ts';
 import * as builtIn from '../../daemon/apimachinery/types/resources.ts';
-import type { ObjectReference } from '../objects/objects.ts';
-import type { Parameters } from './http-server.ts';
-import type { Target } from './protocol.ts';
 
 const gatewayResource = (kind: string): Resource => ({
   group: gatewayGroup,
@@ -29,16 +26,9 @@ export function resourceOf(kind: string): Resource {
   return resource;
 }
 
-/** The object that a request from the page names. Throws if it names none. */
-export function targetIn({ kind, namespace, name }: Parameters): Target {
-  if (typeof kind !== 'string' || typeof namespace !== 'string' || typeof name !== 'string' || name === '')
-    throw new Error('expected the kind, namespace and name of an object');
-  if (resourceOf(kind).namespaced === (namespace === ''))
-    throw new Error(`a ${kind} ${namespace === '' ? 'needs a' : 'has no'} namespace`);
-  return { kind, namespace, name };
-}
+/** The page's name for a kind: a custom resource may share its kind with any other. */
+export const qualifiedKind = (kind: string, group: string): string =>
+  group === '' || findResource(kind)?.group === group ? kind : `${kind}.${group}`;
 
-export function referenceTo({ kind, namespace, name }: Target): ObjectReference {
-  const { resource, group } = resourceOf(kind);
-  return { resource: group === '' ? resource : `${resource}.${group}`, namespace, name };
-}
+export const resourceName = ({ resource, group }: Resource): string =>
+  group === '' ? resource : `${resource}.${group}`;

@@ -4,7 +4,7 @@ import { repeat } from '../../daemon/lib/periodic.ts';
 import type { ControlClient, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { escapeControls } from '../output/terminal.ts';
 import type { StreamHandler } from './http-server.ts';
-import { targetIn } from './kinds.ts';
+import { targetIn } from './parameters.ts';
 import { type LogUpdate, maxLogLines } from './protocol.ts';
 
 export const maxLineLength = 4000;
@@ -22,10 +22,19 @@ export class LogTail {
   #lines: string[] = [];
   #skipped = 0;
 
+  readonly #search: string;
+
+  /** Keeps only lines whose shown part contains `search`, in either case. */
+  constructor(search = '') {
+    this.#search = search.toLowerCase();
+  }
+
   add(chunk: Buffer): void {
     const lines = (this.#unfinished + this.#decoder.write(chunk)).split('\n');
     this.#unfinished = lines.pop()!.slice(0, maxLineLength + 1);
-    const all = this.#lines.concat(lines);
+    const all = this.#lines.concat(
+      this.#search === '' ? lines : lines.filter((line) => shown(line).toLowerCase().includes(this.#search)),
+    );
     this.#lines = all.slice(-maxLogLines);
     this.#skipped += all.length - this.#lines.length;
   }
@@ -42,12 +51,13 @@ export class LogTail {
   }
 }
 
-/** Follows a container's log from its last lines on, or sends the end of its previous instance's log. */
+/** Follows a container's log from its last lines on, or sends the end of its previous instance's log. A search reads the whole log. */
 export const streamLogs =
   (client: ControlClient): StreamHandler =>
   async (socket, parameters, closed) => {
     const { namespace, name: pod } = targetIn(parameters);
     const previous = parameters['previous'] === 'true';
+    const search = String(parameters['search'] ?? '');
     const call = client.logs({
       namespace,
       pod,
@@ -55,10 +65,10 @@ export const streamLogs =
       follow: !previous,
       previous,
       timestamps: parameters['timestamps'] === 'true',
-      tailLines: BigInt(maxLogLines),
+      tailLines: search === '' ? BigInt(maxLogLines) : undefined,
     });
     closed.addEventListener('abort', () => call.cancel());
-    const tail = new LogTail();
+    const tail = new LogTail(search);
     const flush = async (): Promise<void> => {
       const update = tail.take();
       if (update.lines.length > 0) await new Promise((done) => socket.send(JSON.stringify(update), done));

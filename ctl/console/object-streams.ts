@@ -2,16 +2,15 @@ import type { WebSocket } from 'ws';
 import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { events } from '../../daemon/apimachinery/types/resources.ts';
-import { resourcePath } from '../../daemon/client/resource-path.ts';
 import { repeat } from '../../daemon/lib/periodic.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
 import { inOrder, lastSeen } from '../objects/event-rows.ts';
 import { failureText, isForbidden, isNotFound } from './failure.ts';
 import type { StreamHandler } from './http-server.ts';
-import { resourceOf, targetIn } from './kinds.ts';
 import { Mirror } from './mirror.ts';
 import { viewOf } from './object-view.ts';
+import { locate } from './parameters.ts';
 import type { ObjectView, Streams } from './protocol.ts';
 
 const maxEvents = 200;
@@ -33,22 +32,19 @@ function follow(socket: WebSocket, mirror: Mirror, closed: AbortSignal, read: ()
 export const streamObject =
   (client: ControlClient): StreamHandler =>
   async (socket, parameters, signal) => {
-    const { kind, namespace, name } = targetIn(parameters);
-    const resource = resourceOf(kind);
+    const { resource, path, namespace, name } = await locate(client, parameters);
     const fieldSelector = `metadata.name=${selectorValue(name)}`;
     const mirror = new Mirror(client, resource, { namespaces: [namespace], fieldSelector, signal });
     let last: ObjectView | undefined;
     // The watch only says when to read: `get` may be the user's only right, and large integers have to stay exact.
     await follow(socket, mirror, signal, async (): Promise<Streams['object']['message']> => {
       try {
-        const object = parseExact(
-          await rawText(client, resourcePath(resource, { namespace, name }), signal),
-        ) as KubernetesObject;
+        const object = parseExact(await rawText(client, path, signal)) as KubernetesObject;
         last = viewOf(object, parameters['reveal'] === 'true');
         return { object: last };
       } catch (error) {
         if (isNotFound(error) || isForbidden(error)) last = undefined;
-        return { object: last, error: failureText(error) };
+        return { object: last, absent: isNotFound(error), error: failureText(error) };
       }
     });
   };
@@ -56,8 +52,8 @@ export const streamObject =
 export const streamEvents =
   (client: ControlClient): StreamHandler =>
   async (socket, parameters, signal) => {
-    const { kind, namespace, name } = targetIn(parameters);
-    const fieldSelector = `involvedObject.kind=${kind},involvedObject.name=${selectorValue(name)}`;
+    const { resource, namespace, name } = await locate(client, parameters);
+    const fieldSelector = `involvedObject.kind=${resource.kind},involvedObject.name=${selectorValue(name)}`;
     const mirror = new Mirror(client, events, { namespaces: [namespace], fieldSelector, signal });
     await follow(
       socket,

@@ -1,10 +1,32 @@
+import { isUtf8 } from 'node:buffer';
+import { isSidecar } from '../../daemon/apimachinery/host-ports.ts';
+import { isObject } from '../../daemon/apimachinery/json-value.ts';
 import { referencesOf } from '../../daemon/apimachinery/pod-references.ts';
+import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import type { Container, ContainerStatus, Node, Pod, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
+import type {
+  ConfigMap,
+  Container,
+  ContainerStatus,
+  Node,
+  Pod,
+  Secret,
+  Service,
+} from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Ingress, IngressBackend } from '../../daemon/apimachinery/types/networking-v1.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { stateText, summarize } from '../objects/summaries.ts';
-import { findResource } from './kinds.ts';
-import { type ContainerView, type Health, idOf, type ObjectView, type Pairs } from './protocol.ts';
+import { findResource, qualifiedKind } from './kinds.ts';
+import {
+  type Amount,
+  type ContainerView,
+  type Health,
+  idOf,
+  type ObjectView,
+  type Pairs,
+  type TextTable,
+} from './protocol.ts';
+import { placeholder, withoutSecretValues } from './secrets.ts';
 
 const usedKinds: ReadonlyMap<string, string> = new Map([
   ['configmaps', 'ConfigMap'],
@@ -57,43 +79,102 @@ function nodeFacts({ status }: Node): Pairs {
   return Object.entries(facts).map(([name, value]) => [name, value ?? '']);
 }
 
-/** Annotations are hidden too: `kubectl apply` copies the whole Secret into one. */
-function withoutSecretValues(object: KubernetesObject): KubernetesObject {
-  if (object.kind !== 'Secret') return object;
-  const hidden = (values: object | undefined) =>
-    values && Object.fromEntries(Object.keys(values).map((key) => [key, '(hidden)']));
-  const { metadata, data } = object as Secret;
-  return {
-    ...object,
-    metadata: { ...metadata, annotations: hidden(metadata.annotations) },
-    data: hidden(data),
-  } as Secret;
+function serviceFacts({ spec, status }: Service): Pairs {
+  const balanced = (status?.loadBalancer?.ingress ?? []).map(({ ip, hostname }) => ip ?? hostname);
+  return [
+    ['External address', spec.externalName ?? [...balanced, ...(spec.externalIPs ?? [])].join(', ')],
+    [
+      'Selector',
+      Object.entries(spec.selector ?? {})
+        .map(([key, value]) => `${key}=${value}`)
+        .join(', '),
+    ],
+  ];
 }
+
+function rulesOf({ spec }: Ingress): TextTable {
+  const backendText = ({ service, resource }: IngressBackend): string =>
+    service ? `${service.name}:${service.port?.name ?? service.port?.number}` : `${resource?.kind} ${resource?.name}`;
+  const rows = (spec?.rules ?? []).flatMap(({ host = '*', http }) =>
+    (http?.paths ?? []).map(({ path = '/', backend }) => [host, path, backendText(backend)]),
+  );
+  if (spec?.defaultBackend) rows.push(['*', '*', backendText(spec.defaultBackend)]);
+  return { title: 'Rules', headings: ['host', 'path', 'backend'], rows };
+}
+
+/** A pod has a limit if it names one, or if each container that keeps running does. */
+function limitsOf({ spec }: Pod): Amount {
+  const containers = [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)];
+  const total = (name: string, amountOf: typeof unitsOf): number => {
+    const each = containers.map(({ resources }) => amountOf(resources?.limits?.[name]));
+    return amountOf(spec.resources?.limits?.[name]) || (each.includes(0) ? 0 : each.reduce((sum, one) => sum + one, 0));
+  };
+  return { cpu: total('cpu', milliOf), memory: total('memory', unitsOf) };
+}
+
+function decoded(value: string): string {
+  if (value === placeholder) return value;
+  const bytes = Buffer.from(value, 'base64');
+  return isUtf8(bytes) ? bytes.toString('utf8') : `(${bytes.length} bytes)`;
+}
+
+/** A custom resource may hold anything under `conditions`. */
+function conditionsOf(object: KubernetesObject): TextTable {
+  const conditions = (object as { status?: { conditions?: unknown } }).status?.conditions;
+  const headings = ['type', 'status', 'reason', 'message'];
+  const text = (value: unknown): string => (typeof value === 'object' ? '' : String(value ?? ''));
+  const rows = [conditions]
+    .flat()
+    .filter(isObject)
+    .map((condition) => headings.map((field) => text(condition[field])));
+  return { title: 'Conditions', headings, rows };
+}
+
+/** What some kinds add to the view. */
+const additions: Readonly<Record<string, (object: never) => Partial<ObjectView>>> = {
+  'v1/Pod': (pod: Pod) => ({ containers: containersOf(pod), related: usedBy(pod), limits: limitsOf(pod) }),
+  'v1/Node': (node: Node) => ({ facts: nodeFacts(node) }),
+  'v1/Service': (service: Service) => ({ facts: serviceFacts(service) }),
+  'networking.k8s.io/v1/Ingress': (ingress: Ingress) => ({ tables: [rulesOf(ingress)] }),
+  'v1/ConfigMap': ({ data = {} }: ConfigMap) => ({ data: Object.entries(data) }),
+  'v1/Secret': ({ type = '', data = {} }: Secret) => ({
+    facts: [['Type', type]],
+    data: Object.entries(data).map(([key, value]) => [key, decoded(value)]),
+  }),
+};
 
 /** What the page shows of one object. A Secret's values are in it only if `reveal` is set. */
 export function viewOf(whole: KubernetesObject, reveal: boolean): ObjectView {
   const visible = reveal ? whole : withoutSecretValues(whole);
   const { managedFields: _, ...metadata } = visible.metadata ?? {};
   const object = { ...visible, metadata };
-  const owners = (metadata.ownerReferences ?? []).flatMap(({ kind, name }) => {
-    const resource = findResource(kind);
-    return resource === undefined
-      ? []
-      : idOf({ kind, namespace: resource.namespaced ? (metadata.namespace ?? '') : '', name });
+  const owners = (metadata.ownerReferences ?? []).map(({ apiVersion, kind: plain, name }) => {
+    const kind = qualifiedKind(plain, apiVersion.split('/').at(-2) ?? '');
+    return idOf({ kind, namespace: findResource(kind)?.namespaced === false ? '' : (metadata.namespace ?? ''), name });
   });
-  const pod = object.kind === 'Pod' ? (object as Pod) : undefined;
+  const added = additions[`${object.apiVersion}/${object.kind}`]?.(object as never) ?? {};
+  const summary = summarize(object);
+  const tables = summary.tables.filter(({ title }) => title !== 'Containers' && title !== 'Conditions');
   const facts: Pairs = [
-    ...summarize(object).lines.map(([name, value]) => [name, value ?? ''] as const),
-    ...(object.kind === 'Node' ? nodeFacts(object as Node) : []),
+    ...summary.lines.map(([name, value]) => [name, value ?? ''] as const),
+    ...(added.facts ?? []),
+    ['Finalizers', metadata.finalizers?.join(', ') ?? ''],
   ];
+  const replicas = (object as { spec?: { replicas?: unknown } }).spec?.replicas;
   return {
+    containers: [],
+    data: [],
+    ...added,
+    uid: metadata.uid ?? '',
+    terminating: metadata.deletionTimestamp !== undefined,
+    revealed: reveal,
+    tables: [...tables, ...(added.tables ?? []), conditionsOf(object)].filter(({ rows }) => rows.length > 0),
     yaml: writeYaml(object),
     created: metadata.creationTimestamp ?? '',
     facts: facts.filter(([, value]) => value !== ''),
     labels: Object.entries(metadata.labels ?? {}),
     annotations: Object.entries(metadata.annotations ?? {}),
-    related: [...new Set([...owners, ...(pod === undefined ? [] : usedBy(pod))])],
-    containers: pod === undefined ? [] : containersOf(pod),
-    replicas: (object as { spec?: { replicas?: number } }).spec?.replicas,
+    related: [...new Set([...owners, ...(added.related ?? [])])],
+    replicas: typeof replicas === 'number' ? replicas : undefined,
   };
 }

@@ -1,6 +1,7 @@
 /** What the console's server and its page say to each other. The page imports this file, so it imports nothing. */
 
 export interface Target {
+  /** With its group if it is not built in, as in `Certificate.cert-manager.io`. */
   readonly kind: string;
   /** Empty for an object without one. */
   readonly namespace: string;
@@ -14,7 +15,9 @@ export function targetOf(id: string): Target {
   return { kind, namespace, name: name.join('/') };
 }
 
-export type Health = 'failing' | 'progressing' | 'healthy' | 'idle';
+export const withoutGroup = (kind: string): string => kind.split('.')[0] ?? '';
+
+export type Health = 'failing' | 'warning' | 'progressing' | 'healthy' | 'idle';
 
 /** Thousandths of a core, and bytes. */
 export interface Amount {
@@ -79,8 +82,11 @@ export interface Cause {
 
 export interface Diagnosis {
   readonly id: string;
+  readonly health: Health;
+  readonly verdict: string;
   readonly state: string;
   readonly causes: readonly Cause[];
+  readonly checked: readonly string[];
   /** What could not be read, so that a cause may be missing. */
   readonly notChecked: readonly string[];
 }
@@ -106,6 +112,7 @@ export interface ClusterUpdate {
   readonly rows?: readonly Row[];
   readonly removed?: readonly string[];
   readonly connection?: Connection;
+  readonly namespaces?: readonly string[];
   readonly servers?: Servers;
   readonly problems?: Problems;
   readonly samples?: readonly Sample[];
@@ -125,16 +132,67 @@ export interface ContainerView {
 
 export type Pairs = readonly (readonly [string, string])[];
 
+export interface TextTable {
+  readonly title: string;
+  readonly headings: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
 export interface ObjectView {
+  readonly uid: string;
+  readonly terminating: boolean;
+  /** Whether a Secret's values are in this view. */
+  readonly revealed: boolean;
   readonly yaml: string;
   readonly created: string;
   readonly facts: Pairs;
+  readonly tables: readonly TextTable[];
+  /** Of a ConfigMap or Secret, decoded. */
+  readonly data: Pairs;
+  /** Of a pod; 0 where it has none. */
+  readonly limits?: Amount;
   readonly labels: Pairs;
   readonly annotations: Pairs;
   /** Its owners, and the objects that it uses. */
   readonly related: readonly string[];
   readonly containers: readonly ContainerView[];
   readonly replicas?: number;
+}
+
+export interface KindView {
+  /** As in a `Target`. */
+  readonly kind: string;
+  readonly group: string;
+  /** The plural, and the short names. */
+  readonly names: readonly string[];
+}
+
+/** The server's table of one kind. */
+export interface ListView {
+  readonly namespaced: boolean;
+  /** The one namespace that was listed, or empty. */
+  readonly namespace: string;
+  readonly columns: readonly { readonly name: string; readonly description: string; readonly wide: boolean }[];
+  readonly rows: readonly { readonly id: string; readonly cells: readonly string[]; readonly labels: string }[];
+}
+
+export interface PodUsage extends Amount {
+  readonly containers: readonly (Amount & { readonly name: string })[];
+}
+
+export interface Edit {
+  /** The YAML that the editor was opened with, and what the user has made of it. */
+  readonly base: string;
+  readonly text: string;
+}
+
+/** What a change would do, for the user to confirm. */
+export interface Review {
+  readonly summary?: string;
+  readonly diffs: readonly { readonly title: string; readonly lines: readonly string[] }[];
+  readonly warnings: readonly string[];
+  /** The change is refused unless this still describes the cluster. Absent if there is nothing to change. */
+  readonly precondition?: string;
 }
 
 export interface EventView {
@@ -180,9 +238,18 @@ export type TerminalInput =
 /** Each stream is a WebSocket at `/streams/<name>?<query>`. Its messages are JSON, but for the terminal's output. */
 export interface Streams {
   cluster: { query: object; message: ClusterUpdate };
-  object: { query: Target & { reveal?: boolean }; message: { object?: ObjectView; error?: string } };
+  object: { query: Target & { reveal?: boolean }; message: { object?: ObjectView; absent?: boolean; error?: string } };
+  list: { query: { kind: string; namespace: string }; message: { list?: ListView; error?: string } };
+  /** An empty namespace or name stands for all. */
+  usage: {
+    query: { namespace: string; name: string };
+    message: { time: number; pods: Readonly<Record<string, PodUsage>>; error?: string };
+  };
   events: { query: Target; message: { events: readonly EventView[]; error?: string } };
-  logs: { query: Target & { container: string; previous: boolean; timestamps: boolean }; message: LogUpdate };
+  logs: {
+    query: Target & { container: string; previous: boolean; timestamps: boolean; search: string };
+    message: LogUpdate;
+  };
   terminal: { query: Target & { container: string; columns: number; rows: number }; message: ArrayBuffer };
 }
 
@@ -200,6 +267,13 @@ export interface Calls {
     request: Target & { reveal: boolean; withStatus: boolean };
     reply: { changes: readonly Change[]; note: string };
   };
+  kinds: { request: object; reply: { kinds: readonly KindView[]; failures: readonly string[] } };
+  reviewEdit: { request: Target & Edit & { reveal: boolean }; reply: Review };
+  edit: { request: Target & Edit & { precondition: string }; reply: { done: string } };
+  /** Without a revision: back to before the last change. */
+  reviewUndo: { request: Target & { revision?: number }; reply: Review };
+  undo: { request: { precondition: string }; reply: { done: string } };
+  delete: { request: Target & { uid: string }; reply: { done: string } };
   revisions: { request: Target; reply: { revisions: readonly RevisionView[] } };
   scale: { request: Target & { replicas: number }; reply: { done: string } };
   restart: { request: Target; reply: { done: string } };

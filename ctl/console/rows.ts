@@ -60,7 +60,13 @@ function ofJob({ spec, status }: Job): Facts {
 }
 
 function ofService({ spec }: Service): Facts {
-  const ports = (spec?.ports ?? []).map(({ port }) => `:${port}`).join(' ');
+  // As kubectl writes them: the Service's port, then the node port.
+  const ports = (spec?.ports ?? [])
+    .map(
+      ({ port, nodePort, protocol = 'TCP' }) =>
+        `${port}${nodePort ? `:${nodePort}` : ''}${protocol === 'TCP' ? '' : `/${protocol}`}`,
+    )
+    .join(', ');
   const type = spec?.clusterIP === 'None' ? 'Headless' : (spec?.type ?? 'ClusterIP');
   return { health: 'healthy', status: '', detail: `${type} ${spec?.externalName ?? ports}` };
 }

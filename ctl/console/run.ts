@@ -12,6 +12,7 @@ import { callsOf } from './calls.ts';
 import { ClusterView } from './cluster-view.ts';
 import { isForbidden } from './failure.ts';
 import { startHttpServer } from './http-server.ts';
+import { streamList, streamUsage } from './list-streams.ts';
 import { streamLogs } from './logs.ts';
 import { streamEvents, streamObject } from './object-streams.ts';
 import { readAssets } from './page.ts';
@@ -87,6 +88,8 @@ export async function runConsole(given: ConnectionFlags, { port, namespace, open
         cluster: (socket, _, closed) => cluster.stream(socket, closed),
         object: streamObject(client),
         events: streamEvents(client),
+        list: streamList(client, scope),
+        usage: streamUsage(client, scope),
         logs: streamLogs(client),
         terminal: streamTerminal(client),
       },

@@ -1,7 +1,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { ControlClient, ExecResponse, ExecStart } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { Parameters, StreamHandler } from './http-server.ts';
-import { targetIn } from './kinds.ts';
+import { targetIn } from './parameters.ts';
 
 /** It first prints its process id, in a control sequence that the terminal ignores. */
 const shell = String.raw`printf '\033]7777;%s\007' $$; export TERM=xterm-256color; command -v bash >/dev/null && exec bash; exec sh`;

@@ -15,7 +15,8 @@ const object = (kind, name, { owner, labels, namespace = 'a', ...rest } = {}) =>
   spec: { containers: [] },
   ...rest,
 });
-const rowsOf = (objects, previous = new Map(), unhealthy = []) => buildRows(objects, new Set(unhealthy), previous);
+const rowsOf = (objects, previous = new Map(), unhealthy = []) =>
+  buildRows(objects, new Map(unhealthy.map((id) => [id, 'failing'])), previous);
 
 const web = object('Deployment', 'web', { spec: { template: { metadata: { labels: { app: 'web' } } } } });
 const set = object('ReplicaSet', 'web-1', { owner: web });
@@ -56,4 +57,15 @@ t.test('only rows that show something new are new', async (t) => {
   t.same(changed(rowsOf(structuredClone([web, set, pod, selecting]), before)), []);
   t.same(changed(rowsOf([web, set, { ...pod, status: { phase: 'Failed' } }, selecting], before)), ['Pod/a/web-1-x']);
   t.same(changed(rowsOf([web, set, pod, selecting], before, ['Service/a/s'])), ['Service/a/s']);
+});
+
+t.test('a Service shows its node ports', async (t) => {
+  const spec = {
+    type: 'NodePort',
+    ports: [
+      { port: 80, nodePort: 30080 },
+      { port: 53, nodePort: 30053, protocol: 'UDP' },
+    ],
+  };
+  t.equal(rowsOf([object('Service', 's', { spec })]).get('Service/a/s').detail, 'NodePort 80:30080, 53:30053/UDP');
 });

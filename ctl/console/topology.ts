@@ -3,7 +3,7 @@ import type { Labels } from '../../daemon/apimachinery/label-selector.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { PodTemplateSpec, Service } from '../../daemon/apimachinery/types/core-v1.ts';
-import { idOf, type Row } from './protocol.ts';
+import { type Health, idOf, type Row } from './protocol.ts';
 import { rowOf } from './rows.ts';
 
 /** These stand between a workload and its pods. They have a row only when they have no workload. */
@@ -34,12 +34,12 @@ class BackendIndex {
 }
 
 /**
- * Returns the rows of `objects` by id, with pods tied to their workloads and Services to what they select. Those in `unhealthy`
- * are failing. A row that has not changed is the very row of `previous`, so that a difference is found by identity.
+ * Returns the rows of `objects` by id, with pods tied to their workloads and Services to what they select. `unhealthy`
+ * overrules their health. A row that has not changed is the very row of `previous`, so that a difference is found by identity.
  */
 export function buildRows(
   objects: readonly KubernetesObject[],
-  unhealthy: ReadonlySet<string>,
+  unhealthy: ReadonlyMap<string, Health>,
   previous: ReadonlyMap<string, Row>,
 ): Map<string, Row> {
   const byId = new Map(objects.map((object) => [rowOf(object).id, object]));
@@ -56,7 +56,7 @@ export function buildRows(
 
   const rows = new Map<string, Row>();
   const put = (own: Row, added: Partial<Row>): void => {
-    const row = { ...own, ...added, health: unhealthy.has(own.id) ? 'failing' : own.health } as const;
+    const row = { ...own, ...added, health: unhealthy.get(own.id) ?? own.health } as const;
     const before = previous.get(row.id);
     rows.set(row.id, before !== undefined && isSameRow(before, row) ? before : row);
   };

@@ -3,5 +3,5 @@
 export type { HistoryRange } from '../../daemon/apimachinery/history.ts';
 export { type Change, type History, type HistoryOptions, readHistory } from './changes.ts';
 export { type DiffLine, diffLines } from './diff-lines.ts';
-export type { FieldChange } from './field-changes.ts';
+export { type FieldChange, fieldChanges } from './field-changes.ts';
 export type { GetText } from './pages.ts';

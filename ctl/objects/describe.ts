@@ -40,7 +40,9 @@ export function describeObject(whole: KubernetesObject, events: readonly Event[]
   const rows = inOrder(events).map((event) => eventRow(event, now).filter((_, column) => column !== 3));
   const headings = eventHeadings.filter((heading) => heading !== 'object');
   const happened = rows.length === 0 ? 'Events:         <none>\n' : `Events:\n${indent(formatColumns(headings, rows))}`;
-  const tables = summary.tables.map(({ title, text }) => `${title}:\n${indent(text)}`);
+  const tables = summary.tables.map(
+    ({ title, headings, rows }) => `${title}:\n${indent(formatColumns(headings, rows))}`,
+  );
   return [...lines, ...tables, ...bodies, happened].join('');
 }
 

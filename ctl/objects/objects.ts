@@ -52,10 +52,18 @@ export function get<T>(
   client: ControlClient,
   what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
   parse: (text: string) => unknown = JSON.parse,
+  signal?: AbortSignal,
 ): Promise<T> {
-  return new Promise<GetResponse>((resolve, reject) =>
-    client.get(wholeRequest(what), (error, value) => (error === null ? resolve(value) : reject(error))),
-  ).then(({ body }) => parse(body.toString('utf8')) as T);
+  return new Promise<GetResponse>((resolve, reject) => {
+    signal?.throwIfAborted();
+    const cancel = (): void => call.cancel();
+    signal?.addEventListener('abort', cancel);
+    const call = client.get(wholeRequest(what), (error, value) => {
+      signal?.removeEventListener('abort', cancel);
+      if (error === null) resolve(value);
+      else reject(error);
+    });
+  }).then(({ body }) => parse(body.toString('utf8')) as T);
 }
 
 export const list = async <T extends KubernetesObject>(

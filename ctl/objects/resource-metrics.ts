@@ -14,7 +14,7 @@ export interface NodeMetrics {
 }
 export interface PodMetrics {
   readonly metadata: { readonly namespace: string; readonly name: string };
-  readonly containers: readonly { readonly usage: Usage }[];
+  readonly containers: readonly { readonly name: string; readonly usage: Usage }[];
 }
 
 export interface Consumption {

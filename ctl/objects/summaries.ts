@@ -1,12 +1,11 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { ContainerState, ContainerStatus, Node, Pod, Service } from '../../daemon/apimachinery/types/core-v1.ts';
-import { formatColumns } from '../output/columns.ts';
 
 /** What people look for first in an object of a kind: lines, then tables. */
 export interface Summary {
   readonly lines: readonly (readonly [string, string | undefined])[];
-  readonly tables: readonly { readonly title: string; readonly text: string }[];
+  readonly tables: readonly { readonly title: string; readonly headings: string[]; readonly rows: string[][] }[];
 }
 
 export function stateText(state: ContainerState | undefined): string {
@@ -38,10 +37,7 @@ function ofPod({ spec, status }: Pod): Summary {
       ['IP', status?.podIP],
       ['QoS Class', status?.qosClass],
     ],
-    tables:
-      containers.length === 0
-        ? []
-        : [{ title: 'Containers', text: formatColumns(headings, containers.map(containerRow)) }],
+    tables: containers.length === 0 ? [] : [{ title: 'Containers', headings, rows: containers.map(containerRow) }],
   };
 }
 
@@ -65,8 +61,8 @@ function ofNode({ spec, status }: Node): Summary {
       ['Unschedulable', String(spec?.unschedulable ?? false)],
     ],
     tables: [
-      { title: 'Conditions', text: formatColumns(['type', 'status', 'reason', 'message'], conditions) },
-      { title: 'Room', text: formatColumns(['resource', 'capacity', 'allocatable'], room) },
+      { title: 'Conditions', headings: ['type', 'status', 'reason', 'message'], rows: conditions },
+      { title: 'Room', headings: ['resource', 'capacity', 'allocatable'], rows: room },
     ],
   };
 }
@@ -101,7 +97,7 @@ function ofService({ spec }: Service): Summary {
       ['Type', spec?.type],
       ['IP', spec?.clusterIPs?.join(', ')],
     ],
-    tables: [{ title: 'Ports', text: formatColumns(['name', 'port', 'target', 'node port'], ports) }],
+    tables: [{ title: 'Ports', headings: ['name', 'port', 'target', 'node port'], rows: ports }],
   };
 }
 

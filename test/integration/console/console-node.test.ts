@@ -24,7 +24,7 @@ const container = (name, script) => ({
 const pod = {
   apiVersion: 'v1',
   kind: 'Pod',
-  metadata: { name: 'talker' },
+  metadata: { name: 'talker', labels: { app: 'talker' } },
   spec: {
     volumes: [{ name: 'shared', emptyDir: {} }],
     containers: [
@@ -61,6 +61,18 @@ await t.test('logs are text, follow, and stay bounded', async (t) => {
   await log.getByText('10000', { exact: true }).waitFor();
   t.equal(await log.locator('pre > div').count(), 2000);
   t.ok(await log.evaluate((element) => element.scrollHeight - element.scrollTop - element.clientHeight < 2));
+});
+
+await t.test('a search reads the whole log, or steps through the lines in view', async (t) => {
+  const search = page.getByRole('searchbox');
+  await search.fill('ALERT(1');
+  await log.locator('mark').getByText('alert(1', { exact: true }).waitFor();
+  t.equal(await log.textContent(), markup);
+  await page.getByLabel('Only matches').uncheck();
+  await search.fill('000');
+  await page.getByText('2 of last 2,000 lines').waitFor();
+  await search.press('Enter');
+  t.equal(await log.locator('[aria-current]').textContent(), '9000');
 });
 
 await t.test('a terminal starts on request, follows the size of the window, and ends with its tab', async (t) => {
@@ -107,6 +119,19 @@ await t.test('the log of another container, and of its previous life', async (t)
   await page.getByLabel('Previous').check();
   await log.getByText('first life').waitFor();
   t.equal(await log.textContent(), 'first life');
+});
+
+await t.test('a Service with a dead target port is unhealthy, and its pod has a usage', async (t) => {
+  await node.kubectl(['expose', 'pod/talker', '--port=80']);
+  await page.goto(`${running.origin}/#/workloads`);
+  await page.getByRole('link', { name: /^Service talker, failing/ }).click();
+  await page.getByRole('region', { name: 'Why' }).getByText('where nothing listens').waitFor();
+  await page.locator('.object-header').getByText('broken').waitFor();
+  await page
+    .getByRole('region', { name: 'Pods' })
+    .getByRole('cell', { name: /^[1-9]\d* [KM]iB$/ })
+    .waitFor();
+  t.same(faults, []);
 });
 
 await t.test("the guide's commands", async (t) => {

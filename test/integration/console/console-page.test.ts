@@ -25,7 +25,17 @@ const rows = [
 ];
 const connection = { user: 'ada', server: 'here', loaded: true, limits: [] };
 const pairs = [[markup, markup]];
-const object = { yaml: '', created: '', facts: pairs, labels: pairs, annotations: [], related: [], containers: [] };
+const object = {
+  yaml: '',
+  created: '',
+  facts: pairs,
+  labels: pairs,
+  annotations: [],
+  related: [],
+  containers: [],
+  data: pairs,
+  tables: [{ title: markup, headings: [markup], rows: [[markup]] }],
+};
 
 let cluster = { socket: undefined, rows };
 const update = (message) => cluster.socket.send(JSON.stringify(message));
@@ -34,7 +44,7 @@ const server = await startHttpServer({
   port: 0,
   access,
   assets: readAssets(new URL('../../../dist/', import.meta.url)),
-  calls: { why: async () => ({ id: '', state: '', causes: [], notChecked: [] }) },
+  calls: { why: async () => ({ id: '', state: '', causes: [], checked: [], notChecked: [] }) },
   streams: {
     async cluster(socket, _, closed) {
       cluster = { ...cluster, socket };

@@ -5,6 +5,8 @@ import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { call } from '../../../ctl/client/call.ts';
+import { connect } from '../../../ctl/client/connection.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { startCluster } from '../../../dist/testing.js';
@@ -140,7 +142,7 @@ await t.test('by keyboard alone: search, walk the graph, scale, and go back', as
   await keyboard.press('Enter');
   const scale = page.getByRole('button', { name: 'Scale' });
   await scale.waitFor();
-  for (const key of ['Tab', 'Tab']) await keyboard.press(key);
+  for (const key of ['Tab', 'Tab', 'Tab']) await keyboard.press(key);
   await hasFocus(scale);
   await keyboard.press('Enter');
   await hasFocus(page.getByLabel('Replicas'));
@@ -235,6 +237,200 @@ await t.test("a Secret's values reach the browser only when asked for", async (t
   await region('YAML').getByText(btoa('second-password')).waitFor();
 });
 
+const dialog = page.getByRole('dialog');
+const editor = page.getByLabel('Manifest');
+const press = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
+const retype = async (from, to) => editor.fill((await editor.inputValue()).replace(from, to));
+const kubectl = (...args) =>
+  execFileSync(
+    'kubectl',
+    [`--kubeconfig=${cluster.kubeconfigPath}`, `--cache-dir=${directory}`, '-n', 'shop', ...args],
+    { encoding: 'utf8' },
+  );
+async function confirmWith(verb) {
+  await press(verb, dialog);
+  await dialog.waitFor({ state: 'detached' });
+}
+
+await t.test('a Secret is listed, edited, deleted and restored without its values', async (t) => {
+  const annotated = secret('third-password');
+  annotated.metadata.annotations.copy = 'third-password';
+  await cluster.apply({ ...annotated, data: { ...annotated.data, user: btoa('fourth-password') } });
+  await visit('');
+  await region('Nodes').waitFor();
+  const received = [];
+  page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => received.push(payload)));
+  const record = (response) => received.push(response.text());
+  page.on('response', record);
+  await visit('resources/Secret');
+  await link(/^db$/).click();
+  await link('Edit').click();
+  await retype('copy:', 'moved:');
+  await press('Review changes');
+  await dialog.getByText('keeps a value only under its old key').waitFor();
+  await press('Cancel');
+  await press('Discard changes');
+  await retype('user: (hidden)', `user: ${btoa('ada')}`);
+  await press('Review changes');
+  await dialog.getByText('- data.user: (hidden)').waitFor();
+  t.equal(await dialog.getByRole('note').count(), 0);
+  await confirmWith('Save');
+  await press('Delete');
+  await confirmWith('Delete');
+  await visit('resources/Secret?namespace=shop&search=db');
+  await link('Was db deleted?').click();
+  await page.getByText('It does not exist').waitFor();
+  await press('Undo');
+  await confirmWith('Undo');
+  t.match(await cluster.get('secret/db', inShop), { ...annotated, data: { ...annotated.data, user: btoa('ada') } });
+  await link('History').click();
+  await region('History').getByText('Deleted').waitFor();
+  page.off('response', record);
+  const text = (await Promise.all(received)).join();
+  t.match(text, /Opaque.*Create secret\/db/s);
+  t.notMatch(text, new RegExp(['-password', btoa('third-password'), btoa('fourth-password')].join('|')));
+  await link('Summary').click();
+  await page.getByLabel('Show values').check();
+  await region('Data').getByText('third-password').waitFor();
+});
+
+const widget = (name, spec) => ({
+  apiVersion: 'example.com/v1alpha1',
+  kind: 'Pod',
+  metadata: { name, ...inShop },
+  spec,
+});
+
+await t.test(
+  "custom resources have the server's columns, even with a built-in kind's name and an older version",
+  async (t) => {
+    const crd = (kind, plural, version) => ({
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
+      metadata: { name: `${plural}.example.com` },
+      spec: {
+        group: 'example.com',
+        scope: 'Namespaced',
+        names: { kind, plural },
+        versions: [
+          {
+            name: version,
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: 'object',
+                properties: { spec: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+              },
+            },
+            additionalPrinterColumns: [
+              { name: 'Size', type: 'integer', jsonPath: '.spec.size' },
+              { name: 'Note', type: 'string', jsonPath: '.spec.note', priority: 1 },
+            ],
+          },
+        ],
+      },
+    });
+    await cluster.apply(crd('Pod', 'widgets', 'v1alpha1'), crd('Gadget', 'gadgets', 'v1'));
+    await eventually('the CRD is served', () => cluster.apply(widget('large', { size: 10, note: markup })));
+    await page.keyboard.press(':');
+    await hasFocus(page.getByRole('searchbox', { name: 'Kind' }));
+    await page.keyboard.type('widgets');
+    await page.getByRole('heading', { name: 'example.com' }).waitFor();
+    await page.keyboard.press('Enter');
+    await link('large').waitFor();
+    await cluster.apply(widget('small', { size: 9 }));
+    await link('small').waitFor();
+    await press('Size');
+    t.same(await region('Objects').getByRole('cell').allTextContents(), ['shop', 'small', '9', 'shop', 'large', '10']);
+    await page.getByLabel('All columns').check();
+    await region('Objects').getByText(markup).waitFor();
+    await page.getByRole('searchbox', { name: 'Search' }).fill('SMA');
+    await link('large').waitFor({ state: 'detached' });
+    await link('small').click();
+    await region('Details').waitFor();
+  },
+);
+
+await t.test("an edit outlasts errors, navigation and a conflict, and keeps others' changes", async (t) => {
+  const change = (spec) => kubectl('patch', 'widgets/small', '--type=merge', '-p', `{"spec":${spec}}`);
+  const spec = () => kubectl('get', 'widgets/small', '-o', 'jsonpath={.spec}');
+  await link('Edit').click();
+  await retype('size: 9', 'size: 1 # mine\nspce: 1');
+  await press('Review changes');
+  await dialog.getByText('unknown field "spce"').waitFor();
+  await press('Cancel');
+  await retype('spce: 1', '');
+  await link('Events').click();
+  await link('Edit (unsaved)').click();
+  await press('Review changes');
+  await dialog.getByText('- spec.size: 9').waitFor();
+  change('{"size":5,"id":9007199254740993}');
+  await press('Save');
+  await dialog.getByText('Not saved').waitFor();
+  await dialog.getByText('someone else has changed spec.size.').waitFor();
+  t.equal(spec(), '{"id":9007199254740993,"size":5}');
+  t.match(await editor.inputValue(), 'size: 1 # mine');
+  await confirmWith('Save');
+  t.equal(spec(), '{"id":9007199254740993,"size":1}');
+
+  await link('History').click();
+  const created = region('History').locator('details', { hasText: 'Created' });
+  await created.locator('summary').click();
+  await press(/^Restore revision/, created);
+  await dialog.getByText('+ spec.size: 9').waitFor();
+  change('{"size":6}');
+  await press('Restore', dialog);
+  await dialog.getByText('Not restored').waitFor();
+  await confirmWith('Restore');
+  t.equal(spec(), '{"size":9}');
+});
+
+await t.test('delete spares a successor of the same name, and wants the name of a namespace', async (t) => {
+  await press('Delete');
+  kubectl('delete', 'widgets/small');
+  await cluster.apply(widget('small', {}));
+  await press('Delete', dialog);
+  await dialog.getByText('another object has taken its name').waitFor();
+  const client = connect({ kubeconfig: cluster.kubeconfigPath });
+  t.teardown(() => client.close());
+  const request = { resource: 'widgets', ...inShop, name: 'small', labelSelector: '', uid: 'earlier' };
+  await t.rejects(
+    call((done) => client.delete(request, done)),
+    /UID in the precondition/,
+    'the server checks too',
+  );
+  await visit('object/Namespace/-/shop');
+  await page.getByRole('heading', { name: 'shop' }).waitFor();
+  await press('Delete');
+  t.ok(await dialog.getByRole('button', { name: 'Delete' }).isDisabled());
+  await press('Cancel');
+});
+
+await t.test("a Service has its ports, a node's pods their namespace, and a plot its axis", async (t) => {
+  await visit('object/Ingress/shop/front');
+  await region('Rules').getByText('web:80').waitFor();
+  await visit('object/Service/shop/web');
+  await region('Ports').getByText('80/TCP').waitFor();
+  await visit('object/Node/-/node-1');
+  await region('Pods').getByRole('cell', { name: 'shop' }).first().waitFor();
+  t.equal(await region('Usage').locator('.y-axis').first().textContent(), '100%50%0');
+});
+
+await t.test('a list may be larger than 4 MiB', async (t) => {
+  const annotations = { filler: 'x'.repeat(250_000) };
+  await cluster.apply(
+    Array.from({ length: 18 }, (_, index) => ({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: `big-${index}`, annotations },
+    })),
+  );
+  await visit('resources/ConfigMap?search=big-');
+  await page.getByText('18 objects').waitFor();
+  t.same(faults, []);
+});
+
 await t.test('the theme follows the system until it is switched', async (t) => {
   const isDark = () => page.evaluate('Number(/\\d+/.exec(getComputedStyle(document.body).backgroundColor)) < 128');
   t.equal(await isDark(), false);
@@ -267,13 +463,7 @@ await t.test('a user who may only view one namespace', async (t) => {
       subjects: [{ kind: 'User', name: '<i>ada' }],
     },
   );
-  execFileSync('kubectl', [
-    `--kubeconfig=${cluster.kubeconfigPath}`,
-    `--cache-dir=${directory}`,
-    'certificate',
-    'approve',
-    pending.metadata.name,
-  ]);
+  kubectl('certificate', 'approve', pending.metadata.name);
   const { status } = await cluster.waitFor('csr/ada', (csr) => csr.status?.certificate !== undefined);
   const own = { cert: atob(status.certificate), key: readFileSync(keyFile, 'utf8'), ...inShop };
   const kubeconfig = join(directory, 'ada.kubeconfig');
@@ -293,6 +483,26 @@ await t.test('a user who may only view one namespace', async (t) => {
   await ada.page.getByRole('button', { name: 'Restart' }).click();
   await ada.page.getByRole('dialog').getByRole('button', { name: 'Restart' }).click();
   await ada.page.getByText(/You are not allowed to do this: .*cannot patch/).waitFor();
+  await press('Cancel', ada.page);
+  const refuses = async (verb) => {
+    await ada.page
+      .getByRole('dialog')
+      .getByText(new RegExp(`You are not allowed to do this: .*cannot ${verb}`))
+      .waitFor();
+    await press('Cancel', ada.page);
+  };
+  await press('Undo', ada.page);
+  await refuses('update');
+  await press('Delete', ada.page);
+  await press('Delete', ada.page.getByRole('dialog'));
+  await refuses('delete');
+  await ada.page.getByRole('link', { name: 'Edit' }).click();
+  await ada.page.getByLabel('Manifest').press('Enter');
+  await press('Review changes', ada.page);
+  await refuses('update');
+  await visit('resources/Service', ada.page);
+  await ada.page.getByRole('cell', { name: 'web' }).waitFor();
+  t.equal(await ada.page.getByLabel('Namespace').inputValue(), 'shop');
   await visit('object/Secret/shop/db', ada.page);
   await ada.page.getByText(/You are not allowed to do this: .*cannot get resource "secrets"/).waitFor();
   t.same(ada.faults, []);

@@ -1,5 +1,10 @@
 import type { ComponentChildren, JSX } from 'preact';
 
+const maxUnwrappedLength = 28;
+
+export const cellClass = (content: ComponentChildren): string | undefined =>
+  typeof content === 'string' && content.length > maxUnwrappedLength ? 'wraps' : undefined;
+
 export const Table = ({
   headings,
   children,

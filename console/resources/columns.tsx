@@ -1,0 +1,58 @@
+import type { ComponentChildren } from 'preact';
+import { type ListView, targetOf } from '../../ctl/console/protocol.ts';
+import type { Cluster } from '../cluster.ts';
+import { measures } from '../overview/plot.tsx';
+import { Mark, ObjectLink } from '../parts.tsx';
+import { objectLink } from '../route.ts';
+import { type Usage, usageText } from '../usage.tsx';
+import { sortKeyOf } from './cell-order.ts';
+
+type ListRow = ListView['rows'][number];
+
+export interface Column {
+  readonly name: string;
+  readonly description?: string;
+  show(row: ListRow): ComponentChildren;
+  sortKey(row: ListRow): number | string;
+}
+
+const namespaceOf = ({ id }: ListRow): string => targetOf(id).namespace;
+
+/** The server's columns, of which the first links to the object, with the namespace before them and pods' usage after. */
+export function columnsOf(list: ListView, cluster: Cluster, wide: boolean, usage: Usage | undefined): Column[] {
+  const linked = ({ id, cells: [text] }: ListRow): ComponentChildren => {
+    const health = cluster.items.get(id)?.health;
+    return (
+      <span class="named">
+        {health !== undefined && <Mark health={health} />}
+        {text ? (
+          <a class="object-link" href={objectLink(targetOf(id))}>
+            {text}
+          </a>
+        ) : (
+          <ObjectLink id={id} short />
+        )}
+      </span>
+    );
+  };
+  const served = list.columns.flatMap((column, index): Column[] => {
+    const text = ({ cells }: ListRow): string => cells[index] ?? '';
+    return column.wide && !wide
+      ? []
+      : [{ ...column, show: index === 0 ? linked : text, sortKey: (row) => sortKeyOf(text(row)) }];
+  });
+  const measured = (['cpu', 'memory'] as const).map(
+    (measure): Column => ({
+      name: measures[measure].label,
+      show: ({ id }) => usageText(usage?.pods[id], measure),
+      sortKey: ({ id }) => usage?.pods[id]?.[measure] ?? -1,
+    }),
+  );
+  return [
+    ...(list.namespaced && list.namespace === ''
+      ? [{ name: 'Namespace', show: namespaceOf, sortKey: namespaceOf }]
+      : []),
+    ...served,
+    ...(usage === undefined ? [] : measured),
+  ];
+}

@@ -1,0 +1,50 @@
+import type { Resource } from '../../daemon/apimachinery/resource.ts';
+import { resourcePath } from '../../daemon/client/resource-path.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ObjectReference } from '../objects/objects.ts';
+import { resolveKind } from './discovery.ts';
+import type { Parameters } from './http-server.ts';
+import { resourceName } from './kinds.ts';
+import type { Target } from './protocol.ts';
+
+export function textIn(parameters: Parameters, name: string): string {
+  const value = parameters[name];
+  if (typeof value !== 'string') throw new Error(`${name}: expected a string`);
+  return value;
+}
+
+export function wholeNumberIn(parameters: Parameters, name: string): number {
+  const value = parameters[name];
+  if (typeof value !== 'number' || !Number.isInteger(value) || value < 0)
+    throw new Error(`${name}: expected a whole number`);
+  return value;
+}
+
+/** The object that a request from the page names. Throws if it names none. */
+export function targetIn({ kind, namespace, name }: Parameters): Target {
+  if (typeof kind !== 'string' || typeof namespace !== 'string' || typeof name !== 'string' || name === '')
+    throw new Error('expected the kind, namespace and name of an object');
+  return { kind, namespace, name };
+}
+
+export interface Located extends Target {
+  readonly resource: Resource;
+  readonly reference: ObjectReference;
+  readonly path: string;
+}
+
+/** The same object, and where the API has it. */
+export async function locate(client: ControlClient, parameters: Parameters): Promise<Located> {
+  const { kind, namespace: given, name } = targetIn(parameters);
+  const resource = await resolveKind(client, kind);
+  if (resource.namespaced && given === '') throw new Error(`a ${kind} needs a namespace`);
+  // An owner reference does not say whether the owner has a namespace.
+  const key = { namespace: resource.namespaced ? given : '', name };
+  return {
+    kind,
+    ...key,
+    resource,
+    reference: { resource: resourceName(resource), ...key },
+    path: resourcePath(resource, key),
+  };
+}
