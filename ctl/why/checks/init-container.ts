@@ -1,7 +1,7 @@
 import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import { matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { namespaces, services } from '../../../daemon/apimachinery/types/resources.ts';
+import { namespaces, pods, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { type Finding, isNote } from '../explanation.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { withoutSecretValues } from '../secret-values.ts';
@@ -9,7 +9,6 @@ import type { Check, Walk } from '../walk.ts';
 import { age, commandFor, since, some } from '../words.ts';
 import { checkServicePolicies } from './network-policy.ts';
 import { changeTemplate } from './pod-owner.ts';
-import { hasSelector, selectedPods } from './service.ts';
 
 /** An init container that has run this long is stuck, even if nothing says why. */
 const finishingMs = 600_000;
@@ -76,7 +75,7 @@ function checkAwaited(pod: Pod, title: string, host: string, port: number | unde
     return [{ ...found, severity: 'waiting', summary: `${waitsFor}, which selects this very pod`, next }];
   }
   if (!facts.thorough || walk.depth() > maxDepth) return [];
-  const behind = hasSelector(service) ? (selectedPods(service, facts) ?? []) : [];
+  const behind = (clusterIP && selector && facts.list(pods, { namespace, labels: matchLabels(selector) })) || [];
   const awaited = { ...service, spec: { ...service.spec, ports: ports.filter((one) => one.port === port) } };
   const blocked = checkServicePolicies(awaited, behind, { ...walk, client: pod });
   const causes = (blocked.length > 0 ? blocked : walk.follow(service)).filter((cause) => !isNote(cause) || cause.warns);
