@@ -5,6 +5,7 @@ import { Readable, type Writable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
 import { errorMessage } from '../../lib/errors.ts';
+import { runProgram } from '../../lib/run-program.ts';
 import { type ArchiveImage, ImageRequestError, indexFiles, readArchiveIndex } from './archive-index.ts';
 import { decompressed } from './decompress.ts';
 
@@ -89,12 +90,19 @@ export async function copyArchive(
 /** How long the ctr of a failed or cancelled import may take to end. */
 const ctrStopTimeoutMs = 10_000;
 
+/** From containerd 2 on, ctr defaults to the transfer service, whose small messages take twice the CPU time. */
+async function importFlags(signal: AbortSignal): Promise<string[]> {
+  const { stdout } = await runProgram('ctr', ['images', 'import', '--help'], { signal });
+  return /^\s*--local\b/m.test(stdout) ? ['--local'] : [];
+}
+
 /** Streams an archive into containerd, and resolves when its images are unpacked. */
 export async function importArchive(
   input: AsyncIterable<Buffer>,
   options: ArchiveOptions & { readonly socket: string; readonly signal: AbortSignal },
 ): Promise<void> {
-  const ctr = spawn('ctr', [...ctrImages(options.socket), 'import', '-'], { stdio: ['pipe', 'ignore', 'pipe'] });
+  const args = [...ctrImages(options.socket), 'import', ...(await importFlags(options.signal)), '-'];
+  const ctr = spawn('ctr', args, { stdio: ['pipe', 'ignore', 'pipe'] });
   await once(ctr, 'spawn');
   const [complaint, closed] = [text(ctr.stderr), once(ctr, 'close')];
   // At the end of its input ctr releases what it has stored so far.
