@@ -5,7 +5,7 @@ export const causeIds = [
   ...['CrashLoop', 'ContainerFailed', 'ContainerExits', 'OOMKilled', 'CommandNotFound', 'CannotStart', 'Restarted'],
   ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate', 'ImagePull', 'RunAsNonRoot'],
   ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
-  ...['Unschedulable', 'SchedulingGates', 'NoScheduler', 'Starting'],
+  ...['Unschedulable', 'SchedulingGates', 'NoScheduler', 'Starting', 'SidecarRuns'],
   ...[
     'Quota',
     'LimitRange',

@@ -15,6 +15,8 @@ export interface Selection extends ReadOptions {
   /** Absent: all namespaces. */
   readonly namespace?: string | undefined;
   readonly labels?: LabelMatcher;
+  /** For a thorough check of all namespaces. */
+  readonly name?: string;
   /** For pods. */
   readonly nodeName?: string;
 }
@@ -66,7 +68,7 @@ export interface Facts {
   optionally<T>(check: () => T): T;
   /** Records what was checked. */
   record(what: string): void;
-  logTail(pod: Pod, container: string, previous: boolean): readonly string[] | undefined;
+  logTail(pod: Pod, container: string, previous: boolean, tailLines?: number): readonly string[] | undefined;
   listeningPorts(pod: Pod): readonly ListeningPort[] | undefined;
   /** Whether a TCP port accepts a connection at the pod's loopback address. */
   acceptsConnection(pod: Pod, port: number): boolean | undefined;

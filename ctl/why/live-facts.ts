@@ -173,13 +173,13 @@ export class LiveFacts implements Facts {
   }
 
   list<T extends KubernetesObject>(resource: Resource<T>, selection: Selection = {}): readonly T[] | undefined {
-    const { namespace, labels, nodeName, ...options } = selection;
+    const { namespace, labels, name, nodeName, ...options } = selection;
     if (labels?.isNothing) return [];
     const collection = resourcePath(resource, { namespace });
     const whole = this.#answers.get(collection);
     if (labels !== undefined && whole !== undefined && 'value' in whole)
       return (whole.value as T[]).filter(({ metadata }) => labels.matches(metadata?.labels));
-    const fieldSelector = nodeName && `spec.nodeName=${nodeName}`;
+    const fieldSelector = name ? `metadata.name=${name}` : nodeName && `spec.nodeName=${nodeName}`;
     const key = collection + queryString({ labelSelector: labels?.toString(), fieldSelector });
     const everywhere = resource.namespaced && namespace === undefined;
     return this.#ask({
@@ -231,8 +231,13 @@ export class LiveFacts implements Facts {
     return [...(this.#warnings(namespace)?.values() ?? [])].flat();
   }
 
-  logTail({ metadata: { namespace, name } }: Pod, container: string, previous: boolean): readonly string[] | undefined {
-    const query = queryString({ container, previous, tailLines: logLines, limitBytes: 1 << 20 });
+  logTail(
+    { metadata: { namespace, name } }: Pod,
+    container: string,
+    previous: boolean,
+    tailLines = logLines,
+  ): readonly string[] | undefined {
+    const query = queryString({ container, previous, tailLines, limitBytes: 1 << 20 });
     const key = resourcePath(pods, { namespace, name, subresource: 'log' }) + query;
     const read = async (): Promise<string[]> =>
       (await this.#text(key, logTimeoutMs)).split(/\r?\n/).filter((line) => line.trim() !== '');

@@ -1,6 +1,7 @@
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import type { Facts } from './facts.ts';
+import { some } from './words.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -47,6 +48,17 @@ export function didYouMean(wanted: string, names: readonly string[]): string {
 
 export function namesOf(facts: Facts, resource: Resource, namespace?: string): string[] {
   return (facts.list(resource, { namespace, quiet: true }) ?? []).map(({ metadata }) => metadata?.name ?? '');
+}
+
+export function namespacesWith(facts: Facts, resource: Resource, name: string): string[] {
+  const found = facts.thorough && name ? facts.list(resource, { name, quiet: true }) : undefined;
+  return found?.map(({ metadata }) => metadata?.namespace ?? '') ?? [];
+}
+
+/** Evidence for a missing object that other namespaces have. */
+export function inOtherNamespaces(facts: Facts, resource: Resource, name: string): string[] {
+  const places = some(namespacesWith(facts, resource, name));
+  return places ? [`namespace ${places} has a ${resource.kind} ${name}, but this reference does not reach there`] : [];
 }
 
 export interface NearMiss<T> {

@@ -9,7 +9,7 @@ import {
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import { type Finding, isFault } from '../explanation.ts';
-import { didYouMean, namesOf } from '../near-miss.ts';
+import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { commandFor, since, some } from '../words.ts';
 import { checkCandidates } from './volume.ts';
@@ -148,6 +148,7 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
         id: 'MissingClaim',
         severity: 'fault',
         summary: `PersistentVolumeClaim ${name} does not exist${didYouMean(name, namesOf(facts, persistentvolumeclaims, namespace))}`,
+        evidence: inOtherNamespaces(facts, persistentvolumeclaims, name),
         next: 'create the claim, or set claimName to one of those that exist',
         command: commandFor(pod, 'balsactl get pvc'),
       },

@@ -12,6 +12,7 @@ import { lastSeen } from '../../objects/event-rows.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import type { CauseId, Finding } from '../explanation.ts';
 import { warning } from '../explanation.ts';
+import { explainOutput, searchedLines } from '../output/index.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { age, commandFor, count, since } from '../words.ts';
@@ -22,6 +23,7 @@ import { checkScriptMode } from './script-mode.ts';
 const stableMs = 600_000;
 /** A run that is younger than this has not shown that a crash loop is over. */
 const provingMs = 10_000;
+const shownLines = 5;
 
 interface Subject {
   readonly pod: Pod;
@@ -121,7 +123,7 @@ const startErrors: readonly (readonly [RegExp, CauseId, string, string])[] = [
   [
     /exec: .*(executable file not found|no such file or directory)/,
     'CommandNotFound',
-    'cannot start: its command is not in the image',
+    'cannot start: its command is not found',
     'correct command or args; each word is an entry of its own, and no shell reads them',
   ],
   [/OOM-killed/, 'OOMKilled', 'runs out of memory before it starts', 'raise resources.limits.memory'],
@@ -170,7 +172,13 @@ const cannotStart: Check<Subject> = (subject, walk) => {
   const { pod, spec, title } = subject;
   const ofScript = message.startsWith('exec') ? checkScriptMode(pod, spec, evidence, walk) : undefined;
   return (
-    ofScript ?? { id, severity: 'fault', summary: `${title} ${what}`, evidence, ...changeTemplate(pod, walk, next) }
+    ofScript ??
+    explainOutput(
+      { id, severity: 'fault', summary: `${title} ${what}`, evidence, ...changeTemplate(pod, walk, next) },
+      subject,
+      evidence,
+      walk,
+    )
   );
 };
 
@@ -273,7 +281,8 @@ const crashed: Check<Subject> = (subject, walk) => {
   const run = failedRun(subject, walk);
   if (run === undefined) return undefined;
   const previous = status.state?.terminated === undefined;
-  const log = walk.facts.logTail(pod, spec.name, previous);
+  const searched = walk.facts.logTail(pod, spec.name, previous, searchedLines);
+  const log = searched?.slice(-shownLines);
   const ofScript =
     run.exitCode === 126 || log?.at(-1)?.startsWith('exec ') ? checkScriptMode(pod, spec, log ?? [], walk) : undefined;
   if (ofScript !== undefined) return ofScript;
@@ -301,7 +310,7 @@ const crashed: Check<Subject> = (subject, walk) => {
       ? 'compare command and args with what the image expects, and make the program log to stderr'
       : adviceFor(crashAdvice, log?.join('\n') ?? '');
   const isFinal = pod.spec.restartPolicy === 'Never' || pod.status?.phase === 'Failed';
-  return {
+  const crash: Finding = {
     ...found,
     id: run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop',
     summary: `${title} ${isFinal ? 'failed' : 'keeps crashing'} with ${exitText(run)}`,
@@ -313,6 +322,7 @@ const crashed: Check<Subject> = (subject, walk) => {
           command: logsCommand(subject, previous),
         }),
   };
+  return explainOutput(crash, subject, searched, walk);
 };
 
 const notReady: Check<Subject> = (subject, walk) => {

@@ -6,7 +6,7 @@ import { ingressclasses, secrets } from '../../../daemon/apimachinery/types/reso
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
 import type { Finding } from '../explanation.ts';
 import { warning } from '../explanation.ts';
-import { didYouMean, namesOf } from '../near-miss.ts';
+import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { allOf, type Check, ifSound } from '../walk.ts';
 import { commandFor, editCommand, patchCommand, some } from '../words.ts';
 import { checkIssuance } from './acme.ts';
@@ -81,7 +81,10 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
         id: 'TLSSecret',
         severity: 'fault',
         summary: `its TLS Secret ${secretName} ${flaw}`,
-        evidence: hosts.length > 0 ? [`needed for ${some(hosts)}`] : [],
+        evidence: [
+          ...(hosts.length > 0 ? [`needed for ${some(hosts)}`] : []),
+          ...(secret ? [] : inOtherNamespaces(facts, secrets, secretName)),
+        ],
         next: issuer
           ? 'see why cert-manager has not issued it'
           : `${secret ? 'replace' : 'create'} it, with a valid certificate in tls.crt and its key in tls.key`,

@@ -225,26 +225,23 @@ function listersOf(facts: Facts, onUnknown: () => void): SchedulerListers {
 
 const caches = new WeakMap<readonly Pod[], SchedulerCache>();
 
-function cacheOf(facts: Facts): SchedulerCache | undefined {
+function cacheOf(facts: Facts, without?: Pod): SchedulerCache | undefined {
   const nodes = facts.list(resources.nodes);
   const pods = facts.list(resources.pods);
   if (nodes === undefined || pods === undefined) return undefined;
-  let cache = caches.get(pods);
+  let cache = without ? undefined : caches.get(pods);
   if (cache === undefined) {
     cache = new SchedulerCache();
     for (const node of nodes) cache.setNode(node);
-    for (const pod of pods) if (pod.spec.nodeName && !isPodTerminal(pod)) cache.setPod(pod);
-    caches.set(pods, cache);
+    for (const pod of pods)
+      if (pod.spec.nodeName && !isPodTerminal(pod) && pod.metadata.uid !== without?.metadata.uid) cache.setPod(pod);
+    if (!without) caches.set(pods, cache);
   }
   return cache;
 }
 
-/**
- * Runs the scheduler's filters for a pod, and returns all objections of each node. Undefined if the cluster cannot be read,
- * or if the filters do not explain the refusal, as with another scheduler's rules.
- */
-export function refusalsOf(pod: Pod, facts: Facts): readonly Refusal[] | undefined {
-  const cache = facts.thorough && pod.spec.schedulerName === 'default-scheduler' ? cacheOf(facts) : undefined;
+function runFilters(pod: Pod, facts: Facts, without?: Pod): readonly Refusal[] | undefined {
+  const cache = facts.thorough && pod.spec.schedulerName === 'default-scheduler' ? cacheOf(facts, without) : undefined;
   if (cache === undefined || cache.nodes.length === 0) return undefined;
   let isKnown = true;
   const listers = listersOf(facts, () => {
@@ -265,7 +262,17 @@ export function refusalsOf(pod: Pod, facts: Facts): readonly Refusal[] | undefin
         .flatMap((filter) => (isRejection(filter) ? filter : filter.filter(node))?.reasons ?? [])
         .flatMap((reason) => wordings.find(([pattern]) => pattern.test(reason))![1](cycle, node, reason)),
     }));
-  return isKnown && refusals.length > 0 && refusals.every(({ objections }) => objections.length > 0)
-    ? refusals
-    : undefined;
+  return isKnown ? refusals : undefined;
+}
+
+export const fitsInPlaceOf = (pod: Pod, other: Pod, facts: Facts): boolean =>
+  runFilters(pod, facts, other)?.some(({ objections }) => objections.length === 0) ?? false;
+
+/**
+ * Runs the scheduler's filters for a pod, and returns all objections of each node. Undefined if the cluster cannot be read,
+ * or if the filters do not explain the refusal, as with another scheduler's rules.
+ */
+export function refusalsOf(pod: Pod, facts: Facts): readonly Refusal[] | undefined {
+  const refusals = runFilters(pod, facts) ?? [];
+  return refusals.length > 0 && refusals.every(({ objections }) => objections.length > 0) ? refusals : undefined;
 }

@@ -3,7 +3,7 @@ import { configmaps, secrets } from '../../../daemon/apimachinery/types/resource
 import { withUsedVolumes } from '../../../daemon/kubelet/pods/used-volumes.ts';
 import type { Finding } from '../explanation.ts';
 import type { ReadOptions } from '../facts.ts';
-import { didYouMean, namesOf } from '../near-miss.ts';
+import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, editCommand, some } from '../words.ts';
 import { changeTemplate } from './pod-owner.ts';
@@ -71,7 +71,7 @@ export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Fi
         id,
         severity: 'fault',
         summary: `${kind} ${source.name} does not exist${hint}`,
-        evidence: [`${user} needs it`],
+        evidence: [`${user} needs it`, ...inOtherNamespaces(facts, resource, source.name)],
         ...(hint
           ? changeTemplate(pod, walk, 'correct the name')
           : { next: 'create it with your values', command: commandFor(pod, create, source.name, ...literals) }),

@@ -19,6 +19,7 @@ import { followPaths } from './pod-network.ts';
 import { changeTemplate } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { checkScheduling } from './scheduling.ts';
+import { checkLingering } from './sidecar.ts';
 import { openWarnings } from './warning-events.ts';
 
 /** How long a kubelet may take beyond a pod's grace period. */
@@ -195,7 +196,7 @@ const running: Check<Pod> = (pod, walk) => {
   const found = findingsOf(allOf(checkContainers, readinessGates)(pod, walk));
   return found.some(({ severity }) => severity !== 'note')
     ? found
-    : [...found, ...findingsOf(firstOf(checkRunningInit, starting)(pod, walk))];
+    : [...found, ...findingsOf(firstOf(checkRunningInit, checkLingering, starting)(pod, walk))];
 };
 
 const pathFromClient: Check<Pod> = (pod, walk) => walk.client && followPaths([pod], walk);

@@ -5,6 +5,7 @@ import { type Check, firstOf } from '../walk.ts';
 import { patchCommand, since, some } from '../words.ts';
 import { type Refusal, refusalsOf } from './node-refusals.ts';
 import { changeTemplate } from './pod-owner.ts';
+import { checkSurge } from './predecessor.ts';
 
 /** How long a scheduler may take to look at a new pod. */
 const schedulingMs = 30_000;
@@ -71,6 +72,7 @@ const unschedulable: Check<Pod> = (pod, walk) => {
     ...found,
     evidence: refusalLines(sorted),
     ...(command ? { next, command } : changeTemplate(pod, walk, next)),
+    ...checkSurge(pod, walk),
   };
 };
 

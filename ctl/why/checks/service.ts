@@ -14,7 +14,7 @@ import {
 import type { Finding } from '../explanation.ts';
 import { warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
-import { didYouMean, namesOf, nearestLabels } from '../near-miss.ts';
+import { didYouMean, inOtherNamespaces, namesOf, nearestLabels } from '../near-miss.ts';
 import { allOf, type Check, type Found, ifSound, type Walk } from '../walk.ts';
 import { commandFor, editCommand, labelText, patchCommand, shortName, since, some } from '../words.ts';
 import { checkExternalName } from './external-name.ts';
@@ -220,8 +220,9 @@ export function checkBackend(route: KubernetesObject, backend: Backend, { facts,
   const found = { severity: 'fault', command: editCommand(route) } as const;
   if (service === null) {
     const summary = `its backend Service ${name} does not exist${didYouMean(name, namesOf(facts, services, namespace))}`;
-    const next = 'correct the name, or create the Service';
-    return [{ ...found, id: 'MissingService', summary, evidence: [`needed for ${usedFor}`], next }];
+    const others = inOtherNamespaces(facts, services, name);
+    const next = `correct the name, or create the Service${others.length > 0 ? `; if that other one is meant, create the ${route.kind} in its namespace` : ''}`;
+    return [{ ...found, id: 'MissingService', summary, evidence: [`needed for ${usedFor}`, ...others], next }];
   }
   const ports = service.spec.ports ?? [];
   const used = portOf(service, port);

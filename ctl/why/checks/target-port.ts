@@ -85,7 +85,7 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
         ...found,
         summary: `${leads}, where the program listens only on the loopback address`,
         evidence: [`seen in ${shortName(pod)}`],
-        ...changeTemplate(pod, walk, 'make it listen on 0.0.0.0 or ::'),
+        ...changeTemplate(pod, walk, 'make it listen on 0.0.0.0 or [::]'),
       };
     // On the host's network, the sockets are those of the whole node.
     const own = pod.spec.hostNetwork ? open.filter((number) => declared.includes(number)) : open;

@@ -19,6 +19,7 @@ import {
   statefulSet,
   tlsSecret,
 } from './manifests.ts';
+import { blockedRollouts } from './rollout-setups.ts';
 
 /** A set-up's way to its own namespace. */
 export interface Place {
@@ -799,6 +800,14 @@ export const broken: Record<string, Setup> = {
     causes: ['JobFailed'],
     says: /activeDeadlineSeconds of 1/,
   },
+  ...blockedRollouts,
+  'config-map-in-another-namespace': {
+    ask: 'pod/web',
+    objects: [demoPod('web', mounting({ configMap: { name: 'stray' } }))],
+    next: ({ cluster }) => cluster.apply(object('v1', 'ConfigMap', 'stray')),
+    causes: ['MissingConfigMap'],
+    says: /namespace default has a ConfigMap stray/,
+  },
   'suspended-cron-job': {
     ask: 'cronjob/report',
     objects: [cronJob('report', { suspend: true })],
@@ -1034,6 +1043,17 @@ export const warned: Record<string, Setup> = {
     objects: [deployment('web', {}, { replicas: 0 }), service('web')],
     causes: ['ScaledToZero'],
     says: /deployment\/web is scaled to zero/,
+  },
+  'job-with-a-sidecar': {
+    ask: 'job/import',
+    objects: [
+      job('import', {
+        containers: ['main', 'proxy'].map((name) => ({ name, image })),
+        simulate: { container: 'proxy', running: true },
+      }),
+    ],
+    causes: ['SidecarRuns'],
+    says: /main has finished.*while proxy runs/,
   },
   'daemon-set-for-other-nodes': {
     ask: 'daemonset/agent',

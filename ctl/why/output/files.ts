@@ -1,0 +1,85 @@
+import { posix } from 'node:path';
+import type { Volume, VolumeMount } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { changeTemplate } from '../checks/pod-owner.ts';
+import { checkPredecessor } from '../checks/predecessor.ts';
+import type { OutputLine, Rule } from './rule.ts';
+
+const readOnlySources = ['configMap', 'secret', 'projected', 'downwardAPI'] as const;
+const readOnlySource = (volume: Volume): string | undefined => readOnlySources.find((type) => volume[type]);
+
+function contains({ mountPath }: VolumeMount, path: string): boolean {
+  const directory = posix.join(mountPath, '/');
+  // The image's working directory is not known, so a relative path is matched by its first part.
+  return path.startsWith('/') ? `${path}/`.startsWith(directory) : directory.endsWith(`/${path.split('/')[0]}/`);
+}
+
+/** The innermost mount of a path in the line. */
+function mountOf({ pod, container, line }: OutputLine): { mount: VolumeMount; volume: Volume } | undefined {
+  const paths = line
+    .split(/[\s:,="'`‘’()[\]\\]+/)
+    .filter((word) => word.includes('/'))
+    .map(posix.normalize);
+  const mount = container.volumeMounts
+    ?.toSorted((a, b) => b.mountPath.length - a.mountPath.length)
+    .find((one) => paths.some((path) => contains(one, path)));
+  const volume = pod.spec.volumes?.find(({ name }) => name === mount?.name);
+  return mount && volume && { mount, volume };
+}
+
+const readOnly: Rule = (output, walk) => {
+  const { pod, container, line } = output;
+  if (!/read-only file ?system/i.test(line) || line.includes('error mounting')) return undefined;
+  const found = mountOf(output);
+  if (found === undefined) {
+    if (!container.securityContext?.readOnlyRootFilesystem) return undefined;
+    const next = 'mount an emptyDir where the program writes';
+    return { reason: 'it has readOnlyRootFilesystem', ...changeTemplate(pod, walk, next) };
+  }
+  const { mount, volume } = found;
+  const type = readOnlySource(volume);
+  if (type !== undefined) {
+    const next = `mount volume ${volume.name} at another path, or let an init container copy its files to an emptyDir at ${mount.mountPath}`;
+    return {
+      reason: `${mount.mountPath} is a ${type} volume, which is always read-only`,
+      ...changeTemplate(pod, walk, next),
+    };
+  }
+  if (!mount.readOnly && !volume.persistentVolumeClaim?.readOnly) return undefined;
+  const next = `remove readOnly from volume ${volume.name} and its mount`;
+  return { reason: `${mount.mountPath} is mounted readOnly`, ...changeTemplate(pod, walk, next) };
+};
+
+const denied: Rule = (output, walk) => {
+  const { pod, container, line } = output;
+  const found = /permission denied|AccessDeniedException|not writ[e]?able/i.test(line) ? mountOf(output) : undefined;
+  if (found === undefined || line.startsWith('exec')) return undefined;
+  const { mount, volume } = found;
+  const user = container.securityContext?.runAsUser ?? pod.spec.securityContext?.runAsUser;
+  const who = user === undefined ? "the image's user" : `user ${user}`;
+  const next = readOnlySource(volume)
+    ? "set the pod's securityContext.fsGroup, or the volume's defaultMode to 0444"
+    : `chown the volume's files to ${who}, on the node or in an init container that runs as root; securityContext.fsGroup also gives access, except on hostPath and NFS`;
+  return {
+    reason: `${who} lacks access in volume ${volume.name} at ${mount.mountPath}`,
+    ...changeTemplate(pod, walk, next),
+  };
+};
+
+const hidden: Rule = (output, walk) => {
+  const found = /no such file|: not found|cannot find module/i.test(output.line) ? mountOf(output) : undefined;
+  if (found === undefined || found.mount.subPath || /^exec \/|error mounting/.test(output.line)) return undefined;
+  const { name, mountPath } = found.mount;
+  const next = `if the file is the image's, mount volume ${name} elsewhere, or only single files of it with subPath; otherwise add the file to the volume`;
+  return {
+    reason: `volume ${name} hides all that the image has in ${mountPath}`,
+    ...changeTemplate(output.pod, walk, next),
+  };
+};
+
+const locked: Rule = ({ pod, line }, walk) =>
+  /\b(unable to|cannot|can't|could not|failed to) (\w+ ){0,3}lock|is locked|lock DB directory/i.test(line) &&
+  pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim ?? volume.hostPath)
+    ? checkPredecessor(pod, 'volume', walk)
+    : undefined;
+
+export const fileRules: readonly Rule[] = [readOnly, denied, hidden, locked];

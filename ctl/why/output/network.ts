@@ -1,0 +1,75 @@
+import { matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
+import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import { changeTemplate } from '../checks/pod-owner.ts';
+import { checkPredecessor } from '../checks/predecessor.ts';
+import { didYouMean, namesOf, namespacesWith } from '../near-miss.ts';
+import { commandFor, some } from '../words.ts';
+import type { Rule } from './rule.ts';
+
+/** How BusyBox, curl, nginx, libpq, MySQL, Node.js, Java, PHP and Go report a name that does not resolve. */
+const unresolvedName =
+  /(?:bad address|resolve host:|host not found in upstream|translate host name|Unknown (?:MySQL )?server host|ENOTFOUND|EAI_AGAIN|UnknownHostException:|getaddrinfo for|lookup(?=.*no such host)) ["']?([a-z][a-z\d.-]*)(?![\w.-]|:\/)/;
+
+const unresolved: Rule = ({ pod, line }, walk) => {
+  const [, host = ''] = unresolvedName.exec(line) ?? [];
+  const [, name, namespace = pod.metadata.namespace] = /^([^.]+)(?:\.([^.]+)\.svc\b.*)?$/.exec(host) ?? [];
+  if (name === undefined) return undefined;
+  const { facts } = walk;
+  const service = facts.get(services, namespace, name, { quiet: true });
+  const { hostNetwork, dnsPolicy, containers } = pod.spec;
+  if (service && (dnsPolicy === 'Default' || (hostNetwork && dnsPolicy === 'ClusterFirst')))
+    return {
+      reason: `with ${hostNetwork ? 'hostNetwork and ' : ''}dnsPolicy ${dnsPolicy} it asks the node's resolvers, which know no Service`,
+      ...changeTemplate(pod, walk, 'set dnsPolicy to ClusterFirstWithHostNet'),
+    };
+  if (service !== null) return undefined;
+  if (containers.length > 1 && containers.some((one) => one.name === host))
+    return {
+      reason: `${host} is a container of the same pod, not a host name`,
+      next: `connect to localhost instead of ${host}`,
+    };
+  const places = namespacesWith(facts, services, name);
+  if (places.length > 0)
+    return {
+      reason: `Service ${name} is in namespace ${some(places)}, not in ${namespace}`,
+      next: `connect to ${name}.${places[0]} instead of ${host}`,
+    };
+  return {
+    reason: `namespace ${namespace} has no Service ${name}${didYouMean(name, namesOf(facts, services, namespace))}`,
+    next: `create Service ${name}, or correct the host in the program's settings`,
+  };
+};
+
+const unreachable: Rule = ({ pod, line }, { facts }) => {
+  if (!/connection refused|ECONNREFUSED|timed out|ETIMEDOUT|i\/o timeout/i.test(line)) return undefined;
+  const words = line.split(/[^\w.]+/);
+  const others = (facts.list(services, { namespace: pod.metadata.namespace, quiet: true }) ?? []).filter(
+    ({ spec }) => !spec.selector || !matchLabels(spec.selector).matches(pod.metadata.labels),
+  );
+  const target = others.find(({ spec }) => spec.clusterIP !== 'None' && words.includes(spec.clusterIP ?? ' '));
+  if (target !== undefined)
+    return {
+      reason: `it cannot connect to Service ${target.metadata.name}`,
+      next: `connect to its port ${some(target.spec.ports?.map(({ port }) => port) ?? [])}; if the program does, ask about the Service`,
+      command: commandFor(pod, 'balsactl why', `service/${target.metadata.name}`),
+    };
+  const [, port] = /(?:localhost|127\.0\.0\.1|::1)\D{1,12}(\d+)(?!\d|\.\d)/.exec(line) ?? [];
+  const meant = others.find(({ spec }) => spec.ports?.some((one) => one.port === Number(port)))?.metadata.name;
+  if (meant === undefined || pod.spec.hostNetwork) return undefined;
+  return {
+    reason: `localhost is the pod itself, while Service ${meant} has port ${port}`,
+    next: `connect to ${meant}:${port} instead of localhost`,
+  };
+};
+
+const hostPortTaken: Rule = ({ pod, line }, walk) => {
+  if (!pod.spec.hostNetwork || !/address (already )?in use/i.test(line)) return undefined;
+  return (
+    checkPredecessor(pod, 'ports of the node', walk) ?? {
+      reason: "with hostNetwork it shares the node's ports",
+      next: `give it another port, or stop the program that ss -ltunp names on node ${pod.spec.nodeName}`,
+    }
+  );
+};
+
+export const networkRules: readonly Rule[] = [unresolved, unreachable, hostPortTaken];

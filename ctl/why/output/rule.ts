@@ -1,0 +1,17 @@
+import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Step } from '../explanation.ts';
+import type { Walk } from '../walk.ts';
+
+export interface OutputLine {
+  readonly pod: Pod;
+  readonly container: Container;
+  /** Of the container's log, or the runtime's error. Any client of the program may have chosen it. */
+  readonly line: string;
+}
+
+export interface Reason extends Step {
+  /** What in the pod's spec or in the cluster leads to that line. */
+  readonly reason: string;
+}
+
+export type Rule = (output: OutputLine, walk: Walk) => Reason | undefined;

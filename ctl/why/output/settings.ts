@@ -1,0 +1,34 @@
+import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import { changeTemplate } from '../checks/pod-owner.ts';
+import type { Rule } from './rule.ts';
+
+const serviceLink: Rule = ({ pod, container, line }, walk) => {
+  const [url, address] = /(?:tcp|udp):\/\/([\d.]+):\d+/.exec(line) ?? [];
+  if (!url || pod.spec.enableServiceLinks === false || !/invalid|bad |pars|colons|number|integer/i.test(line))
+    return undefined;
+  const name = walk.facts
+    .list(services, { namespace: pod.metadata.namespace, quiet: true })
+    ?.find(({ spec }) => spec.clusterIP === address)?.metadata.name;
+  const variable = `${name?.toUpperCase().replaceAll('-', '_')}_PORT`;
+  if (name === undefined || container.env?.some((one) => one.name === variable)) return undefined;
+  return {
+    reason: `Service ${name} gives every pod the variable ${variable}=${url}`,
+    ...changeTemplate(pod, walk, `set enableServiceLinks to false, or set ${variable} yourself`),
+  };
+};
+
+const unsetVariable: Rule = ({ pod, container, line }, walk) => {
+  if (
+    container.envFrom ||
+    !/must (specify|be set)|not (set|specified)|is required|KeyError|unbound variable/i.test(line)
+  )
+    return undefined;
+  const [variable] = /\b[A-Z][A-Z\d]*_[A-Z\d_]+\b/.exec(line) ?? [];
+  if (variable === undefined || container.env?.some(({ name }) => name === variable)) return undefined;
+  return {
+    reason: `its env has no ${variable}`,
+    ...changeTemplate(pod, walk, `add ${variable} to the env of container ${container.name}`),
+  };
+};
+
+export const settingRules: readonly Rule[] = [serviceLink, unsetVariable];
