@@ -2,7 +2,16 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 
 /** The names of causes. Scripts may rely on them; docs/guide/why.md explains each. */
 export const causeIds = [
-  ...['CrashLoop', 'ContainerFailed', 'ContainerExits', 'OOMKilled', 'CommandNotFound', 'CannotStart', 'Restarted'],
+  ...[
+    'CrashLoop',
+    'ContainerFailed',
+    'ContainerExits',
+    'OOMKilled',
+    'CommandNotFound',
+    'CannotStart',
+    'Restarted',
+    'LoggedError',
+  ],
   ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate', 'ImagePull', 'RunAsNonRoot'],
   ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
   ...['Unschedulable', 'SchedulingGates', 'NoScheduler', 'Starting', 'SidecarRuns'],
@@ -16,7 +25,16 @@ export const causeIds = [
     'MissingServiceAccount',
     'CreateFailed',
   ],
-  ...['RolloutPaused', 'RolloutStuck', 'RollingOut', 'ScaledToZero', 'NoEligibleNode', 'JobFailed', 'Suspended'],
+  ...[
+    'RolloutPaused',
+    'RolloutStuck',
+    'RollingOut',
+    'ScaledToZero',
+    'NoEligibleNode',
+    'JobFailed',
+    'JobStuck',
+    'Suspended',
+  ],
   ...['SelectorMatchesNothing', 'TargetPort', 'NoEndpoints', 'LoadBalancerPending', 'NetworkPolicy'],
   ...['MissingService', 'MissingServicePort', 'TLSSecret', 'IngressClass', 'RouteRejected', 'MissingGateway'],
   'Certificate',

@@ -21,6 +21,11 @@ export interface Selection extends ReadOptions {
   readonly nodeName?: string;
 }
 
+export interface LogRange {
+  readonly tailLines?: number;
+  readonly sinceSeconds?: number;
+}
+
 export interface ListeningPort {
   readonly protocol: string;
   readonly port: number;
@@ -68,7 +73,7 @@ export interface Facts {
   optionally<T>(check: () => T): T;
   /** Records what was checked. */
   record(what: string): void;
-  logTail(pod: Pod, container: string, previous: boolean, tailLines?: number): readonly string[] | undefined;
+  logTail(pod: Pod, container: string, previous: boolean, range?: LogRange): readonly string[] | undefined;
   listeningPorts(pod: Pod): readonly ListeningPort[] | undefined;
   /** Whether a TCP port accepts a connection at the pod's loopback address. */
   acceptsConnection(pod: Pod, port: number): boolean | undefined;

@@ -14,7 +14,7 @@ import { inOrder } from '../objects/event-rows.ts';
 import { list } from '../objects/objects.ts';
 import { acceptsConnection, listeningPorts } from './active/pod-ports.ts';
 import type { NotChecked } from './explanation.ts';
-import type { Attempt, Facts, ListeningPort, ReadOptions, Selection } from './facts.ts';
+import type { Attempt, Facts, ListeningPort, LogRange, ReadOptions, Selection } from './facts.ts';
 
 const parallelReads = 8;
 const readTimeoutMs = 30_000;
@@ -235,9 +235,9 @@ export class LiveFacts implements Facts {
     { metadata: { namespace, name } }: Pod,
     container: string,
     previous: boolean,
-    tailLines = logLines,
+    range: LogRange = {},
   ): readonly string[] | undefined {
-    const query = queryString({ container, previous, tailLines, limitBytes: 1 << 20 });
+    const query = queryString({ container, previous, tailLines: logLines, ...range, limitBytes: 1 << 20 });
     const key = resourcePath(pods, { namespace, name, subresource: 'log' }) + query;
     const read = async (): Promise<string[]> =>
       (await this.#text(key, logTimeoutMs)).split(/\r?\n/).filter((line) => line.trim() !== '');

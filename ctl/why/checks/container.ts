@@ -12,11 +12,11 @@ import { lastSeen } from '../../objects/event-rows.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import type { CauseId, Finding } from '../explanation.ts';
 import { warning } from '../explanation.ts';
-import { explainOutput, searchedLines } from '../output/index.ts';
+import { explainOutput, lastingRules, searchedLines } from '../output/index.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
-import { age, commandFor, count, since } from '../words.ts';
-import { changeTemplate } from './pod-owner.ts';
+import { age, commandFor, count, since, some } from '../words.ts';
+import { changeTemplate, topOwner } from './pod-owner.ts';
 import { checkScriptMode } from './script-mode.ts';
 
 /** A run that lasted this long was no part of a crash loop: the kubelet's back-off starts again. */
@@ -24,6 +24,8 @@ const stableMs = 600_000;
 /** A run that is younger than this has not shown that a crash loop is over. */
 const provingMs = 10_000;
 const shownLines = 5;
+/** What a running container logged before this may be over. */
+const recentLog = { tailLines: searchedLines, sinceSeconds: 120 };
 
 interface Subject {
   readonly pod: Pod;
@@ -281,7 +283,7 @@ const crashed: Check<Subject> = (subject, walk) => {
   const run = failedRun(subject, walk);
   if (run === undefined) return undefined;
   const previous = status.state?.terminated === undefined;
-  const searched = walk.facts.logTail(pod, spec.name, previous, searchedLines);
+  const searched = walk.facts.logTail(pod, spec.name, previous, { tailLines: searchedLines });
   const log = searched?.slice(-shownLines);
   const ofScript =
     run.exitCode === 126 || log?.at(-1)?.startsWith('exec ') ? checkScriptMode(pod, spec, log ?? [], walk) : undefined;
@@ -325,6 +327,12 @@ const crashed: Check<Subject> = (subject, walk) => {
   return explainOutput(crash, subject, searched, walk);
 };
 
+function listeners({ pod }: Subject, { facts }: Walk): string[] {
+  const ports = facts.listeningPorts(pod)?.filter(({ protocol }) => protocol === 'TCP');
+  const texts = ports?.map(({ port, loopback }) => `${port}${loopback ? ' (loopback only)' : ''}`);
+  return texts ? [`TCP ports that the pod listens on: ${some(texts, 8) || 'none'}`] : [];
+}
+
 const notReady: Check<Subject> = (subject, walk) => {
   const { spec, status, title } = subject;
   const running = status.state?.running;
@@ -344,11 +352,11 @@ const notReady: Check<Subject> = (subject, walk) => {
     return { id: 'ReadinessProbe', severity: 'waiting', summary, evidence };
   }
   const advice = adviceFor(probeAdvice, evidence.join());
-  return {
+  const unready: Finding = {
     id: 'ReadinessProbe',
     severity: 'fault',
     summary: `${title} fails its readiness probe${probe}, so it gets no traffic`,
-    evidence,
+    evidence: [...evidence, ...(evidence.join().includes('connection refused') ? listeners(subject, walk) : [])],
     ...(advice
       ? changeTemplate(subject.pod, walk, advice)
       : {
@@ -356,6 +364,13 @@ const notReady: Check<Subject> = (subject, walk) => {
           command: logsCommand(subject, false),
         }),
   };
+  return explainOutput(
+    unready,
+    subject,
+    walk.facts.logTail(subject.pod, spec.name, false, recentLog),
+    walk,
+    lastingRules,
+  );
 };
 
 const restartedLately: Check<Subject> = (subject, { facts }) => {
@@ -372,7 +387,27 @@ const restartedLately: Check<Subject> = (subject, { facts }) => {
   };
 };
 
-const checkContainer = firstOf(imagePull, cannotStart, outOfMemory, killedByProbe, crashed, notReady, restartedLately);
+/** Only for the pod or workload in question: a namespace has too many logs. */
+const logsErrors: Check<Subject> = (subject, walk) => {
+  const { pod, spec, status, title } = subject;
+  const { facts, start } = walk;
+  if (!facts.thorough || !status.ready || !status.state?.running) return undefined;
+  if (pod !== start && topOwner(pod, facts).metadata?.uid !== start.metadata?.uid) return undefined;
+  const bare: Finding = { ...warning, id: 'LoggedError', summary: `${title} logs an error` };
+  const found = explainOutput(bare, subject, facts.logTail(pod, spec.name, false, recentLog), walk, lastingRules);
+  return found === bare ? undefined : found;
+};
+
+const checkContainer = firstOf(
+  imagePull,
+  cannotStart,
+  outOfMemory,
+  killedByProbe,
+  crashed,
+  notReady,
+  restartedLately,
+  logsErrors,
+);
 
 export function checkContainers(pod: Pod, walk: Walk): Finding[] {
   const lists = [

@@ -16,16 +16,15 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
   'kubernetes.io/pvc-protection': (claim, { facts }) => {
     const users = facts
       .list(pods, { namespace: claim.metadata?.namespace })
-      ?.filter(
-        (pod) => pod.spec.nodeName && !isPodTerminal(pod) && podInfoOf(pod).claims.includes(claim.metadata?.name ?? ''),
-      );
+      ?.filter((pod) => pod.spec.nodeName && podInfoOf(pod).claims.includes(claim.metadata?.name ?? ''));
     const leaving = users?.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
+    const haveEnded = leaving === false && users?.every(isPodTerminal);
     const names = users?.length ? some(users.map(shortName)) : 'a pod';
     return {
       id: 'Finalizer',
       severity: leaving === false ? 'fault' : 'waiting',
       summary: `the finalizer kubernetes.io/pvc-protection holds its deletion while ${names} uses it`,
-      next: "stop what uses the claim; the deletion then goes on, and may delete the volume's data",
+      next: `${haveEnded ? 'a pod that has ended still counts, so delete it' : 'stop what uses the claim'}; the deletion then goes on, and may delete the volume's data`,
     };
   },
   'kubernetes.io/pv-protection': (volume) => {

@@ -9,6 +9,7 @@ import { type Cause, isFault, warning } from '../explanation.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
 import { commandFor, count, patchCommand } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
+import { followActiveJob } from './outdated.ts';
 import { followPods } from './pod.ts';
 import { ownedPods } from './workloads.ts';
 
@@ -87,7 +88,8 @@ const cannotCreateJob: Check<CronJob> = (cronJob, walk) => {
 };
 
 /** The Jobs that run, and the last one that ended. Failures before that are over. */
-const recentJobs: Check<CronJob> = (cronJob, { facts, follow }) => {
+const recentJobs: Check<CronJob> = (cronJob, walk) => {
+  const { facts, follow } = walk;
   const owned = facts
     .list(jobs, { namespace: cronJob.metadata.namespace })
     ?.filter((job) => isControlledBy(job, cronJob));
@@ -101,7 +103,7 @@ const recentJobs: Check<CronJob> = (cronJob, { facts, follow }) => {
   );
   return owned
     ?.filter((job) => job === last || !ended.has(job))
-    .flatMap(follow)
+    .flatMap((job) => (job === last ? follow(job) : followActiveJob(cronJob, job, walk)))
     .map((cause) =>
       cause.id === 'JobFailed'
         ? { ...cause, next: 'once the cause is fixed, wait for the next run or start one', command: retry }

@@ -20,6 +20,7 @@ import { changeTemplate } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { checkScheduling } from './scheduling.ts';
 import { checkLingering } from './sidecar.ts';
+import { checkSubPaths } from './silent-references.ts';
 import { openWarnings } from './warning-events.ts';
 
 /** How long a kubelet may take beyond a pod's grace period. */
@@ -193,7 +194,7 @@ const starting: Check<Pod> = (pod, { facts }) => {
 };
 
 const running: Check<Pod> = (pod, walk) => {
-  const found = findingsOf(allOf(checkContainers, readinessGates)(pod, walk));
+  const found = findingsOf(allOf(checkContainers, checkSubPaths, readinessGates)(pod, walk));
   return found.some(({ severity }) => severity !== 'note')
     ? found
     : [...found, ...findingsOf(firstOf(checkRunningInit, checkLingering, starting)(pod, walk))];

@@ -7,10 +7,12 @@ import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
 import { type Finding, isFault, type Step, warning } from '../explanation.ts';
-import { allOf, type Check, findingsOf, type Walk } from '../walk.ts';
+import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { commandFor, editCommand, labelText, shortName } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
+import { checkOutdatedPods } from './outdated.ts';
 import { followPods } from './pod.ts';
+import { checkServiceName } from './silent-references.ts';
 import { openWarnings } from './warning-events.ts';
 
 type Workload = Deployment | ReplicaSet | StatefulSet | DaemonSet;
@@ -68,6 +70,8 @@ const cannotCreate: Check<StatefulSet | DaemonSet> = (workload, walk) => {
   const present = isDaemonSet(workload) ? workload.status?.currentNumberScheduled : workload.status?.replicas;
   return (present ?? 0) < countsOf(workload).wanted ? checkLastCreate(workload, walk) : undefined;
 };
+
+const outdated: Check<StatefulSet> = (set, walk) => checkOutdatedPods(set, ownedPods(set, walk) ?? [], walk);
 
 const followSets: Check<Deployment> = (deployment, walk) =>
   ownedSets(deployment, walk)
@@ -153,7 +157,9 @@ const withProgress =
   };
 
 export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods));
-export const checkStatefulSet = withProgress(allOf<StatefulSet>(cannotCreate, checkPods));
+export const checkStatefulSet = withProgress(
+  allOf<StatefulSet>(cannotCreate, firstOf(outdated, checkPods), checkServiceName),
+);
 export const checkDaemonSet = withProgress(allOf<DaemonSet>(cannotCreate, checkPods, noEligibleNode));
 export const checkDeployment = withProgress<Deployment>((deployment, walk) => {
   const found = findingsOf(allOf(paused, followSets)(deployment, walk));

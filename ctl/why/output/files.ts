@@ -26,6 +26,21 @@ function mountOf({ pod, container, line }: OutputLine): { mount: VolumeMount; vo
   return mount && volume && { mount, volume };
 }
 
+const nestedMount: Rule = (output, walk) => {
+  const [, target] = /to rootfs at "([^"]+)".*read-only file system/.exec(output.line) ?? [];
+  const found = target && mountOf({ ...output, line: posix.dirname(target) });
+  if (!found) return undefined;
+  const { name, mountPath } = found.mount;
+  return {
+    reason: `volume ${name} makes all of ${mountPath} read-only, so ${target} cannot be mounted there`,
+    ...changeTemplate(
+      output.pod,
+      walk,
+      `mount volume ${name} in a directory of its own, or only single files of it with subPath`,
+    ),
+  };
+};
+
 const readOnly: Rule = (output, walk) => {
   const { pod, container, line } = output;
   if (!/read-only file ?system/i.test(line) || line.includes('error mounting')) return undefined;
@@ -82,4 +97,4 @@ const locked: Rule = ({ pod, line }, walk) =>
     ? checkPredecessor(pod, 'volume', walk)
     : undefined;
 
-export const fileRules: readonly Rule[] = [readOnly, denied, hidden, locked];
+export const fileRules: readonly Rule[] = [nestedMount, readOnly, denied, hidden, locked];

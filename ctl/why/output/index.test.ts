@@ -28,7 +28,7 @@ function said(line: string, { container = {}, others = [], status = crashed, ...
     thorough: true,
     list: (resource, selection) =>
       all.list(resource, selection)?.filter(({ metadata }) => !selection?.name || metadata.name === selection.name),
-    logTail: (_pod, _name, _previous, count) => [line, ...Array(20).fill('  at main')].slice(-count),
+    logTail: (_pod, _name, _previous, { tailLines }) => [line, ...Array(20).fill('  at main')].slice(-tailLines),
     skip: ({ reason }) => t.fail(reason),
   });
   return walkFrom(pod, checkContainers, facts)
@@ -44,6 +44,9 @@ const configMap = { configMap: { name: 'settings' } };
 const password = (key) => ({
   container: { env: [{ name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'login', key } } }] },
 });
+const ready = { status: { ready: true, state: { running: {} } } };
+const refusal =
+  'User "system:serviceaccount:a:default" cannot list resource "pods" in API group "" at the cluster scope';
 const unexplained = /exit code 1 \|/;
 
 const cases: [line: string, expected: RegExp, pod?: object][] = [
@@ -81,6 +84,14 @@ const cases: [line: string, expected: RegExp, pod?: object][] = [
   ['server at "localhost" (127.0.0.1), port 5432 failed: Connection refused', /my-db:5432 instead/],
   ['connect ECONNREFUSED 127.0.0.1:80', unexplained],
   ['dial tcp 10.96.0.5:3306: i/o timeout', /port 5432.*why service\/my-db/],
+  [JSON.stringify(refusal), /logs an error.*forbidden to list pods.*ClusterRoleBinding/, ready],
+  [refusal, /^$/, { ...ready, serviceAccountName: 'other' }],
+  ['open /app/data/favicon.ico: no such file', /^$/, { ...ready, ...mounted(configMap) }],
+  [
+    'error mounting "/x" to rootfs at "/etc/hosts": read-only file system',
+    /makes all of \/etc read-only/,
+    mounted(configMap, { mountPath: '/etc' }),
+  ],
   ['bind: Address already in use', /shares the node's ports/, { hostNetwork: true }],
 ];
 

@@ -4,14 +4,16 @@ import type { Finding } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import type { Walk } from '../walk.ts';
 import { fileRules } from './files.ts';
-import { networkRules } from './network.ts';
-import { settingRules } from './settings.ts';
+import { networkRules, unresolved } from './network.ts';
+import { forbidden, settingRules } from './settings.ts';
 
 /** Enough to reach the error above a stack trace. */
 export const searchedLines = 40;
 /** Bounds the time that the rules' patterns take. */
 const maxLineLength = 1_000;
 const allRules = [...settingRules, ...fileRules, ...networkRules];
+/** For a container that runs on: errors that do not pass by themselves. */
+export const lastingRules = [forbidden, unresolved];
 
 /** `finding` with the reason and the next step for the last line that a rule explains, or else `finding` itself. */
 export function explainOutput(

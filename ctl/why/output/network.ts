@@ -10,7 +10,7 @@ import type { Rule } from './rule.ts';
 const unresolvedName =
   /(?:bad address|resolve host:|host not found in upstream|translate host name|Unknown (?:MySQL )?server host|ENOTFOUND|EAI_AGAIN|UnknownHostException:|getaddrinfo for|lookup(?=.*no such host)) ["']?([a-z][a-z\d.-]*)(?![\w.-]|:\/)/;
 
-const unresolved: Rule = ({ pod, line }, walk) => {
+export const unresolved: Rule = ({ pod, line }, walk) => {
   const [, host = ''] = unresolvedName.exec(line) ?? [];
   const [, name, namespace = pod.metadata.namespace] = /^([^.]+)(?:\.([^.]+)\.svc\b.*)?$/.exec(host) ?? [];
   if (name === undefined) return undefined;

@@ -1,4 +1,4 @@
-import { deployment, mounting } from './manifests.ts';
+import { cronJob, deployment, job, mounting, statefulSet } from './manifests.ts';
 import type { Setup } from './setups.ts';
 
 /** A Deployment on one node, which gets `change` once it is available. */
@@ -16,10 +16,32 @@ function updated(options: object, change: object): Pick<Setup, 'ask' | 'objects'
 
 const apart = [{ topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'web' } } }];
 const relabelled = { labels: { app: 'web', version: '2' } };
+const unpullable = { container: { image: 'registry.example/web:2' }, simulate: { pullError: 'not found' } };
 const noRoom = { causes: ['Unschedulable', 'RolloutStuck'], says: /beside the old pods/ };
 
 /** Updates that wait for what they should replace. */
 export const blockedRollouts: Record<string, Setup> = {
+  'corrected-stateful-set': {
+    ask: 'statefulset/db',
+    objects: [statefulSet('db', unpullable)],
+    async next({ waitFor, apply }) {
+      await waitFor('pod/db-0', () => true);
+      await apply(statefulSet('db'));
+    },
+    causes: ['RolloutStuck'],
+    says: /db-0 fails with an earlier template/,
+  },
+  'corrected-cron-job': {
+    ask: 'cronjob/report',
+    objects: [cronJob('report', { concurrencyPolicy: 'Forbid', schedule: '0 0 29 2 *' })],
+    async next({ waitFor, apply }) {
+      const { apiVersion, kind, metadata } = await waitFor('cronjob/report', () => true);
+      const ownerReferences = [{ apiVersion, kind, name: 'report', uid: metadata.uid, controller: true }];
+      await apply({ ...job('old', unpullable), metadata: { name: 'old', ownerReferences } });
+    },
+    causes: ['JobStuck'],
+    says: /old is stuck with an earlier template, and concurrencyPolicy Forbid/,
+  },
   'update-with-anti-affinity': {
     ...updated(
       { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } } },

@@ -801,6 +801,23 @@ export const broken: Record<string, Setup> = {
     says: /activeDeadlineSeconds of 1/,
   },
   ...blockedRollouts,
+  'claim-of-an-ended-pod': {
+    ask: 'pvc/data',
+    objects: [
+      claim('data'),
+      demoPod('once', {
+        ...mounting({ persistentVolumeClaim: { claimName: 'data' } }),
+        restartPolicy: 'Never',
+        simulate: { exitCode: 1 },
+      }),
+    ],
+    async next({ waitFor, remove }) {
+      await waitFor('pod/once', ({ status }) => status.phase === 'Failed');
+      await remove('pvc/data');
+    },
+    causes: ['Finalizer'],
+    says: /pod\/once uses it.*has ended still counts/s,
+  },
   'config-map-in-another-namespace': {
     ask: 'pod/web',
     objects: [demoPod('web', mounting({ configMap: { name: 'stray' } }))],
@@ -1043,6 +1060,26 @@ export const warned: Record<string, Setup> = {
     objects: [deployment('web', {}, { replicas: 0 }), service('web')],
     causes: ['ScaledToZero'],
     says: /deployment\/web is scaled to zero/,
+  },
+  'stateful-set-without-its-service': {
+    ask: 'statefulset/db',
+    objects: [statefulSet('db', {}, { serviceName: 'peers' })],
+    causes: ['MissingService'],
+    says: /db-0.peers do not resolve/,
+  },
+  'sub-path-that-is-no-key': {
+    ask: 'pod/web',
+    objects: [
+      object('v1', 'ConfigMap', 'files', { data: { right: '' } }),
+      demoPod('web', {
+        ...mounting({ configMap: { name: 'files' } }),
+        container: {
+          volumeMounts: ['right', 'wrong'].map((subPath) => ({ name: 'data', mountPath: `/${subPath}`, subPath })),
+        },
+      }),
+    ],
+    causes: ['MissingKey'],
+    says: /has no file wrong/,
   },
   'job-with-a-sidecar': {
     ask: 'job/import',
