@@ -11,6 +11,7 @@ export const causeIds = [
     'CannotStart',
     'Restarted',
     'LoggedError',
+    'SuspectVariable',
   ],
   ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate', 'ImagePull', 'RunAsNonRoot'],
   ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],

@@ -1,11 +1,15 @@
+import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
+import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { HorizontalPodAutoscaler } from '../../../daemon/apimachinery/types/autoscaling-v2.ts';
-import { deployments, replicasets, statefulsets } from '../../../daemon/apimachinery/types/resources.ts';
+import { deployments, pods, replicasets, statefulsets } from '../../../daemon/apimachinery/types/resources.ts';
 import { type Finding, warning } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import type { Check } from '../walk.ts';
-import { editCommand, some } from '../words.ts';
+import { editCommand, shortName, some } from '../words.ts';
 import { checkConditions } from './conditions.ts';
+import { topOwner } from './pod-owner.ts';
 
 const scalable: readonly Resource[] = [deployments, statefulsets, replicasets];
 
@@ -18,13 +22,32 @@ function atLimit({ spec, status }: HorizontalPodAutoscaler): Finding[] {
   return [{ ...warning, id: 'Autoscaler', summary, next: "raise spec.maxReplicas, or the pods' requests" }];
 }
 
+/** An autoscaler measures every pod that its target's selector matches, whoever owns it. */
+function foreignPods(target: Deployment, facts: Facts): Finding[] {
+  const labels = labelSelectorMatcher(target.spec.selector);
+  const others = (facts.list(pods, { namespace: target.metadata.namespace, labels, quiet: true }) ?? [])
+    .map((pod) => topOwner(pod, facts))
+    // An object that still has an owner was not followed to the top.
+    .filter(
+      ({ metadata }) => metadata?.uid !== topOwner(target, facts).metadata?.uid && !metadata?.ownerReferences?.length,
+    );
+  if (others.length === 0) return [];
+  const summary = `it also measures ${some(others.map(shortName))}, whose labels match its target's selector ${labels}`;
+  const next = `give those pods other labels, or create ${shortName(target)} again with a selector of its own`;
+  return [{ ...warning, id: 'Autoscaler', summary, next }];
+}
+
 export const checkAutoscaler: Check<HorizontalPodAutoscaler> = (scaler, { facts, follow }) => {
   const { namespace } = scaler.metadata;
   const { kind, name = '' } = scaler.spec?.scaleTargetRef ?? {};
   const resource = scalable.find((one) => one.kind === kind);
   const target = resource && facts.get(resource, namespace, name, { optional: true });
   if (resource === undefined || target !== null)
-    return [...(target ? follow(target) : []), ...checkConditions(scaler), ...atLimit(scaler)];
+    return [
+      ...(target ? [...follow(target), ...foreignPods(target as Deployment, facts)] : []),
+      ...checkConditions(scaler),
+      ...atLimit(scaler),
+    ];
   const names = namesOf(facts, resource, namespace);
   return {
     id: 'Autoscaler',

@@ -12,7 +12,7 @@ import { type Finding, isFault } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { commandFor, since, some } from '../words.ts';
-import { checkCandidates } from './volume.ts';
+import { checkCandidates, freeInOtherClasses } from './volume.ts';
 
 /** How long a claim may wait for a volume that exists or that Balsa makes, and for one of another provisioner. */
 const bindingMs = 5_000;
@@ -109,8 +109,11 @@ const unbound: Check<Claim> = (claim, { facts }) => {
       ...found,
       severity: waited < bindingMs ? 'waiting' : 'fault',
       summary: `no PersistentVolume matches it, and ${storageClass ? `StorageClass ${storageClassName} provisions none` : 'it has no StorageClass'}`,
-      evidence: [`it wants ${resources?.requests?.['storage']}, ${accessModes.join(' and ')}`],
-      next: 'create such a volume, or create the claim again with a class that provisions; see what there is',
+      evidence: [
+        `it wants ${resources?.requests?.['storage']}, ${accessModes.join(' and ')}`,
+        ...freeInOtherClasses(claim, facts),
+      ],
+      next: 'create such a volume, or create the claim again with the class of a free volume or one that provisions; see what there is',
       command: 'balsactl get persistentvolumes,storageclasses',
     };
   return {

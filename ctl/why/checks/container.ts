@@ -18,6 +18,7 @@ import { type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { age, commandFor, count, since, some } from '../words.ts';
 import { changeTemplate, topOwner } from './pod-owner.ts';
 import { checkScriptMode } from './script-mode.ts';
+import { checkVariables } from './variables.ts';
 
 /** A run that lasted this long was no part of a crash loop: the kubelet's back-off starts again. */
 const stableMs = 600_000;
@@ -71,8 +72,6 @@ const imageAdvice: Advice = [
   [/^InvalidImageName/, 'correct the name of the image'],
   [/^ErrImageNeverPull/, 'load the image with balsactl image import, or change imagePullPolicy'],
   [/toomanyrequests|Too Many Requests/i, 'log in to the registry with imagePullSecrets, or use a mirror'],
-  [/no space left/, "free space on the file system of the node's data directory"],
-  [/x509|certificate|HTTP response to HTTPS/i, "make the nodes trust the registry's CA, or let them use plain HTTP"],
   [
     /unauthorized|denied|forbidden|authoriz/i,
     "correct the image's name; if it is private, name a docker-registry Secret in imagePullSecrets",
@@ -80,6 +79,18 @@ const imageAdvice: Advice = [
   [/not found|manifest unknown|no match for platform/i, "correct the image's name or tag, or push the image"],
   [/dial |no such host|timeout|lookup /i, "check the registry's name, and that the node can reach it"],
 ];
+
+/** Failed pulls that no change of the pod mends. */
+function nodeAdvice(image = ''): Advice {
+  const [first = '', ...rest] = image.split('/');
+  const registry = rest.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
+  const file = `/etc/containerd/certs.d/${registry}/hosts.toml on each node, as docs/guide/registries.md shows`;
+  return [
+    [/no space left/, "free space on the file system of the node's data directory"],
+    [/HTTP response to HTTPS/, `the registry speaks plain HTTP: name http://${registry} in ${file}`],
+    [/x509|certificate/i, `give the registry a valid certificate, or name its CA in ${file}`],
+  ];
+}
 
 const imagePull: Check<Subject> = (subject, walk) => {
   const { pod, spec, status, title } = subject;
@@ -92,17 +103,20 @@ const imagePull: Check<Subject> = (subject, walk) => {
     '',
   );
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
+  const onNode = adviceFor(nodeAdvice(spec.image), error);
   return {
     id: 'ImagePull',
     severity: 'fault',
     summary: `${title} cannot get its image ${spec.image}`,
     evidence: [error, secrets?.message ?? ''],
-    ...changeTemplate(
-      pod,
-      walk,
-      adviceFor(imageAdvice, `${reason} ${error}`) ??
-        'name an image that this node can pull, or load it with balsactl image import',
-    ),
+    ...(onNode
+      ? { next: onNode }
+      : changeTemplate(
+          pod,
+          walk,
+          adviceFor(imageAdvice, `${reason} ${error}`) ??
+            'name an image that this node can pull, or load it with balsactl image import',
+        )),
   };
 };
 
@@ -324,7 +338,7 @@ const crashed: Check<Subject> = (subject, walk) => {
           command: logsCommand(subject, previous),
         }),
   };
-  return explainOutput(crash, subject, searched, walk);
+  return [explainOutput(crash, subject, searched, walk), ...checkVariables(pod, spec, walk)];
 };
 
 function listeners({ pod }: Subject, { facts }: Walk): string[] {

@@ -50,6 +50,10 @@ const failed: Check<Job> = (job, walk) => {
   if (failure === undefined) return undefined;
   const known = own(failureTexts, failure.reason ?? '');
   const attempt = failure.reason === 'DeadlineExceeded' ? [] : lastFailedAttempt(job, walk);
+  const lostLogs =
+    failure.reason === 'BackoffLimitExceeded' &&
+    attempt.length === 0 &&
+    job.spec?.template.spec?.restartPolicy === 'OnFailure';
   return [
     ...attempt,
     {
@@ -58,6 +62,12 @@ const failed: Check<Job> = (job, walk) => {
       summary: known?.(job) ?? `it failed: ${failure.reason}`,
       evidence: known ? [] : [failure.message ?? ''],
       next: 'a failed Job does not run again: once the cause is fixed, delete it and create it again',
+      ...(lostLogs && {
+        evidence: [
+          'with restartPolicy OnFailure its pod is deleted at that limit, and the log with it; Never keeps both',
+        ],
+        next: 'to see the error, delete the Job and create it again with restartPolicy: Never',
+      }),
     },
   ];
 };

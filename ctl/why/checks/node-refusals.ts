@@ -49,10 +49,15 @@ const amounts: Readonly<Record<string, readonly [(of: Resources) => number, (amo
 
 function shortage(name: string, { pod }: Cycle, { allocatable, requested }: NodeInfo): Objection {
   const [of, text] = own(amounts, name) ?? [({ scalar }: Resources) => scalar?.get(name) ?? 0, String];
+  const isAtLimit =
+    own(amounts, name) &&
+    pod.pod.spec.containers.some(
+      ({ resources: { limits, requests } = {} }) => limits?.[name] && limits[name] === requests?.[name],
+    );
   const free = Math.max(0, of(allocatable) - of(requested));
   return {
     text: `not enough ${name}: the pod requests ${text(of(pod.requests))}, and ${text(free)} of ${text(of(allocatable))} is free`,
-    next: `lower the pod's ${name} request, or make room on a node`,
+    next: `lower the pod's ${name} request, or make room on a node${isAtLimit ? '; a limit without a request is also the request' : ''}`,
   };
 }
 
@@ -137,7 +142,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
       });
       return {
         text: places.join(', '),
-        next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is",
+        next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is; if no such node is left, bring it back, or give the pod a new claim and restore the data",
       };
     },
   ],

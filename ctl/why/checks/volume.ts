@@ -39,6 +39,13 @@ function retained(volume: PersistentVolume, { metadata: { namespace, name } }: C
   };
 }
 
+/** The free volumes that only their class keeps from a claim. */
+export const freeInOtherClasses = (claim: Claim, facts: Facts): string[] =>
+  (facts.list(persistentvolumes, { quiet: true }) ?? [])
+    .filter((volume) => !volume.spec.claimRef && classOf(volume) !== classOf(claim))
+    .filter((volume) => !misfit(volume, { ...claim, spec: { ...claim.spec, storageClassName: classOf(volume) } }))
+    .map((volume) => `${volume.metadata.name} is free, and fits a claim with storageClassName: "${classOf(volume)}"`);
+
 /** Why none of the volumes that exist for an unbound claim binds to it. */
 export const checkCandidates: Check<Claim> = (claim, { facts }) => {
   const candidates = candidatesFor(claim, facts);

@@ -92,6 +92,13 @@ const cases: [line: string, expected: RegExp, pod?: object][] = [
     /makes all of \/etc read-only/,
     mounted(configMap, { mountPath: '/etc' }),
   ],
+  ['login failed', /key echoed of Secret login ends with a newline/, password('echoed')],
+  ['login failed', /^(?!.*newline)/, password('plain')],
+  [
+    'no database',
+    /DB_HOST names pg.*localhost/,
+    { container: { env: [{ name: 'DB_HOST', value: 'pg:5432' }] }, others: [{ name: 'pg' }] },
+  ],
   ['bind: Address already in use', /shares the node's ports/, { hostNetwork: true }],
 ];
 

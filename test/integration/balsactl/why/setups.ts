@@ -801,6 +801,51 @@ export const broken: Record<string, Setup> = {
     says: /activeDeadlineSeconds of 1/,
   },
   ...blockedRollouts,
+  'plain-http-registry': {
+    ask: 'pod/web',
+    objects: [
+      demoPod('web', {
+        simulate: { pullError: 'server gave HTTP response to HTTPS client' },
+        container: { image: 'registry.example:5000/web' },
+      }),
+    ],
+    causes: ['ImagePull'],
+    says: /certs.d\/registry.example:5000\/hosts.toml/,
+  },
+  'limit-without-a-request': {
+    ask: 'pod/web',
+    objects: [demoPod('web', { container: { resources: { limits: { cpu: '900' } } } })],
+    causes: ['Unschedulable'],
+    says: /a limit without a request is also the request/,
+  },
+  'job-that-loses-its-log': {
+    ask: 'job/import',
+    objects: [job('import', { restartPolicy: 'OnFailure', simulate: { exitCode: 1 } }, { backoffLimit: 1 })],
+    causes: ['JobFailed'],
+    says: /again with restartPolicy: Never/,
+  },
+  'volume-of-another-class': {
+    ask: 'pvc/data',
+    objects: [
+      volume('spare', { storageClassName: 'spare' }),
+      object('storage.k8s.io/v1', 'StorageClass', 'bare', { provisioner: 'kubernetes.io/no-provisioner' }),
+      claim('data', { storageClassName: 'bare' }),
+    ],
+    causes: ['ClaimUnbound'],
+    says: /spare is free, and fits a claim with storageClassName: "spare"/,
+  },
+  'autoscaler-with-foreign-pods': {
+    ask: 'hpa/web',
+    objects: [
+      deployment('web'),
+      statefulSet('web'),
+      object('autoscaling/v2', 'HorizontalPodAutoscaler', 'web', {
+        spec: { maxReplicas: 1, scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' } },
+      }),
+    ],
+    causes: ['Condition', 'Autoscaler'],
+    says: /also measures statefulset\/web, whose/,
+  },
   'claim-of-an-ended-pod': {
     ask: 'pvc/data',
     objects: [
