@@ -98,7 +98,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
       ...found,
       severity: 'fault',
       summary: 'it gets no volume',
-      evidence: [event.message ?? ''],
+      evidence: [event.message ?? '', ...freeInOtherClasses(claim, facts)],
       next:
         adviceFor(bindingAdvice, event.message ?? '') ??
         `search the log of the provisioner ${storageClass?.provisioner ?? 'of its class'} for ${claim.metadata.name}, and check the class's parameters`,
