@@ -276,7 +276,9 @@ await t.test('every command that it suggests runs, and each that changes somethi
   const work = async () => {
     for (const [name, command] of queue) {
       const { code, output } = await sh(command, edits[name]);
-      t.equal(code, 0, `${name}: ${command}`, { output });
+      // `plugin list` exits with 1 while it shows a plug-in that keeps failing.
+      const expected = name === 'balsactl plugin list' && / failing /.test(output) ? 1 : 0;
+      t.equal(code, expected, `${name}: ${command}`, { output });
     }
   };
   await Promise.all([work(), work(), work()]);
