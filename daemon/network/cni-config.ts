@@ -11,6 +11,8 @@ export interface CniConfigOptions {
   /** This node's parts of the cluster's pod CIDRs, one for each IP family. */
   readonly podCidrs: readonly string[];
   readonly mtu: number;
+  /** Without it, portmap runs iptables twice for every pod to choose one. */
+  readonly portmapBackend?: 'iptables' | undefined;
 }
 
 export const cniVersion = '1.0.0';
@@ -30,7 +32,7 @@ export const ownCniConfigPath = (dataDir: string): string => path.join(ownCniCon
  * between two pods of this node is routed, so that Services and network policy see it without bridge netfilter, and a pod
  * reaches itself through a Service without hairpin ports.
  */
-export function cniConfig({ ipamDir, podCidrs, mtu }: CniConfigOptions): object {
+export function cniConfig({ ipamDir, podCidrs, mtu, portmapBackend }: CniConfigOptions): object {
   return {
     cniVersion,
     name: networkName,
@@ -46,7 +48,7 @@ export function cniConfig({ ipamDir, podCidrs, mtu }: CniConfigOptions): object 
           routes: podCidrs.map((subnet) => ({ dst: subnet.includes(':') ? '::/0' : '0.0.0.0/0' })),
         },
       },
-      portmapPlugin,
+      { ...portmapPlugin, ...(portmapBackend && { backend: portmapBackend }) },
     ],
   };
 }

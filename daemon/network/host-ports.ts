@@ -1,5 +1,5 @@
 import type { Logger } from '../lib/logger.ts';
-import { isMissingProgram } from '../lib/run-program.ts';
+import { isMissingProgram, runProgram } from '../lib/run-program.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
 import { IptablesCommands } from '../netlink/iptables/commands.ts';
@@ -71,6 +71,13 @@ export function keepHostPorts(options: HostPortsOptions): { stop(): Promise<void
     },
   };
 }
+
+/** Makes portmap's own check. If that fails, portmap chooses for each pod, and reports what is wrong. */
+export const detectPortmapBackend = (): Promise<'iptables' | undefined> =>
+  runProgram('iptables', ['-t', 'filter', '-S', 'INPUT', '1', '--wait'], { timeoutMs: 5000 }).then(
+    () => 'iptables',
+    () => undefined,
+  );
 
 /** Those of the pods that lack some of portmap's rules. None on a host without iptables. */
 export async function podsWithoutHostPorts(pods: readonly PodAttachment[]): Promise<PodAttachment[]> {

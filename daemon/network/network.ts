@@ -18,7 +18,7 @@ import { removeUnusedShapers, shaperPrefix } from './bandwidth.ts';
 import { ipamDirOf, writeCniConfig } from './cni-config.ts';
 import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { removeUnusedHostPortChains } from './host-port-chains.ts';
-import { keepHostPorts } from './host-ports.ts';
+import { detectPortmapBackend, keepHostPorts } from './host-ports.ts';
 import { type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
 import { describeOverlaps, findOverlaps, rangesOfPods } from './overlap.ts';
 import { findingsOn } from './paths/node-writer.ts';
@@ -100,6 +100,7 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
   const ipamDir = ipamDirOf(options.dataDir);
   const masquerade = new MasqueradeTable(netlink, clusterPodCidrs);
   const firewall = startFirewall({ netlink, clusterPodCidrs, onProblem: () => loop.request(), logger });
+  const portmapBackend = detectPortmapBackend();
   const hostPorts = keepHostPorts({ netlink, ipamDir, cniBinDir: options.cniBinDir, logger });
   const encryption = createEncryption({
     settingClient: options.settingClient ?? client,
@@ -162,7 +163,13 @@ export async function startNetwork(options: NetworkOptions): Promise<Network> {
       paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure, blocked: firewall.problem() });
       if (isEncrypted) firewall.setTunnelPeers(wireguardPeers, tunnel);
       // A failed route to another node does not keep pods from starting here.
-      const written = await writeCniConfig({ confDir: options.cniConfDir, ipamDir, podCidrs, mtu });
+      const written = await writeCniConfig({
+        confDir: options.cniConfDir,
+        ipamDir,
+        podCidrs,
+        mtu,
+        portmapBackend: await portmapBackend,
+      });
       if (written) logger.info({ podCidrs, mtu }, 'pod network configured');
       markReady();
     }
