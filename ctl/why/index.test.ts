@@ -201,3 +201,15 @@ t.test('5,000 pods: a cause is said once, evicted leftovers do not count, and th
   );
   t.ok(reads < 100 * held.pods.length, `${reads} reads`);
 });
+
+t.test("crun's start errors get the advice of runc's", async (t) => {
+  for (const [words, advice] of [
+    ['executable file `nope` not found in $PATH: No such file or directory', /correct command or args/],
+    ['the path `/run.sh` exists but it is not executable: Operation not permitted', /chmod \+x/],
+    ['the path `/dev` is not a regular file: Operation not permitted', /chmod \+x/],
+  ]) {
+    const message = `failed to create shim task: OCI runtime create failed: ${words}`;
+    const pods = [runningPod('web', { ...crashing, state: { waiting: { reason: 'RunContainerError', message } } })];
+    t.match(unhealthyObjects({ pods }, now)[0].causes[0].next, advice);
+  }
+});

@@ -14,6 +14,8 @@ export interface ContainerdConfig {
   readonly sandboxImage: string;
   readonly cniConfDir: string;
   readonly cniBinDir: string;
+  /** containerd 2 then sets a pod's `lo` up itself, without running the plugin `loopback`. */
+  readonly internalLoopback?: boolean;
   readonly snapshotter: string;
   /** Default: runc. */
   readonly defaultRuntime?: string;
@@ -108,6 +110,7 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
     bin_dir = ${text(config.cniBinDir)}
     conf_dir = ${text(config.cniConfDir)}
     max_conf_num = 1
+    use_internal_loopback = ${config.internalLoopback ?? false}
 
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = ${text(config.registryConfigDirs.join(':'))}

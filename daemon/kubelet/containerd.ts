@@ -11,8 +11,8 @@ import { removePodCgroup, removeTiers } from './container/cgroups.ts';
 import { cgroupHost, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
 import { type DropIns, mergeDropIns, startWithDropIns, unknownRuntime } from './containerd-drop-ins.ts';
 import { connectRuntime } from './cri.ts';
+import { chooseRuntimes } from './default-runtime.ts';
 import { retryStop } from './pods/retry-stop.ts';
-import { installedRuntimeHandlers } from './runtime-handlers.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
 export interface ContainerdOptions {
@@ -84,8 +84,14 @@ async function writeConfig(
   const state = dirname(socket);
   const registryConfigDir = join(directory, 'certs.d');
   for (const path of [directory, state, registryConfigDir, options.cniConfDir]) mkdirSync(path, { recursive: true });
-  const { defaultRuntime = 'runc' } = options;
-  const runtimeHandlers = installedRuntimeHandlers(process.env['PATH'] ?? '');
+  const { runtimeHandlers, defaultRuntime } = await chooseRuntimes({
+    wanted: options.defaultRuntime ?? 'runc',
+    dropIns,
+    path: process.env['PATH'] ?? '',
+    directory,
+    stateDir: state,
+    logger: options.logger,
+  });
   const handlers = ['runc', ...runtimeHandlers.map(({ name }) => name)];
   const hasDropIns = Object.keys(dropIns).length > 0;
   if (!hasDropIns && !handlers.includes(defaultRuntime)) throw unknownRuntime(defaultRuntime, handlers);
@@ -96,6 +102,7 @@ async function writeConfig(
     sandboxImage: options.pauseImage,
     cniConfDir: options.cniConfDir,
     cniBinDir: options.cniBinDir,
+    internalLoopback: true,
     snapshotter: options.snapshotter ?? 'overlayfs',
     systemdCgroup: usesSystemdCgroups(),
     restrictOomScoreAdj: lacksCapSysResource(),

@@ -10,7 +10,7 @@ export interface RuntimeHandler {
   readonly binary?: string;
 }
 
-const runcShim = 'io.containerd.runc.v2';
+export const runcShim = 'io.containerd.runc.v2';
 
 /** Runtimes by the program that tells of them: one that is installed can be used, with nothing to configure. */
 const known: readonly { readonly program: string; readonly name: string; readonly type: string }[] = [

@@ -32,6 +32,7 @@ export const packages: readonly string[] = [
   'nodejs',
   'containerd',
   'runc',
+  'crun',
   'containernetworking-plugins',
   'haproxy',
   'iptables',
@@ -55,7 +56,7 @@ export const packages: readonly string[] = [
 export const programs: Readonly<Record<string, readonly string[]>> = {
   bin: ['usr/bin/containerd', 'usr/bin/containerd-shim-runc-v2', 'usr/bin/ctr', 'usr/sbin/runc', 'usr/sbin/haproxy'],
   fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg', 'usr/bin/kubectl'],
-  libexec: ['usr/bin/node', 'usr/sbin/xtables-nft-multi'],
+  libexec: ['usr/bin/node', 'usr/bin/crun', 'usr/sbin/xtables-nft-multi'],
   cni: ['ptp', 'host-local', 'portmap', 'loopback', 'bandwidth'].map((name) => `usr/lib/cni/${name}`),
 };
 

@@ -33,7 +33,7 @@ export async function execIn(client: ControlClient, { metadata, spec }: Pod, com
       if (response?.$case !== 'exit') continue;
       const { code, message } = response.value;
       if (message === '') return { code, ...output };
-      throw new Error(/executable file not found/.test(message) ? `its image has no ${command[0]}` : message);
+      throw new Error(/executable file.* not found/.test(message) ? `its image has no ${command[0]}` : message);
     }
   } finally {
     call.cancel();

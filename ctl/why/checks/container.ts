@@ -137,25 +137,30 @@ const startErrors: readonly (readonly [RegExp, CauseId, string, string])[] = [
   ],
   [/^secrets? ".*" not found/, 'MissingSecret', 'needs a Secret that does not exist', 'create it, or correct the name'],
   [
-    /exec: .*(executable file not found|no such file or directory)/,
+    /executable file.* not found|exec: .*no such file or directory/,
     'CommandNotFound',
     'cannot start: its command is not found',
     'correct command or args; each word is an entry of its own, and no shell reads them',
   ],
-  [/OOM-killed/, 'OOMKilled', 'runs out of memory before it starts', 'raise resources.limits.memory'],
+  [
+    /OOM-killed|memory limit could be too low/,
+    'OOMKilled',
+    'runs out of memory before it starts',
+    'raise resources.limits.memory',
+  ],
 ];
 
 const startAdvice: Advice = [
   [
-    /exec: .*(permission denied|is a directory)/,
+    /exec: .*(permission denied|is a directory)|is not (executable|a regular file)/,
     'let command name an executable file: chmod +x it in the image, or put its interpreter first',
   ],
   [
-    /not a directory/,
+    /not a directory/i,
     'mount a single file with subPath, which must be a key of the volume, and a directory only on a directory',
   ],
   [
-    /read-only file system/,
+    /read-only file system/i,
     'move the mountPath out of the read-only volume, or join both sources in a projected volume',
   ],
   [/subPath/i, 'set subPath to a relative path that is in the volume'],
@@ -169,8 +174,11 @@ const startAdvice: Advice = [
 
 /** By the last lines of a container's log. */
 const crashAdvice: Advice = [
-  [/exec format error/, "build the image for the node's architecture, or begin the script with a #! line"],
-  [/^exec \S+ no such file/m, 'give the script Unix line ends, and an interpreter that is in the image'],
+  [/exec format error/i, "build the image for the node's architecture, or begin the script with a #! line"],
+  [
+    /^exec \S+ no such file|exec container process \(missing dynamic library/m,
+    'give the script Unix line ends, and an interpreter that is in the image',
+  ],
   [/read-only file system/i, 'mount an emptyDir where the program writes'],
   [/address (already )?in use/i, 'give it another port: the containers of a pod share theirs'],
   [/: (command )?not found$/m, 'correct the name of the command, or use an image that has it'],
@@ -181,12 +189,15 @@ const cannotStart: Check<Subject> = (subject, walk) => {
   const run = failedRun(subject, walk);
   const failure = waiting?.reason?.endsWith('Error') ? waiting : run?.reason === 'StartError' ? run : undefined;
   if (failure === undefined) return undefined;
-  const message = (failure.message ?? '').replace(/^.*(unable to start container process|during container init): /, '');
+  const message = (failure.message ?? '').replace(
+    /^.*(OCI runtime create failed|unable to start container process|during container init): /,
+    '',
+  );
   const [, id = 'CannotStart', what = 'cannot start', next = adviceFor(startAdvice, message)!] =
     startErrors.find(([pattern]) => pattern.test(message)) ?? [];
   const evidence = [message.replace(/: unknown$| \(pod: .*\)$/, '')];
   const { pod, spec, title } = subject;
-  const ofScript = message.startsWith('exec') ? checkScriptMode(pod, spec, evidence, walk) : undefined;
+  const ofScript = /^(exec|the path)/.test(message) ? checkScriptMode(pod, spec, evidence, walk) : undefined;
   return (
     ofScript ??
     explainOutput(
@@ -246,7 +257,7 @@ const probeAdvice: Advice = [
   ],
   [/connection refused/, "set the probe's port to the program's, and make that listen on 0.0.0.0"],
   [/timeout|timed out|deadline exceeded/i, "raise the probe's timeoutSeconds"],
-  [/executable file not found/, 'probe with a command that is in the image, or use httpGet'],
+  [/executable file.* not found/, 'probe with a command that is in the image, or use httpGet'],
 ];
 
 const killingProbes = [

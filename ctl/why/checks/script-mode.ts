@@ -16,9 +16,9 @@ export function checkScriptMode(
   output: readonly string[],
   walk: Walk,
 ): Finding | undefined {
-  const denial = output.findLast((line) => /permission denied/i.test(line)) ?? '';
+  const denial = output.findLast((line) => /permission denied|is not executable/i.test(line)) ?? '';
   const paths = denial
-    .split(/[\s:"']+/)
+    .split(/[\s:"'`]+/)
     .filter((word) => word.includes('/'))
     .map((word) => posix.resolve('/', container.workingDir ?? '', word));
   for (const { name, mountPath, subPath = '' } of container.volumeMounts ?? []) {

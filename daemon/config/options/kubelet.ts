@@ -53,8 +53,8 @@ export const kubeletOptions = {
       name: 'defaultRuntime',
       scope: 'node',
       kind: 'string',
-      fallback: 'runc',
-      help: "runtime handler of balsad's containerd for pods without a RuntimeClass, such as crun or nvidia",
+      fallback: 'auto',
+      help: "runtime handler of balsad's containerd for pods without a RuntimeClass, such as runc or nvidia; auto is the archive's crun where it works, and otherwise runc",
     },
     {
       name: 'cgroupDriver',

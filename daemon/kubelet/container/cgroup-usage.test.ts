@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { unifiedUsage } from './cgroup-usage.ts';
+import { findContainerCgroup, unifiedUsage } from './cgroup-usage.ts';
 
 const files = {
   'cpu.stat': `usage_usec 2500000
@@ -46,4 +46,12 @@ t.test('reads the files of cgroup v2', async (t) => {
 t.test('the root has fewer files, and what is missing is nothing', async (t) => {
   const usage = await unifiedUsage(t.testdir({ 'memory.stat': files['memory.stat'] }));
   t.match(usage, { memoryBytes: 9_437_184, cpuSeconds: 0, cpuQuotaMicros: 0, processes: 0 });
+});
+
+t.test("a container's cgroup is systemd's scope under runc, and below it under crun", async (t) => {
+  const processes = { 'cgroup.procs': '7\n' };
+  const pod = `../../..${t.testdir({ 'cri-1.scope': processes, 'cri-2.scope': { container: { ...processes } } })}`;
+  const host = { systemd: true, cgroup2: true };
+  t.equal(await findContainerCgroup(pod, '1', host), `${pod}/cri-1.scope`);
+  t.equal(await findContainerCgroup(pod, '2', host), `${pod}/cri-2.scope/container`);
 });

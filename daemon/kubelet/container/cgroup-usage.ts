@@ -55,7 +55,10 @@ export async function findContainerCgroup(
   const names = await readdir(directory('memory', podCgroup, host)).catch(() => []);
   // CRI-O's monitor of the container has a cgroup beside it.
   const name = names.find((one) => one.includes(id) && !one.startsWith('crio-conmon-'));
-  return name === undefined ? undefined : join(podCgroup, name);
+  if (name === undefined) return undefined;
+  // crun keeps the processes in a cgroup below systemd's scope.
+  const subgroup = join(podCgroup, name, 'container');
+  return host.systemd && (await processOf(subgroup, host)) !== undefined ? subgroup : join(podCgroup, name);
 }
 
 const directory = (controller: string, path: string, { cgroup2 }: CgroupHost): string =>

@@ -96,7 +96,10 @@ const hostChecks: readonly HostCheck[] = [
   },
   { ...programCheck('containerd', 'containerd'), applies: ownsRuntime },
   { ...programCheck('containerd-shim-runc-v2', 'containerd'), applies: ownsRuntime },
-  { ...programCheck('runc', 'runc'), applies: (config) => ownsRuntime(config) && config.defaultRuntime === 'runc' },
+  {
+    ...programCheck('runc', 'runc'),
+    applies: (config) => ownsRuntime(config) && ['auto', 'runc'].includes(config.defaultRuntime),
+  },
   programCheck('mount', 'mount (util-linux)'),
 ];
 

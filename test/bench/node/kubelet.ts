@@ -6,6 +6,7 @@ import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
 import { CGROUP_ROOT } from '../../../daemon/kubelet/container/cgroups.ts';
 import { hasCgroup2, lacksCapSysResource, renderContainerdConfig } from '../../../daemon/kubelet/containerd-config.ts';
 import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
+import { chooseRuntimes } from '../../../daemon/kubelet/default-runtime.ts';
 import {
   imagesDirectory,
   importLocalImages,
@@ -44,30 +45,36 @@ export function createCgroupRoot(scope: Scope): void {
   }
 }
 
-/** Starts containerd with Balsa's configuration, pod network and images, and `moreImages`. Returns its socket. */
-export async function startRuntime(host: TestNode, moreImages: readonly LocalImage[] = []): Promise<string> {
+/** Starts containerd with the runtime `wanted`, the stock CNI plugins, Balsa's images and `moreImages`. Returns its socket. */
+export async function startRuntime(
+  host: TestNode,
+  moreImages: readonly LocalImage[] = [],
+  wanted = 'runc',
+): Promise<string> {
   const socket = join(host.runDir, 'containerd.sock');
   const cniConfDir = join(host.directory, 'cni');
   const ipamDir = join(host.directory, 'ipam');
   await writeCniConfig({ confDir: cniConfDir, ipamDir, podCidrs: ['10.244.0.0/24'], mtu: 1450 });
+  const logger = pino({ level: 'silent' });
+  const places = { path: process.env['PATH'] ?? '', directory: host.directory, stateDir: host.runDir };
+  const runtimes = await chooseRuntimes({ wanted, dropIns: {}, ...places, logger });
   const config = renderContainerdConfig({
     root: join(host.directory, 'containerd'),
     state: join(host.runDir, 'containerd'),
     socket,
     sandboxImage: pauseImage,
     cniConfDir,
-    cniBinDir: defaultCniBinDir(),
+    cniBinDir: process.env['BALSA_CNI_BIN_DIR'] ?? defaultCniBinDir(),
     snapshotter: 'overlayfs',
     systemdCgroup: false,
     restrictOomScoreAdj: lacksCapSysResource(),
     registryConfigDirs: [],
-    runtimeHandlers: [],
+    ...runtimes,
   });
   await startOn(host, 'containerd', config);
   const runtime = connectRuntime(`unix://${socket}`);
   try {
     await eventually('containerd answers', () => runtime.status());
-    const logger = pino({ level: 'silent' });
     await importLocalImages({ runtime, socket, images: [...localImages(imagesDirectory()), ...moreImages], logger });
   } finally {
     runtime.close();

@@ -90,7 +90,20 @@ const left: readonly KnownDifference[] = [
   },
 ];
 
-const knownDifferences: readonly KnownDifference[] = Object.entries({ newer, meant, left })
+/** The kubelet was recorded with runc. */
+const crun: readonly KnownDifference[] = [
+  {
+    why: 'the parents that it makes for a mount point are sticky',
+    line: /^view \S+ is "drwxr-xr-t 0:0\\n", not "drwxr-xr-x 0:0\\n"$/,
+  },
+];
+
+const knownDifferences: readonly KnownDifference[] = Object.entries({
+  newer,
+  meant,
+  left,
+  ...(process.env['BALSA_TEST_RUNTIME'] === 'crun' && { crun }),
+})
   .filter(([sort]) => sort !== process.env['BALSA_SHOW_KNOWN'])
   .flatMap(([sort, rows]) => rows.map((row) => ({ ...row, why: `${sort}: ${row.why}` })));
 

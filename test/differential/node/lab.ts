@@ -8,6 +8,7 @@ import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { shieldHost, Testbed } from '../../bench/common/testbed.ts';
 import { createCgroupRoot, startKubelet, startRuntime } from '../../bench/node/kubelet.ts';
+import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
 import { readObjects } from './cases.ts';
 import { type CriCalls, startCriRelay } from './cri-relay.ts';
 import { buildImages } from './images.ts';
@@ -72,6 +73,8 @@ function prepareFiles(scope: Scope): void {
 
 /** Resolves when the node is Ready and all that the pods refer to exists. Call it in a private network. */
 export async function startLab(scope: Scope, side: Side): Promise<Lab> {
+  const runtime = process.env['BALSA_TEST_RUNTIME'] ?? 'runc';
+  if (runtime === 'crun') leaveHybridCgroups();
   prepareFiles(scope);
   if (side === 'kubelet') createCgroupRoot(scope);
   const testbed = new Testbed(scope);
@@ -83,7 +86,7 @@ export async function startLab(scope: Scope, side: Side): Promise<Lab> {
   chmodSync(host.directory, 0o755);
   const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: readObjects() });
   const [socket] = await Promise.all([
-    buildImages(host.directory).then((images) => startRuntime(host, [images])),
+    buildImages(host.directory).then((images) => startRuntime(host, [images], runtime)),
     host.kubectl([`--kubeconfig=${server.kubeconfig}`, 'create', '--validate=false', '-f', '-'], { input }),
   ]);
   const relay = join(host.runDir, 'relay.sock');
