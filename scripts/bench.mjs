@@ -1,5 +1,6 @@
 // npm run bench [-- name... [--option...]]: runs test/bench/*.ts (or those named), each of which prints its own table. Options go to
 // the benches: `npm run bench -- store --only put`. `--quick` runs them at sizes that only show that they work.
+// They run on the archive's programs, or with `--stack=host` on the host's.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +12,9 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const given = process.argv.slice(2);
 const firstOption = given.findIndex((argument) => argument.startsWith('--'));
 const wanted = firstOption < 0 ? given : given.slice(0, firstOption);
-const options = given.slice(wanted.length).filter((argument) => argument !== '--quick');
+const options = given
+  .slice(wanted.length)
+  .filter((argument) => !['--quick', '--stack=host', '--stack=shipped'].includes(argument));
 if (given.includes('--quick')) process.env.BALSA_BENCH_QUICK = '1';
 const known = readdirSync(join(root, 'test/bench'))
   .filter((name) => name.endsWith('.ts') && !name.includes('.test.'))
@@ -24,7 +27,14 @@ if (unknown.length > 0) {
 }
 const benches = wanted.length === 0 ? known : wanted;
 setup(['build', 'run', 'test']);
-spawnSync(process.execPath, ['--import=tsx', 'test/bench/common/machine.ts'], { cwd: root, stdio: 'inherit' });
+const isShipped = !given.includes('--stack=host');
+if (isShipped) {
+  const { tsImport } = await import('tsx/esm/api');
+  const { shippedStack } = await tsImport('./test/shipped-stack.ts', import.meta.url);
+  Object.assign(process.env, await shippedStack());
+}
+const node = isShipped ? 'node' : process.execPath;
+spawnSync(node, ['--import=tsx', 'test/bench/common/machine.ts'], { cwd: root, stdio: 'inherit' });
 if (given.includes('--quick')) console.log('\nA quick run: its figures mean nothing.');
 
 /** Benches that run the server in their own process are bundled as it is: a loader of sources makes it a fifth slower. */
@@ -46,7 +56,7 @@ for (const name of benches) {
   const program = bundled.includes(name)
     ? [...nodeOptions, '--enable-source-maps', join(root, 'dist/bench', `${name}.js`)]
     : ['--import=tsx', join(root, 'test/bench', `${name}.ts`)];
-  const result = spawnSync(process.execPath, [...program, ...options], {
+  const result = spawnSync(node, [...program, ...options], {
     cwd: root,
     stdio: 'inherit',
   });

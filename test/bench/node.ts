@@ -1,13 +1,18 @@
 // One node with real containers: Balsa's start and idle cost, then its agent beside the kubelet and kube-proxy.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { removePodCgroup } from '../../daemon/kubelet/container/cgroups.ts';
 import { hasCgroup2, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
+import { findShippedCrun } from '../../daemon/kubelet/shipped-crun.ts';
+import { leaveHybridCgroups } from '../harness/hybrid-cgroups.ts';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
+import type { TestNode } from '../harness/test-node.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
 import { prepareKubernetesNode } from './common/kubernetes-node.ts';
 import { figure, printComparison, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
-import { versionOf } from './common/processes.ts';
+import { machineCpuSeconds, proportionalMebibytes, versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
 import { shieldHost, Testbed } from './common/testbed.ts';
 import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
@@ -15,8 +20,8 @@ import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 
 const options = new Options(['only', 'pods', 'idle']);
-const parts = options.choices('only', ['idle', 'balsa', 'kubelet']);
-const podCounts = options.counts('pods', sized([30, 110], [2]));
+const parts = options.choices('only', ['idle', 'balsa', 'balsa-runc', 'kubelet']);
+const podCounts = options.counts('pods', sized([1, 30, 110], [2]));
 /** A node without pods is left alone for this long, and then measured for as long again. One with pods gets half the time. */
 const idleSeconds = options.count('idle', sized(30, 1));
 
@@ -44,8 +49,42 @@ async function printIdle(scope: Scope): Promise<void> {
   printRow(['idle, resident MiB', ...idle.map((usage) => figure(usage.mebibytes))]);
 }
 
+type Side = 'balsa' | 'balsa-runc' | 'kubelet';
+
+/** Returns the figures of starting `count` pods, by the row's title. */
+async function measureStart(host: TestNode, count: number, start: () => Promise<number>): Promise<[string, number][]> {
+  const { agent } = processesOf(host);
+  const before = {
+    agent: totalCpuSeconds(agent),
+    node: totalCpuSeconds(host.ownProcesses()),
+    machine: machineCpuSeconds(),
+  };
+  const seconds = await start();
+  const msPerPod = (cpuSeconds: number): number => (1000 * cpuSeconds) / count;
+  const pods = count === 1 ? '1 pod' : `${count} pods`;
+  return [
+    [`${pods} to Ready, s`, seconds],
+    [`${pods}, CPU ms per pod of the machine`, msPerPod(machineCpuSeconds() - before.machine)],
+    [`${pods}, CPU ms per pod of the node's processes`, msPerPod(totalCpuSeconds(host.ownProcesses()) - before.node)],
+    [`${pods}, CPU ms per pod of the agent`, msPerPod(totalCpuSeconds(agent) - before.agent)],
+    [
+      `${pods}, PSS MiB of the agent, containerd and shims`,
+      Object.values(processesOf(host))
+        .flat()
+        .reduce((sum, pid) => sum + proportionalMebibytes(pid), 0),
+    ],
+  ];
+}
+
+function runtimeOf(host: TestNode): string {
+  const isCrun = /default_runtime_name = ".*crun"/.test(
+    readFileSync(join(host.dataDir, 'containerd/config.toml'), 'utf8'),
+  );
+  return isCrun ? `crun ${versionOf(findShippedCrun() ?? 'crun')}` : 'runc';
+}
+
 /** Returns the figures by the row's title. */
-async function measurePods(scope: Scope, side: 'balsa' | 'kubelet'): Promise<Map<string, number>> {
+async function measurePods(scope: Scope, side: Side): Promise<Map<string, number>> {
   const uids = new Set<string>();
   if (side === 'kubelet') createCgroupRoot(scope);
   else {
@@ -56,17 +95,15 @@ async function measurePods(scope: Scope, side: 'balsa' | 'kubelet'): Promise<Map
   const server = await testbed.startServer();
   const host = testbed.host(side);
   if (side === 'kubelet') await startKubernetesNode(host, server);
-  else await host.start(undefined, server.joinFlags);
+  else await host.start(undefined, [...server.joinFlags, ...(side === 'balsa-runc' ? ['--default-runtime=runc'] : [])]);
+  if (side === 'balsa') printNote(`Balsa chose ${runtimeOf(host)}.`);
   console.error(`${side}: processes ${processesOf(host).agent.join(', ')}; files in ${host.directory}`);
 
   const rows = new Map<string, number>();
   for (const [round, count] of podCounts.entries()) {
     if (round > 0) await removePods(server.client);
     await delay(sized(3000, 0));
-    const { agent } = processesOf(host);
-    const cpuBefore = totalCpuSeconds(agent);
-    rows.set(`${count} pods to Ready, s`, await startPods(server.client, count, uids));
-    rows.set(`${count} pods to Ready, CPU s of the agent`, totalCpuSeconds(agent) - cpuBefore);
+    for (const row of await measureStart(host, count, () => startPods(server.client, count, uids))) rows.set(...row);
   }
   const [settleSeconds, seconds] = [idleSeconds / 3, (2 * idleSeconds) / 3];
   await delay(settleSeconds * 1000);
@@ -81,12 +118,15 @@ async function measurePods(scope: Scope, side: 'balsa' | 'kubelet'): Promise<Map
 
 await withCleanUp(async (scope) => {
   shieldHost(scope);
+  if (leaveHybridCgroups())
+    printNote('Both sides run on cgroup v1 without the hybrid mode of this host, which crun refuses.');
   if (parts.has('idle')) await withCleanUp(printIdle);
-  const balsa = parts.has('balsa') ? await withCleanUp((scope) => measurePods(scope, 'balsa')) : undefined;
-  const kubelet = parts.has('kubelet') ? await withCleanUp((scope) => measurePods(scope, 'kubelet')) : undefined;
-  if (balsa === undefined && kubelet === undefined) return;
+  const measure = (side: Side) => (parts.has(side) ? withCleanUp((scope) => measurePods(scope, side)) : undefined);
+  const [balsa, withRunc, kubelet] = [await measure('balsa'), await measure('balsa-runc'), await measure('kubelet')];
+  if ((balsa ?? withRunc ?? kubelet) === undefined) return;
   printNote(
     `${peer}containerd ${versionOf('containerd')}, runc ${versionOf('runc')}; one HTTP probe for each pod every ${probePeriodSeconds} s.`,
   );
-  printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
+  if (balsa || !withRunc) printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
+  if (withRunc) printComparison(['runc on both sides', 'Balsa', 'kubelet and kube-proxy'], withRunc, kubelet);
 });

@@ -25,6 +25,16 @@ function statFields(pid: number): string[] | undefined {
   return text?.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
+/** PSS: a page that several processes share counts for each in part. */
+export const proportionalMebibytes = (pid: number): number =>
+  Number(/^Pss:\s+(\d+)/m.exec(procFile(pid, 'smaps_rollup') ?? '')?.[1] ?? 0) / 1024;
+
+/** Returns the time that all cores have worked, kernel threads and interrupts included. */
+export function machineCpuSeconds(): number {
+  const [, user, nice, system, , , irq, softirq] = readFileSync('/proc/stat', 'utf8').split(/\s+/);
+  return [user, nice, system, irq, softirq].reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+}
+
 export const commandOf = (pid: number): string | undefined => procFile(pid, 'comm')?.trim();
 
 /** Returns the CPU time of a process and of its children that have ended. */
@@ -44,7 +54,7 @@ export function withDescendants(pids: readonly number[]): number[] {
 
 /** Returns the first version number that `program --version` prints. */
 export function versionOf(program: string): string {
-  return /\d+\.\d+\.\d+/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'unknown';
+  return /\d+\.\d+(\.\d+)?/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'unknown';
 }
 
 export interface ServerProcess {
