@@ -24,6 +24,7 @@ import { live } from '../transport/tls/live.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { serviceAccount, systemUser } from './identities.ts';
+import { createObjectSharing } from './shared-objects.ts';
 
 /** How the parts of an agent reach the API, each as itself, and what the kubelet shows to those who reach it. */
 export interface AgentAccess {
@@ -141,11 +142,14 @@ export function remoteAccess(
 ): AgentAccess {
   const { pairs } = pki;
   const logger = log('client');
-  const clientWith = (pair: KeyPair): HttpsClient => {
+  const httpsClients: HttpsClient[] = [];
+  const sharing = createObjectSharing();
+  const clientWith = (pair: KeyPair): ApiClient => {
     const tls = live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key });
     const client = createHttpsClient({ servers, tls, userAgent: 'balsad', stopConnecting: signal, logger });
     onStop(() => client.close());
-    return client;
+    httpsClients.push(client);
+    return sharing(client);
   };
   const clients = {
     kubelet: clientWith(pairs.kubelet),
@@ -159,7 +163,7 @@ export function remoteAccess(
     serving: servingWith(config, pairs.kubelet, () => pki.ca, pki.renewals),
     renewals: pki.renewals,
     leave(server) {
-      for (const client of Object.values(clients)) client.leave(server);
+      for (const client of httpsClients) client.leave(server);
     },
   };
 }

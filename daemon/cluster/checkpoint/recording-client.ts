@@ -3,6 +3,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { TokenRequest } from '../../apimachinery/types/authentication-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { StartedInformer } from '../../client/informer.ts';
+import { withOverrides } from '../../client/with-overrides.ts';
 import { collectionKey, isPodResource, objectKey, tokenKey } from './contents.ts';
 
 export interface Recorder {
@@ -34,10 +35,5 @@ export function recordingClient(client: ApiClient, recorder: Recorder): ApiClien
       return response;
     },
   };
-  return new Proxy(client, {
-    get(target, name) {
-      const value: unknown = Reflect.get(Object.hasOwn(overrides, name) ? overrides : target, name);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  });
+  return withOverrides(client, overrides);
 }
