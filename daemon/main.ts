@@ -1,9 +1,6 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, Option } from 'commander';
-import { resetCluster } from './cluster/backup/cluster-reset.ts';
 import { finishReplacement } from './cluster/backup/replace-state.ts';
-import { moveToEtcd } from './cluster/external-etcd/move-to-etcd.ts';
-import { leave } from './cluster/leave.ts';
 import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './cluster/left-cluster.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir, holderOf } from './cluster/run-dir.ts';
@@ -83,6 +80,7 @@ function fail(message: string, code = 1): never {
 }
 
 async function reset(config: Config, logger: Logger): Promise<void> {
+  const { resetCluster } = await import('./cluster/backup/cluster-reset.ts');
   const { snapshot, keptIn, removed } = await resetCluster(config, logger);
   const lines = [
     `${config.nodeName} is now the only server of its cluster.`,
@@ -94,6 +92,7 @@ async function reset(config: Config, logger: Logger): Promise<void> {
 }
 
 async function move(config: Config, file: string, logger: Logger): Promise<void> {
+  const { moveToEtcd } = await import('./cluster/external-etcd/move-to-etcd.ts');
   const { revision, keptIn } = await moveToEtcd(config, file, logger);
   const lines = [
     `${file} holds the cluster at revision ${revision}. The store as it was is in ${keptIn}.`,
@@ -116,6 +115,7 @@ async function run(): Promise<void> {
     if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
     for (const warning of warnings) warnOnStderr(warning);
     const isRunning = holderOf(config.runDir) !== undefined;
+    const { leave } = await import('./cluster/leave.ts');
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
     if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
     process.stdout.write(
@@ -213,7 +213,7 @@ async function run(): Promise<void> {
     throw error;
   });
   releaseIdleMemory(logger);
-  // All is loaded by now. Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
+  // Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
   Object.preventExtensions(Object.prototype);
 }
 

@@ -12,6 +12,19 @@ import { build } from 'esbuild';
 const escapeNonAscii = (code) =>
   code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
+/** An `import` of node:http reads all its exports, and `WebSocket` among them loads undici. `require` reads only those in use. */
+const requireHttp = {
+  name: 'require-http',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:http$/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'required', sideEffects: false } : undefined,
+    );
+    bundler.onLoad({ filter: /^/, namespace: 'required' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+    }));
+  },
+};
+
 const inputsOf = ({ outputs }) =>
   Object.values(outputs).flatMap(({ inputs }) => Object.keys(inputs).filter((file) => inputs[file].bytesInOutput > 0));
 
@@ -29,6 +42,7 @@ export async function bundle(entryPoints, outdir, define = {}) {
     sourcemap: 'linked',
     metafile: true,
     define,
+    plugins: [requireHttp],
     // CommonJS packages inside an ES module bundle still ask for require.
     banner: {
       js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { completePod, decodePod } from '../api/resources/complete-pod.ts';
 import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';
@@ -79,10 +78,16 @@ function cloudOptions(config: Config, nodeIps: readonly string[]): CloudOptions 
   };
 }
 
-export function kubeletOptions(
+/** Static pods need the API's schemas and validation, which an agent loads for nothing else. */
+async function staticPodOptions(directory: string): Promise<NonNullable<KubeletOptions['manifests']>> {
+  const { completePod, decodePod } = await import('../api/resources/complete-pod.ts');
+  return { directory, decode: decodePod, complete: completePod };
+}
+
+export async function kubeletOptions(
   { access, addresses, containerd }: Needs<'addresses' | 'containerd'>,
   { config, logger, signal }: Context,
-): KubeletOptions {
+): Promise<KubeletOptions> {
   return {
     client: access.clients.kubelet,
     nodeName: config.nodeName,
@@ -102,9 +107,7 @@ export function kubeletOptions(
     clusterDns: [config.clusterDns],
     resolvConf: config.resolvConf || undefined,
     clusterDomain: config.clusterDomain,
-    ...(config.podManifestPath === undefined
-      ? {}
-      : { manifests: { directory: config.podManifestPath, decode: decodePod, complete: completePod } }),
+    ...(config.podManifestPath === undefined ? {} : { manifests: await staticPodOptions(config.podManifestPath) }),
     imageDirectory: { directory: config.imagesDir || join(config.dataDir, 'images'), create: !config.imagesDir },
     externalIps: nodeExternalIpsOf(config),
     cloud: cloudOptions(config, addresses),
@@ -127,7 +130,7 @@ export async function startNodeKubelet(
   // First, so that the log has the remedy even if the same problem fails the start.
   await hostProblems();
   return startKubelet({
-    ...kubeletOptions(needs, context),
+    ...(await kubeletOptions(needs, context)),
     nodeAnnotations: await networkAnnotations(context.config),
     settingOverrides: () => context.settings.overrides(),
     hostProblems,

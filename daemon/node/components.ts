@@ -32,15 +32,14 @@ import * as access from './agent-access.ts';
 import * as checkpoint from './checkpoint.ts';
 import { deleteObjectsOfDisabledParts, removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
 import { canUseFallbackAddress, holdFallbackAddress } from './fallback-address.ts';
-import * as leader from './leader.ts';
+import type { Leader } from './leader.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
+import { fromServer, loadServer } from './load-server.ts';
 import { prepareNetworkEncryption, setNetworkEncryption } from './network-encryption.ts';
 import { type OfflineMode, waitForServer } from './offline.ts';
 import * as routes from './routes.ts';
-import * as api from './server-api.ts';
-import * as control from './server-control.ts';
-import { sharePlugins, startPlugins } from './server-plugins.ts';
-import * as store from './server-store.ts';
+import type { EarlyControl } from './server-control.ts';
+import type { Certificates, ServerStore } from './server-store.ts';
 import { applySettings, followSettings } from './settings.ts';
 import type { SharedPlugins } from './shared-plugins.ts';
 
@@ -79,17 +78,17 @@ export interface NodeEnv {
 export interface NodeParts {
   containerd: Containerd | undefined;
   plugins: PluginHost | undefined;
-  certificates: store.Certificates;
+  certificates: Certificates;
   'secrets-encryption': SecretsKeys;
-  store: store.ServerStore;
+  store: ServerStore;
   snapshots: RunningSchedule;
-  'early-control': control.EarlyControl;
+  'early-control': EarlyControl;
   'membership-check': ReturnType<typeof startMembershipCheck>;
   settings: ServerSettings | undefined;
   'applied-settings': unknown;
   api: ApiServer;
   'certificate-changes': RotationSecretFollower;
-  leader: leader.Leader;
+  leader: Leader;
   informers: SharedInformers;
   'plugin-controllers': Stoppable | undefined;
   'agent-certificates': access.AgentPki;
@@ -163,17 +162,21 @@ export const nodeComponents = {
     mode: 'parallel',
     // Each plug-in restarts by itself, and none may take the API down.
     onUncaught: 'report',
-    start: startPlugins,
+    start: fromServer(({ plugins }) => plugins.startPlugins),
     children: (host) => host.components(),
   }),
   // A restart of this row or of `store` would take the member out of its quorum. A store that fails ends the process.
   certificates: on('server', {
     onUncaught: 'report',
-    start: store.openCertificates,
+    start: fromServer(({ store }) => store.openCertificates),
     health: ({ rotation }) => rotation.problem(),
   }),
   'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
-  store: on('server', { onUncaught: 'report', needs: ['certificates'], start: store.startStore }),
+  store: on('server', {
+    onUncaught: 'report',
+    needs: ['certificates'],
+    start: fromServer(({ store }) => store.startStore),
+  }),
   // Runs the pods while the rows below wait for a quorum or a server.
   offline: on('agent', {
     when: startsOffline,
@@ -188,28 +191,34 @@ export const nodeComponents = {
   snapshots: on('server', {
     when: embedsStore,
     needs: ['store'],
-    start: control.startSnapshots,
+    start: fromServer(({ control }) => control.startSnapshots),
     health: (schedule) => schedule.problem(),
   }),
   'early-control': on('server', {
     needs: ['certificates', 'secrets-encryption', 'store', 'snapshots'],
     ignores: isApiError,
-    start: control.startEarlyControl,
+    start: fromServer(({ control }) => control.startEarlyControl),
   }),
-  'membership-check': on('server', { needs: ['certificates', 'store'], start: store.checkServerMembership }),
-  quorum: on('server', { needs: ['store', 'membership-check', 'secrets-encryption'], start: store.joinQuorum }),
+  'membership-check': on('server', {
+    needs: ['certificates', 'store'],
+    start: fromServer(({ store }) => store.checkServerMembership),
+  }),
+  quorum: on('server', {
+    needs: ['store', 'membership-check', 'secrets-encryption'],
+    start: fromServer(({ store }) => store.joinQuorum),
+  }),
   online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
   settings: on('server', { needs: ['store'], start: followSettings }),
   'applied-settings': on('any', { needs: ['settings', 'certificates', 'secrets-encryption'], start: applySettings }),
   'shared-plugins': on('server', {
     needs: ['plugins', 'store'],
-    start: sharePlugins,
+    start: fromServer(({ plugins }) => plugins.sharePlugins),
     children: (shared) => shared.problems(),
   }),
   api: on('server', {
     needs: ['applied-settings', 'plugins', 'certificates', 'store', 'secrets-encryption'],
     ignores: isApiError,
-    start: api.startApi,
+    start: fromServer(({ api }) => api.startApi),
     children: (server) => server.components(),
   }),
   // The next server may restart its API.
@@ -221,11 +230,17 @@ export const nodeComponents = {
   'api-address': on('server', {
     when: (config) => config.apiAddress !== undefined,
     needs: ['store', 'api'],
-    start: api.startApiAddress,
+    start: fromServer(({ api }) => api.startApiAddress),
   }),
-  'server-list': on('server', { needs: ['certificates', 'api'], start: api.followServerList }),
-  'certificate-changes': on('server', { needs: ['certificates', 'store', 'api'], start: api.followCertificateChanges }),
-  'cluster-defaults': on('server', { needs: ['store', 'api'], start: api.applyClusterDefaults }),
+  'server-list': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.followServerList) }),
+  'certificate-changes': on('server', {
+    needs: ['certificates', 'store', 'api'],
+    start: fromServer(({ api }) => api.followCertificateChanges),
+  }),
+  'cluster-defaults': on('server', {
+    needs: ['store', 'api'],
+    start: fromServer(({ api }) => api.applyClusterDefaults),
+  }),
   'network-encryption': on('server', {
     when: (config) => config.networkEncryption !== undefined,
     needs: ['api'],
@@ -233,20 +248,30 @@ export const nodeComponents = {
   }),
 
   // Above the leader's components, so that a server that stops releases the Lease after them.
-  'leader-election': on('server', { when: usesEtcd, needs: ['store', 'api'], start: leader.startLeaderElection }),
-  leader: on('leader', { needs: ['store', 'api'], start: leader.becomeLeader }),
-  'leader-leases': on('leader', { needs: ['store', 'leader'], start: leader.startLeaderLeases }),
+  'leader-election': on('server', {
+    when: usesEtcd,
+    needs: ['store', 'api'],
+    start: fromServer(({ leader }) => leader.startLeaderElection),
+  }),
+  leader: on('leader', { needs: ['store', 'api'], start: fromServer(({ leader }) => leader.becomeLeader) }),
+  'leader-leases': on('leader', {
+    needs: ['store', 'leader'],
+    start: fromServer(({ leader }) => leader.startLeaderLeases),
+  }),
   scheduler: on('leader', {
     part: 'scheduler',
     needs: ['plugins', 'leader'],
-    start: leader.startLeaderScheduler,
+    start: fromServer(({ leader }) => leader.startLeaderScheduler),
   }),
-  informers: on('leader', { needs: ['leader'], start: leader.createControllerInformers }),
-  'server-labels': on('leader', { needs: ['store', 'leader', 'informers'], start: leader.startServerLabels }),
+  informers: on('leader', { needs: ['leader'], start: fromServer(({ leader }) => leader.createControllerInformers) }),
+  'server-labels': on('leader', {
+    needs: ['store', 'leader', 'informers'],
+    start: fromServer(({ leader }) => leader.startServerLabels),
+  }),
   controllers: on('leader', {
     part: 'controllers',
     needs: ['certificates', 'api', 'leader', 'informers'],
-    start: leader.startLeaderControllers,
+    start: fromServer(({ leader }) => leader.startLeaderControllers),
   }),
   'plugin-controllers': on('leader', {
     needs: ['plugins', 'leader'],
@@ -256,47 +281,51 @@ export const nodeComponents = {
     part: 'ingress',
     when: routes.serversHaveIngressPort,
     needs: ['leader'],
-    start: leader.startLeaderIngressStatus,
+    start: fromServer(({ leader }) => leader.startLeaderIngressStatus),
   }),
   'gateway-status': on('leader', {
     part: 'gateway',
     when: routes.serversHaveIngressPort,
     needs: ['leader'],
-    start: leader.startLeaderGatewayStatus,
+    start: fromServer(({ leader }) => leader.startLeaderGatewayStatus),
   }),
   acme: on('leader', {
     when: (config) => config.acmeEmail !== '',
     needs: ['leader'],
-    start: leader.startAcmeController,
+    start: fromServer(({ leader }) => leader.startAcmeController),
     health: (controller) => controller.problem(),
   }),
   'load-balancer': on('leader', {
     part: 'load-balancer',
     when: hasPool,
     needs: ['leader', 'informers'],
-    start: leader.startLoadBalancer,
+    start: fromServer(({ leader }) => leader.startLoadBalancer),
   }),
   'disabled-objects': on('leader', {
     when: disablesParts,
     needs: ['settings', 'leader'],
     start: deleteObjectsOfDisabledParts,
   }),
-  'dns-config': on('leader', { part: 'dns', needs: ['leader'], start: leader.startDnsConfigCheck }),
+  'dns-config': on('leader', {
+    part: 'dns',
+    needs: ['leader'],
+    start: fromServer(({ leader }) => leader.startDnsConfigCheck),
+  }),
   'dns-metrics': on('leader', {
     part: 'dns',
     when: (config) => !isDisabled(config, 'network'),
     needs: ['leader', 'informers'],
-    start: leader.startDnsMetricsTargets,
+    start: fromServer(({ leader }) => leader.startDnsMetricsTargets),
   }),
   'node-load-balancer': on('leader', {
     when: agent.balancesOnNodes,
     needs: ['api', 'leader', 'informers'],
-    start: leader.startNodeLoadBalancer,
+    start: fromServer(({ leader }) => leader.startNodeLoadBalancer),
   }),
   helm: on('leader', {
     part: 'helm',
     needs: ['certificates', 'leader'],
-    start: leader.startHelmController,
+    start: fromServer(({ leader }) => leader.startHelmController),
     children: (controller) => controller.statuses(),
   }),
   // The last of the leader's components, so that it stops first.
@@ -308,11 +337,11 @@ export const nodeComponents = {
   // Below the leader's components, so that a server that stops hands over the lead first.
   leadership: on('server', {
     needs: ['store'],
-    start: (needs, context) => leader.followLeadership(needs, context, runsOnLeader),
+    start: async (needs, context) => (await loadServer()).leader.followLeadership(needs, context, runsOnLeader),
     health: (watchdog: LeaderWatchdog) => watchdog.problem(),
   }),
 
-  'control-access': on('server', { needs: ['store', 'api'], start: control.provideApi }),
+  'control-access': on('server', { needs: ['store', 'api'], start: fromServer(({ control }) => control.provideApi) }),
   // These two started early, without the API. They stop here, before it.
   'snapshot-schedule': on('server', {
     onUncaught: 'report',
@@ -333,12 +362,12 @@ export const nodeComponents = {
   }),
   join: on('server', {
     needs: ['certificates', 'secrets-encryption', 'store', 'api', 'certificate-changes'],
-    start: control.startJoin,
+    start: fromServer(({ control }) => control.startJoin),
     health: (join) => join.problem,
   }),
   manifests: on('server', {
     needs: ['certificates', 'store', 'api'],
-    start: control.startManifests,
+    start: fromServer(({ control }) => control.startManifests),
     children: (manifests) => manifests.failures(),
   }),
 

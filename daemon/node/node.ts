@@ -22,9 +22,10 @@ import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
 import type { StartedNode } from './follow-address.ts';
+import { keepYoungGenerationSmall } from './idle-memory.ts';
+import { loadServer } from './load-server.ts';
 import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import { OfflineMode } from './offline.ts';
-import { adminKubeconfigPath } from './server-api.ts';
 import { OtherNetworkError } from './settings.ts';
 
 /** How long a stop waits for a start that is in flight; components with a table of their own give up sooner. */
@@ -92,6 +93,8 @@ export async function startNode(
   const { config } = settings;
   if (membership === undefined) await checkNewClusterRanges(config);
   const isServer = config.role.includes('server');
+  const server = isServer ? await loadServer() : undefined;
+  if (!isServer) keepYoungGenerationSmall();
   const createEnv = (): NodeEnv => ({
     config,
     settings,
@@ -126,7 +129,7 @@ export async function startNode(
   const awaited = readyConditions.find(({ part }) => config.role.includes('agent') && isDisabled(config, part));
   const [state, further] = awaited ? ['has started', `; it is Ready ${awaited.condition}`] : ['is Ready', ''];
   logger.info({ node: config.nodeName, seconds }, `node ${state}`);
-  const tour = isServer ? `  export KUBECONFIG=${adminKubeconfigPath(config)}\n  kubectl get nodes\n\n` : '';
+  const tour = server ? `  export KUBECONFIG=${server.api.adminKubeconfigPath(config)}\n  kubectl get nodes\n\n` : '';
   process.stdout.write(
     `\nBalsa ${version}: node ${config.nodeName} ${state} after ${seconds.toFixed(1)} s${further}\n\n${tour}Ctrl-C stops the daemon; pods go on running.\n`,
   );

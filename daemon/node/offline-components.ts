@@ -76,7 +76,7 @@ export const offlineComponents: ComponentTable<OfflineParts, OfflineEnv> = {
       // No pod starts before the policies are in the kernel.
       if (client.hasPolicies) await Promise.race([policies?.synced, once(signal, 'abort')]);
       return startKubelet({
-        ...agent.kubeletOptions({ ...needs, containerd }, context),
+        ...(await agent.kubeletOptions({ ...needs, containerd }, context)),
         offline: {
           pods: client.ownPods,
           withAddresses: (addresses, create) => withNextAddresses(ipamDirOf(config.dataDir), addresses, create),

@@ -2,7 +2,6 @@
 import { ServerSettings } from '../cluster/settings/server-settings.ts';
 import { ineffectiveOptions } from '../config/ineffective-options.ts';
 import { kebab } from '../config/options.ts';
-import { checkSettings } from './check-settings.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { removeDisabledParts } from './disabled-parts.ts';
 
@@ -15,6 +14,7 @@ export async function followSettings(
   { store: { running } }: NodeNeeds<'store'>,
   { settings, node, startup, signal, logger, onStop }: NodeContext,
 ): Promise<ServerSettings> {
+  const { checkSettings } = await import('./check-settings.ts');
   const isFirstStart = node.serverSettings === undefined;
   const server = new ServerSettings({ node: settings, running, check: checkSettings, logger });
   node.serverSettings = server;

@@ -1,13 +1,11 @@
-// Needed by @peculiar/x509's dependency injection before it is loaded.
-import 'reflect-metadata';
 import { generateKeyPair as makeKeyPair, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
-import * as x509 from '@peculiar/x509';
+import type { AuthorityKeyIdentifierExtension, JsonGeneralName, JsonName, X509Certificate } from '@peculiar/x509';
 import { isPlausibleTime, requirePlausibleTime } from '../../lib/plausible-clock.ts';
 
-// Node's WebCrypto is the standard one; its types differ from the DOM's only in name.
-x509.cryptoProvider.set('default', webcrypto as never);
+/** On first use: an agent needs the library only to join and to renew its certificates. */
+const loadX509 = () => import('./x509.ts');
 
 const generateKeyPair = promisify(makeKeyPair);
 
@@ -46,7 +44,7 @@ async function newKey(): Promise<{ keys: webcrypto.CryptoKeyPair; text: string }
   return { keys, text: pem('PRIVATE KEY', await webcrypto.subtle.exportKey('pkcs8', keys.privateKey)) };
 }
 
-function subject(commonName: string, organizations: readonly string[], node?: string): x509.JsonName {
+function subject(commonName: string, organizations: readonly string[], node?: string): JsonName {
   return [
     // Kubernetes reads nothing from this attribute.
     ...(node === undefined ? [] : [{ OU: [node] }]),
@@ -69,6 +67,7 @@ function validity(now: Date, days: number): { notBefore: Date; notAfter: Date } 
 
 /** A new self-signed CA. */
 export async function createCa(commonName: string, now: Date, days = caDays): Promise<KeyPair> {
+  const { x509 } = await loadX509();
   const { keys, text } = await newKey();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
@@ -88,14 +87,17 @@ export async function createCa(commonName: string, now: Date, days = caDays): Pr
   return { cert: `${certificate.toString('pem')}\n`, key: text };
 }
 
-const signingKeyOf = ({ key }: KeyPair): Promise<webcrypto.CryptoKey> =>
-  webcrypto.subtle.importKey('pkcs8', x509.PemConverter.decodeFirst(key), algorithm, false, ['sign']);
+async function signingKeyOf({ key }: KeyPair): Promise<webcrypto.CryptoKey> {
+  const { x509 } = await loadX509();
+  return webcrypto.subtle.importKey('pkcs8', x509.PemConverter.decodeFirst(key), algorithm, false, ['sign']);
+}
 
 /**
  * A new certificate, PEM, for the key and subject of a self-signed CA. It is valid from now for ten years, and whenever the old one
  * was, unless that was dated by an implausible clock: a renewal under a wrong clock takes nothing away.
  */
 export async function extendCa(signingCa: KeyPair, now: Date): Promise<string> {
+  const { x509 } = await loadX509();
   const old = new x509.X509Certificate(signingCa.cert);
   const { notBefore, notAfter } = validity(now, caDays);
   const certificate = await x509.X509CertificateGenerator.create({
@@ -114,6 +116,7 @@ export async function extendCa(signingCa: KeyPair, now: Date): Promise<string> {
 
 /** A certificate, PEM, for the key and subject of the CA `other`, signed by `signingCa`. */
 export async function crossSignCa(signingCa: KeyPair, other: string): Promise<string> {
+  const { x509 } = await loadX509();
   const [issuer, ca] = [new x509.X509Certificate(signingCa.cert), new x509.X509Certificate(other)];
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(),
@@ -140,6 +143,7 @@ export async function createSigningRequest(
   commonName: string,
   organizations: readonly string[] = [],
 ): Promise<{ readonly csr: string; readonly key: string }> {
+  const { x509 } = await loadX509();
   const { keys, text } = await newKey();
   const request = await x509.Pkcs10CertificateRequestGenerator.create({
     name: subject(commonName, organizations),
@@ -154,17 +158,19 @@ export async function createSigningRequest(
  * no request or its signature is wrong.
  */
 export async function sign(signingCa: KeyPair, csr: string, request: LeafRequest, now: Date): Promise<string> {
+  const { x509 } = await loadX509();
   const parsed = new x509.Pkcs10CertificateRequest(csr);
   if (!(await parsed.verify())) throw new Error('the certificate request is not signed by its own key');
   return certify(signingCa, await parsed.publicKey.export(), request, now);
 }
 
 /** Repeats the CA's own key identifier, which tools derive in different ways: OpenSSL rejects a chain in which the two differ. */
-export function authorityKeyIdentifier(ca: x509.X509Certificate): Promise<x509.AuthorityKeyIdentifierExtension> {
+export async function authorityKeyIdentifier(ca: X509Certificate): Promise<AuthorityKeyIdentifierExtension> {
+  const { x509 } = await loadX509();
   const keyId = ca.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   return keyId === undefined
     ? x509.AuthorityKeyIdentifierExtension.create(ca)
-    : Promise.resolve(new x509.AuthorityKeyIdentifierExtension(keyId));
+    : new x509.AuthorityKeyIdentifierExtension(keyId);
 }
 
 async function certify(
@@ -173,10 +179,11 @@ async function certify(
   request: LeafRequest,
   now: Date,
 ): Promise<string> {
+  const { x509 } = await loadX509();
   const issuer = new x509.X509Certificate(signingCa.cert);
   const signingKey = await signingKeyOf(signingCa);
   const names = (request.names ?? []).map(
-    (name): x509.JsonGeneralName => ({ type: isIP(name) === 0 ? 'dns' : 'ip', value: name }),
+    (name): JsonGeneralName => ({ type: isIP(name) === 0 ? 'dns' : 'ip', value: name }),
   );
   const usages = request.usages.map((usage) =>
     usage === 'server' ? x509.ExtendedKeyUsage.serverAuth : x509.ExtendedKeyUsage.clientAuth,

@@ -1,0 +1,6 @@
+// What only a server runs. `load-server.ts` loads it.
+export * as leader from './leader.ts';
+export * as api from './server-api.ts';
+export * as control from './server-control.ts';
+export * as plugins from './server-plugins.ts';
+export * as store from './server-store.ts';
