@@ -26,6 +26,8 @@ t.test('memory is released after a burst, and at no other time', async (t) => {
     }
     return done;
   };
+  t.match(await run(3, 0.01, 45), { collect: 1 }, 'after the start');
+  await run(1, 0.5, 45);
   t.same(await run(3, 0.01, 45), { collect: 0, trim: 18 }, 'a small heap');
   t.same(await run(3, 0.5, 200), { collect: 0, trim: 0 }, 'under load');
   t.match(await run(2, 0.01, 200), { collect: 2 }, 'after the load');

@@ -56,13 +56,18 @@ export function releaseIdleMemory(logger: Logger, memory: ProcessMemory = ownMem
   let cpuMs = memory.cpuMs();
   let smallestBytes = memory.heap().usedBytes;
   let idleChecks = 0;
+  // The start is a burst too, whose free pages V8 keeps without counting them.
+  let hasCollected = false;
   const check = async (): Promise<void> => {
     const { usedBytes, residentBytes } = memory.heap();
     smallestBytes = Math.min(smallestBytes, usedBytes);
     idleChecks = memory.cpuMs() - cpuMs > idleCpuShare * checkIntervalMs ? 0 : idleChecks + 1;
     if (idleChecks === 0) return;
-    const isWorthIt = residentBytes > smallestBytes + minGrowthBytes && usedBytes < maxUsedBytes;
-    if (isWorthIt && collectAfterIdleChecks.includes(idleChecks)) await memory.collect();
+    const isWorthIt = (!hasCollected || residentBytes > smallestBytes + minGrowthBytes) && usedBytes < maxUsedBytes;
+    if (isWorthIt && collectAfterIdleChecks.includes(idleChecks)) {
+      hasCollected = true;
+      await memory.collect();
+    }
     await memory.trim();
   };
   const schedule = (): void => {

@@ -10,6 +10,9 @@ import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { nodeComponents } from './components.ts';
 import { administrator } from './identities.ts';
+import { loadServer } from './load-server.ts';
+
+await loadServer();
 
 t.test('an only server whose scheduler hangs in a request fails /readyz, and recovers in a new term', async (t) => {
   const clock = new ManualClock();

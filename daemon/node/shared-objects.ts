@@ -3,7 +3,6 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { withOverrides } from '../client/with-overrides.ts';
-import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 
 /** Those that grow with the cluster, and that several components cache. */
 const sharedResources: readonly Resource[] = [services, endpointslices, nodes];
@@ -40,9 +39,8 @@ export function createObjectSharing(): (client: ApiClient) => ApiClient {
         const list = await client.list(resource, options);
         const pool = pools.get(resource);
         if (pool === undefined) return list;
-        const items: (typeof list.items)[number][] = [];
-        await inTimeSlicesIfLong(list.items, (item) => items.push(pool.share(item)));
-        return { ...list, items };
+        // At once: in time slices, the unshared lists of all components would be in memory together.
+        return { ...list, items: list.items.map((item) => pool.share(item)) };
       },
       async *watch(resource, options) {
         const pool = pools.get(resource);
