@@ -5,6 +5,7 @@ import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { type ByteText, bytesOf, byteText, byteTextOf, readByteText } from '../codec/byte-text.ts';
+import { CompressedText, compressTogether } from '../codec/compressed-texts.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { shareWithSiblings } from './shared-parts.ts';
 
@@ -95,7 +96,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   /** About how long its text is. */
   readonly size: number;
   /** A buffer: compressed, see `pack`. */
-  #held: ByteText | Buffer;
+  #held: ByteText | Buffer | CompressedText;
   #spliced = false;
   /** An object takes several times the memory of its text: it is kept for as long as someone uses it. */
   #object: WeakRef<T> | undefined;
@@ -138,11 +139,12 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
 
   get #text(): ByteText {
     const held = this.#held;
-    return typeof held === 'string' ? held : byteTextOf(inflateRawSync(held));
+    if (typeof held === 'string') return held;
+    return held instanceof CompressedText ? held.read() : byteTextOf(inflateRawSync(held));
   }
 
   get isPacked(): boolean {
-    return typeof this.#held !== 'string';
+    return this.#held instanceof Uint8Array;
   }
 
   /** Moves the text out of the heap, compressed; each use then pays for a copy. For a store that is larger than the heap. */
@@ -152,8 +154,15 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.#held = Buffer.from(deflateRawSync(bytesOf(this.#held), { level: 1 }));
   }
 
+  /** Compresses similar objects that are seldom read, and are dropped at about the same time. */
+  static compress(objects: readonly StoredObject[]): void {
+    const plain = objects.filter((stored) => typeof stored.#held === 'string');
+    const texts = compressTogether(plain.map((stored) => stored.#text));
+    for (const [index, stored] of plain.entries()) stored.#held = texts[index]!;
+  }
+
   unpack(): void {
-    this.#held = this.#text;
+    if (this.isPacked) this.#held = this.#text;
   }
 
   /** The decoded object, with its resource version. Shared: never change it. */
@@ -303,7 +312,8 @@ export function viewOf(stored: StoredObject, row: ResourceDescriptor): StoredObj
 
 function typeFirst({ handle }: ResourceDescriptor, object: KubernetesObject): KubernetesObject {
   const ordered: JsonObject = { kind: handle.kind, apiVersion: apiVersionOf(handle), metadata: object.metadata ?? {} };
-  for (const name in object) {
+  // With `for...in`, Node 24 can optimize and deoptimize this function without end.
+  for (const name of Object.keys(object)) {
     if (name !== 'kind' && name !== 'apiVersion' && name !== 'metadata') ordered[name] = (object as JsonObject)[name];
   }
   return ordered;

@@ -1,5 +1,7 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import t from 'tap';
-import { StoredObject } from '../registry/stored-object.ts';
+import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
 import { resourceRows } from '../resources/table.ts';
 import { maxHistoryBytes, ResourceCache } from './resource-cache.ts';
 
@@ -34,4 +36,29 @@ t.test("a burst's history expires without another write, and a small one stays",
   t.equal(large.since(90), undefined);
   t.equal(large.since(97)?.length, 3);
   t.equal(small.since(0)?.length, 100);
+});
+
+t.test('past versions take a fraction of their length, and read as they were written', async (t) => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const heapUsed = () => {
+    collect();
+    return process.memoryUsage().heapUsed;
+  };
+  const cache = new ResourceCache(row);
+  const version = (revision: number) => {
+    const object = { metadata: { name: 'a' }, data: { text: `ü€${revision}`.repeat(1000) } };
+    return new StoredObject(row, 'a/a', revision, encodeForStore(row, object));
+  };
+  const isDeletion = (revision: number) => revision % 100 === 0;
+  const before = heapUsed();
+  for (let revision = 1; revision <= 2000; revision++)
+    cache.apply([{ key: 'a/a', revision, object: isDeletion(revision) ? undefined : version(revision) }], 0);
+  t.ok(heapUsed() - before < cache.historyBytes / 3);
+  const intact = cache.since(0)!.filter(({ object, revision }) => {
+    const written = isDeletion(revision) ? version(revision - 1).withRevision(revision) : version(revision);
+    return object.json === written.json;
+  });
+  t.equal(intact.length, 2000);
+  t.same(cache.since(1)![0]!.previous!.object, version(1).object);
 });

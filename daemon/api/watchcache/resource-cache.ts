@@ -1,6 +1,7 @@
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
+import { PastVersions } from './past-versions.ts';
 import { SortedObjects } from './sorted-objects.ts';
 import { UnreadableObject } from './unreadable-object.ts';
 
@@ -12,7 +13,7 @@ export interface CacheEvent {
   readonly previous?: StoredObject;
   readonly revision: number;
   readonly time: number;
-  /** Of the text that only the history still holds. */
+  /** Of the text that only the history still holds, before compression. */
   readonly bytes: number;
 }
 
@@ -52,6 +53,7 @@ export class ResourceCache {
   readonly #sorted = new SortedObjects();
   /** Undefined before `#historyStart`. */
   #history: (CacheEvent | undefined)[] = [];
+  readonly #pastVersions = new PastVersions();
   #historyBytes = 0;
   #historyStart = 0;
   /** Every change after this revision is in the history. */
@@ -206,11 +208,7 @@ export class ResourceCache {
     }
     this.generation++;
     if (events.length > 0) {
-      for (const event of events) {
-        this.#history.push(event);
-        this.#historyBytes += event.bytes;
-        this.#usage.historyBytes += event.bytes + eventOverheadBytes;
-      }
+      this.#record(events);
       this.#trim(now);
       for (const listener of [...this.#listeners]) listener(events);
     }
@@ -225,8 +223,21 @@ export class ResourceCache {
 
   /** Drops what a burst has left in the history. Writes trim it too, but none may follow. */
   expireHistory(now: number): void {
+    this.#pastVersions.compressFullBlocks();
     const isStale = (): boolean => this.#history[this.#historyStart]!.time <= now - freshMs;
     while (this.historyBytes > maxStaleBytes && isStale()) this.#dropOldestRevision();
+  }
+
+  #record(events: readonly CacheEvent[]): void {
+    // First, because watchers are about to read the new events.
+    this.#pastVersions.compressFullBlocks();
+    for (const event of events) {
+      this.#history.push(event);
+      this.#historyBytes += event.bytes;
+      this.#usage.historyBytes += event.bytes + eventOverheadBytes;
+      if (event.previous !== undefined) this.#pastVersions.add(event.previous);
+      if (event.type === 'DELETED') this.#pastVersions.add(event.object);
+    }
   }
 
   #takeUnreadable(key: string) {
