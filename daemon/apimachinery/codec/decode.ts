@@ -286,7 +286,8 @@ function compileStruct(name: string, definition: Definition): Decoder {
     fields ??= compile();
     const result: Record<string, unknown> = {};
     const source = value as Record<string, unknown>;
-    for (const key in source) {
+    // With `for...in`, Node 24 can optimize and deoptimize this function without end.
+    for (const key of Object.keys(source)) {
       state.keys++;
       const item = source[key];
       const field = fields.get(key);
