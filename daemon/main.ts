@@ -20,7 +20,6 @@ import { startNode } from './node/node.ts';
 import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
-import { limitYoungGeneration } from './node/young-generation.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;
@@ -214,7 +213,6 @@ async function run(): Promise<void> {
     throw error;
   });
   releaseIdleMemory(logger);
-  if (config.role.includes('server')) limitYoungGeneration();
   // Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
   Object.preventExtensions(Object.prototype);
 }

@@ -1,4 +1,4 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
@@ -42,14 +42,6 @@ export const ownMemory: ProcessMemory = {
   },
   trim: () => loadNetlink().trimMalloc(),
 };
-
-/**
- * For an agent. One long list would grow V8's young generation to as much as 128 MiB, which pays only at a server's rate of requests.
- * `--max-semi-space-size` cannot be set once the role is known.
- */
-export function keepYoungGenerationSmall(): void {
-  setFlagsFromString('--semi-space-growth-factor=1');
-}
 
 /** Returns the memory of a burst to the kernel once the daemon is idle. V8 collects when it allocates, and so would keep it. */
 export function releaseIdleMemory(logger: Logger, memory: ProcessMemory = ownMemory, clock: Clock = systemClock): void {

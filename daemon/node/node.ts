@@ -22,11 +22,11 @@ import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
 import type { StartedNode } from './follow-address.ts';
-import { keepYoungGenerationSmall } from './idle-memory.ts';
 import { loadServer } from './load-server.ts';
 import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import { OfflineMode } from './offline.ts';
 import { OtherNetworkError } from './settings.ts';
+import { keepYoungGenerationSmall, limitYoungGeneration } from './young-generation.ts';
 
 /** How long a stop waits for a start that is in flight; components with a table of their own give up sooner. */
 const abortTimeoutMs = 15_000;
@@ -125,6 +125,7 @@ export async function startNode(
     }
   };
   const env = await start();
+  if (isServer) limitYoungGeneration();
   const seconds = Number(process.hrtime.bigint() - startedAt) / 1e9;
   const awaited = readyConditions.find(({ part }) => config.role.includes('agent') && isDisabled(config, part));
   const [state, further] = awaited ? ['has started', `; it is Ready ${awaited.condition}`] : ['is Ready', ''];

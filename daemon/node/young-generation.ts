@@ -6,11 +6,24 @@ const growsBelowBytes = 12 << 20;
 /** Beside a large old generation it may grow further: there, full collections cost more than the memory does. */
 const growsBelowShareOfOld = 1 / 12;
 
+let isLimited = false;
+
 /**
- * Keeps V8's young generation in proportion to the heap. Node 24 grows it to 128 MiB in any burst. `--max-semi-space-size` would
+ * For an agent. One long list would grow V8's young generation to as much as 128 MiB, which pays only at a server's rate of requests.
+ * `--max-semi-space-size` cannot be set once the role is known.
+ */
+export function keepYoungGenerationSmall(): void {
+  setFlagsFromString('--semi-space-growth-factor=1');
+}
+
+/**
+ * For a server. Keeps V8's young generation in proportion to the heap. Node 24 grows it to 128 MiB in any burst. `--max-semi-space-size` would
  * also raise the limit on small machines, and change the heap size that the API's memory budget follows.
  */
 export function limitYoungGeneration(): void {
+  // A node starts again within its process when its address changes.
+  if (isLimited) return;
+  isLimited = true;
   let isGrowing = true;
   new PerformanceObserver(() => {
     const spaces = getHeapSpaceStatistics();
