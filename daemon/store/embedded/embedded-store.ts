@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   LeaseCheckpointRequest,
   LeaseGrantRequest,
@@ -40,7 +41,7 @@ import { DiskGuard } from './disk-guard.ts';
 import { MembershipChanges } from './membership.ts';
 import type { NativeStore, NativeWatchHub, RequestKind } from './native.ts';
 import type { RaftThread } from './raft-thread.ts';
-import { type MemberRecord, memberKeyPrefix } from './raft-thread-protocol.ts';
+import { type MemberRecord, memberKeyPrefix, requestTimeout } from './raft-thread-protocol.ts';
 
 /** What `status` says the store is compatible with. */
 export const etcdVersion = '3.6.0';
@@ -48,6 +49,15 @@ export const etcdVersion = '3.6.0';
 export const maxRequestBytes = 1.5 * 1024 * 1024;
 /** Milliseconds between two progress reports to a watcher that asked for them. */
 const progressInterval = 10 * 60 * 1000;
+
+/**
+ * Followers can commit and apply an entry while the leader's own disk still writes it. So a confirmed read says whether a lease exists,
+ * and a leader that disagrees is asked again after this pause.
+ */
+async function waitForLeaderToApply(askedSince: number): Promise<void> {
+  if (performance.now() - askedSince > requestTimeout) throw storeError('timeout');
+  await delay(50);
+}
 
 /** The store of this process: writes go through Raft in its own thread, reads and watches straight to the native store. */
 export class EmbeddedStore implements Store {
@@ -155,6 +165,7 @@ export class EmbeddedStore implements Store {
   }
 
   async leaseKeepAlive(id: bigint): Promise<{ ttl: number }> {
+    const since = performance.now();
     for (;;) {
       this.#assertOpen();
       const term = this.thread.state?.term;
@@ -162,8 +173,11 @@ export class EmbeddedStore implements Store {
       // A leader that was replaced and has not heard of it renews in vain: it must have led still after it did.
       if (!this.thread.readsAlone()) await this.thread.confirmRead();
       if (this.thread.state?.term !== term) continue;
-      if (ttl === 0) throw storeError('lease_not_found');
-      return { ttl };
+      this.#assertOpen();
+      if (this.native.leaseInfo(id, false).ttl < 0) throw storeError('lease_not_found');
+      if (ttl > 0) return { ttl };
+      // The leader has yet to apply the grant, or to revoke the expired lease.
+      await waitForLeaderToApply(since);
     }
   }
 
@@ -184,13 +198,17 @@ export class EmbeddedStore implements Store {
   }
 
   async leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseStatus> {
-    if (!this.thread.readsAlone()) await this.thread.confirmRead();
-    this.#assertOpen();
-    const known = this.native.leaseInfo(id, keys);
-    if (known.ttl < 0 || this.thread.state?.leading) return known;
-    // Only the leader keeps time.
-    const ttl = await this.thread.ask(LeaderQuestion_Kind.TIME_TO_LIVE, id);
-    return { ...known, ttl };
+    const since = performance.now();
+    for (;;) {
+      if (!this.thread.readsAlone()) await this.thread.confirmRead();
+      this.#assertOpen();
+      const known = this.native.leaseInfo(id, keys);
+      if (known.ttl < 0 || this.thread.state?.leading) return known;
+      // Only the leader keeps time.
+      const ttl = await this.thread.ask(LeaderQuestion_Kind.TIME_TO_LIVE, id);
+      if (ttl >= 0) return { ...known, ttl };
+      await waitForLeaderToApply(since);
+    }
   }
 
   async leases(): Promise<readonly bigint[]> {
