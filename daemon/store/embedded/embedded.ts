@@ -161,8 +161,9 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       onFatal: (message) => {
         if (message === divergedAdvice) markDiverged(dataDir, logger);
         const error = new Error(`the store has failed: ${message}`);
-        if (options.onFatal === undefined) throw error;
-        options.onFatal(error);
+        // The thread's message handler would catch a throw.
+        if (options.onFatal === undefined) void Promise.reject(error);
+        else options.onFatal(error);
       },
       onRemoved: () => {
         logger.warn({}, 'this member has been removed from the cluster');

@@ -171,6 +171,24 @@ t.test('any member takes writes and reads, and all end up the same', async (t) =
   await until(async () => (await follower.members()).every((member) => member.name !== ''));
 });
 
+t.test('leases while the leader applies later than a follower', async (t) => {
+  const cluster = await TestCluster.start(3, patient);
+  t.teardown(() => cluster.stop());
+  const follower = cluster.running().find((store) => !store.isLeader());
+  const ask = follower.thread.ask.bind(follower.thread);
+  const staleAnswers = [];
+  follower.thread.ask = async (...question) => staleAnswers.shift() ?? ask(...question);
+
+  const { id } = await follower.leaseGrant(60);
+  staleAnswers.push(-1, -1);
+  t.ok((await follower.leaseTimeToLive(id, false)).ttl > 0, 'a new one has time left');
+  staleAnswers.push(0, 0);
+  t.same(await follower.leaseKeepAlive(id), { ttl: 60 }, 'and is renewed');
+  await follower.leaseRevoke(id);
+  staleAnswers.push(60);
+  await t.rejects(follower.leaseKeepAlive(id), { code: 'lease_not_found' }, 'a revoked one is not');
+});
+
 t.test('what is granted at several members at once is all granted', async (t) => {
   const cluster = await TestCluster.start(3, patient);
   t.teardown(() => cluster.stop());
@@ -329,13 +347,16 @@ t.test('of a member and its clone, only the first to start runs', async (t) => {
   const original = cluster.members[0]!;
   await retried(() => original.running!.store.put({ key: Buffer.from('key'), value: Buffer.from('value') }));
   await cluster.stopMember(original);
-  const [late, early] = (await freePorts(2)).map((port): TestMember => {
+  const clone = async (): Promise<TestMember> => {
+    const [port] = await freePorts(1);
     const dataDir = join(cluster.directory, `clone-${port}`);
     cpSync(original.options.dataDir, dataDir, { recursive: true });
     const address = { peerListen: { host: '127.0.0.1', port }, peerUrls: [`http://127.0.0.1:${port}`] };
-    return { ...original, options: { ...original.options, dataDir, ...address } };
-  }) as [TestMember, TestMember];
-  cluster.members.push(late, early);
+    const member = { ...original, options: { ...original.options, dataDir, ...address } };
+    cluster.members.push(member);
+    return member;
+  };
+  const late = await clone();
   const urlOf = ({ options }: TestMember): string => options.peerUrls![0]!;
   const cloneOf = (member: TestMember) => ({ message: `the server at ${urlOf(member)} has` });
 
@@ -344,6 +365,8 @@ t.test('of a member and its clone, only the first to start runs', async (t) => {
   await cluster.stopMember(original);
   await t.rejects(cluster.startMember(late), cloneOf(original), 'also while the original reboots');
 
+  // A copy from before the original's last run could lack entries that it acknowledged, and would stop for that.
+  const early = await clone();
   await cluster.startMember(early);
   for (const store of cluster.running())
     await until(async () => (await store.members()).some(({ peerUrls }) => peerUrls[0] === urlOf(early)));
