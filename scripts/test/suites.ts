@@ -54,7 +54,7 @@ const suites: readonly Suite[] = [
   // These spend most of their time waiting for elections, leases and certificates to expire.
   { name: 'clusters', match: /^test\/integration\/cluster\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 2 },
   { name: 'alone', match: new RegExp(`^test/integration/[^/]+/(${alone.join('|')})`), groups: ['slow', 'integration'] },
-  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 2 },
+  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 3 },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
