@@ -1,4 +1,5 @@
 // The API as a user's program sees it: client-go with a service account token, against a whole control plane of Balsa and of Kubernetes.
+
 import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
@@ -14,6 +15,7 @@ import {
 } from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
 import { sized } from './common/size.ts';
+import { totalCpuSeconds } from './common/usage.ts';
 
 // Downloads come first: the private network has no way out.
 const client = buildGoClient();
@@ -32,9 +34,14 @@ const durationMs = sized(3000, 500);
 const settleMs = sized(8000, 0);
 const encodings = { protobuf: 'application/vnd.kubernetes.protobuf', JSON: 'application/json' } as const;
 
+interface Row extends ClientResult {
+  /** For each request, warm-up included. */
+  readonly serverCpuMs: number;
+}
+
 interface Measured {
   /** By the row's title. */
-  readonly requests: ReadonlyMap<string, ClientResult>;
+  readonly requests: ReadonlyMap<string, Row>;
   readonly idleMiB: number;
   readonly loadedMiB: number;
 }
@@ -66,12 +73,17 @@ async function measure(scope: Scope, start: (plane: ControlPlane) => Promise<voi
     const idleMiB = plane.residentMebibytes();
     await client.run({ ...flags, verb: 'fill' });
 
-    const requests = new Map<string, ClientResult>();
+    const requests = new Map<string, Row>();
     const times = { 'warm-up': `${warmUpMs}ms`, duration: `${durationMs}ms` };
     const run = async (verb: string): Promise<void> => {
       const load = { ...flags, ...times, verb, workers: verb === 'list' ? listWorkers : workers };
-      for (const [name, type] of Object.entries(encodings))
-        requests.set(`${verb}, ${name}`, await client.run({ ...load, 'content-type': type }));
+      for (const [name, type] of Object.entries(encodings)) {
+        const pids = plane.pids();
+        const before = totalCpuSeconds(pids);
+        const result = await client.run({ ...load, 'content-type': type });
+        const serverCpuMs = (1000 * (totalCpuSeconds(pids) - before)) / result.sent;
+        requests.set(`${verb}, ${name}`, { ...result, serverCpuMs });
+      }
     };
     for (const verb of ['get', 'list', 'patch']) await run(verb);
     // Up to here both sides hold the same objects; the faster one creates more.
@@ -95,6 +107,13 @@ for (const [title, ours] of balsa.requests) {
   const theirs = kubernetes.requests.get(title)!;
   const rates = [figure(ours.perSecond), figure(theirs.perSecond), ratio(ours.perSecond, theirs.perSecond)];
   printRow([title, ...rates, figure(ours.p99Ms), figure(theirs.p99Ms)]);
+}
+printHeader(['CPU µs for each request', 'Balsa', 'Kubernetes', 'ratio', "Balsa's client", "Kubernetes' client"]);
+for (const [title, ours] of balsa.requests) {
+  const theirs = kubernetes.requests.get(title)!;
+  const servers = [ours, theirs].map(({ serverCpuMs }) => figure(1000 * serverCpuMs));
+  const clients = [ours, theirs].map(({ cpuMs, sent }) => figure((1000 * cpuMs) / sent));
+  printRow([title, ...servers, ratio(theirs.serverCpuMs, ours.serverCpuMs), ...clients]);
 }
 printHeader(['resident memory of the control plane', 'Balsa, MiB', 'Kubernetes, MiB']);
 printRow(['idle', figure(balsa.idleMiB), figure(kubernetes.idleMiB)]);

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -105,6 +106,15 @@ func load(send request, more func(number int64) bool, from, until time.Time) []t
 	return slices.Concat(latencies...)
 }
 
+// cpuMs returns the CPU time that this process has used.
+func cpuMs() float64 {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		log.Fatal(err)
+	}
+	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e6
+}
+
 func main() {
 	flag.Parse()
 	client := typedcorev1.NewForConfigOrDie(&rest.Config{
@@ -126,9 +136,14 @@ func main() {
 	if *verb == "fill" {
 		more = func(number int64) bool { return number < *objects }
 	}
-	latencies := load(send, more, from, until)
+	var sent atomic.Int64
+	counted := func(number int64) error {
+		sent.Add(1)
+		return send(number)
+	}
+	latencies := load(counted, more, from, until)
 	slices.Sort(latencies)
-	result := map[string]float64{"perSecond": 0, "p99Ms": 0}
+	result := map[string]float64{"perSecond": 0, "p99Ms": 0, "sent": float64(sent.Load()), "cpuMs": cpuMs()}
 	if count := len(latencies); count > 0 {
 		result["perSecond"] = float64(count) / duration.Seconds()
 		result["p99Ms"] = latencies[count*99/100].Seconds() * 1000

@@ -10,6 +10,9 @@ const source = fileURLToPath(new URL('client.go', import.meta.url));
 export interface ClientResult {
   readonly perSecond: number;
   readonly p99Ms: number;
+  /** The requests and the client's CPU time of the whole run, warm-up included. */
+  readonly sent: number;
+  readonly cpuMs: number;
 }
 
 export interface GoClient {
