@@ -5,7 +5,7 @@ import { hostOf, hostPort } from '../../daemon/lib/host-port.ts';
 import { controlChannel } from '../../daemon/transport/grpc/channel-options.ts';
 import { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { findKubeconfig } from './find-kubeconfig.ts';
-import { proxyRoute } from './proxy-route.ts';
+import { proxyRoute, type Route } from './proxy-route.ts';
 
 export interface ConnectionFlags {
   readonly kubeconfig?: string;
@@ -38,6 +38,22 @@ export function anyOf({
   return `ipv${family}:${same.map((host) => hostPort(host, controlPort)).join(',')}`;
 }
 
+function routeOf(context: KubeconfigContext, target?: string): Route | undefined {
+  const { server, servers = [], controlPort = defaultControlPort } = context;
+  return proxyRoute(target ?? hostPort(hostOf(server), controlPort), [server, ...servers].map(hostOf));
+}
+
+/** The Kubernetes API on the hosts that `connect` tries, in that order. None with `--server` or a proxy, which may be the only way there. */
+export function directApiServers(flags: ConnectionFlags): {
+  urls: string[];
+  tls: Pick<KubeconfigContext, 'ca' | 'cert' | 'key'>;
+} {
+  const context = readKubeconfig(flags.kubeconfig ?? findKubeconfig());
+  const { server, servers = [] } = context;
+  if (flags.server !== undefined || routeOf(context) !== undefined) return { urls: [], tls: context };
+  return { urls: isIP(hostOf(server)) === 0 ? [server] : [...new Set([...servers, server])], tls: context };
+}
+
 /** One of the services of the control API. */
 type ClientClass<C> = new (target: string, credentials: ChannelCredentials, options: ClientOptions) => C;
 
@@ -54,9 +70,7 @@ export function connect(flags: ConnectionFlags, client: ClientClass<unknown> = C
     throw new Error(`${path}: the user has no client certificate, which the control API asks for`);
   const channel = credentials.createSsl(Buffer.from(context.ca), Buffer.from(context.key), Buffer.from(context.cert));
   const target = flags.server === undefined ? anyOf(context) : at(flags.server);
-  const server =
-    flags.server === undefined ? hostPort(hostOf(context.server), context.controlPort ?? defaultControlPort) : target;
-  const route = proxyRoute(server, [context.server, ...(context.servers ?? [])].map(hostOf));
+  const route = routeOf(context, flags.server === undefined ? undefined : target);
   return new client(route?.target ?? target, channel, {
     ...controlChannel,
     ...route?.options,

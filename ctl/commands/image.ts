@@ -1,14 +1,15 @@
-import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
+import { freeChunk } from '../../daemon/lib/bulk-chunks.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { ImagesClient, type ImagesResponse, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
 import { call, withServer } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { rawJson } from '../client/raw.ts';
+import { chooseUploadRoute, type StartUpload, type Upload } from '../cluster/image-upload.ts';
 import { exitCodeOf, exitCodes, plainly } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
@@ -23,7 +24,7 @@ interface ImageFlags extends OutputFlags {
 type ImageOnNode = NodeImage & { readonly node: string };
 type Ask = (node: string) => Promise<ImagesResponse>;
 
-const chunkBytes = 256 << 10;
+const chunkBytes = 1 << 20;
 
 function reportFailure(where: string, error: unknown): void {
   const { details = errorMessage(error) } = error as { details?: string };
@@ -67,36 +68,36 @@ async function withNodes(
   await work(client, nodes).finally(() => client.close());
 }
 
-/** One call that takes an archive to one node. */
-function startUpload(client: ImagesClient, node: string, name: string) {
-  const stream = client.import();
-  const over = new AbortController();
-  const answer = new Promise<ImagesResponse>((resolve, reject) =>
-    stream.on('data', resolve).on('error', reject),
-  ).finally(() => over.abort());
-  stream.write({ node, name, chunk: Buffer.alloc(0) });
+/** Adds a write that can be awaited, and that ends with the node's answer at the latest. */
+function paced(upload: Upload) {
+  let isOver = false;
+  let wake: (() => void) | undefined;
   return {
-    stream,
-    answer,
-    isOver: (): boolean => over.signal.aborted,
-    async send(chunk: Buffer): Promise<void> {
-      if (over.signal.aborted || stream.write({ node: '', name: '', chunk })) return;
-      // `answer` has the reason why the call ended.
-      await once(stream, 'drain', { signal: over.signal }).catch(() => undefined);
-    },
+    ...upload,
+    answer: upload.answer.finally(() => {
+      isOver = true;
+      wake?.();
+    }),
+    isOver: (): boolean => isOver,
+    send: (chunk: Buffer): Promise<void> =>
+      new Promise((resolve) => {
+        wake = resolve;
+        if (isOver) resolve();
+        else upload.write(chunk, resolve);
+      }),
   };
 }
 
 /** Reads the archive once, and sends it to all nodes at the pace of the slowest. */
 async function importFile(
-  client: ImagesClient,
+  startUpload: StartUpload,
   nodes: readonly string[],
   file: string,
   name: string,
 ): Promise<ImageOnNode[]> {
   const size = file === '-' ? 0 : statSync(file).size;
   const input = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: chunkBytes });
-  const uploads = new Map(nodes.map((node) => [node, startUpload(client, node, name)]));
+  const uploads = new Map(nodes.map((node) => [node, paced(startUpload(node, name))]));
   const answers = fromEach(nodes, (node) => uploads.get(node)!.answer, file);
   const all = [...uploads.values()];
   const progress = showProgress(file === '-' ? 'standard input' : file, () => size);
@@ -105,14 +106,16 @@ async function importFile(
       await Promise.all(all.map((upload) => upload.send(chunk)));
       progress.add(chunk.length);
       if (all.every((upload) => upload.isOver())) break;
+      // An upload that was cut short may still hold the chunk.
+      if (!all.some((upload) => upload.isOver())) freeChunk(chunk);
     }
   } catch (error) {
-    for (const { stream } of all) stream.cancel();
+    for (const upload of all) upload.cancel();
     throw error;
   } finally {
     progress.end();
   }
-  for (const { stream } of all) stream.end();
+  for (const upload of all) upload.end();
   return answers;
 }
 
@@ -152,8 +155,9 @@ export function addImage(program: Command): void {
     .action((files: string[], flags: ImageFlags) => {
       checkFiles(files, flags);
       return withNodes(program, flags, async (client, nodes) => {
+        const startUpload = await chooseUploadRoute(program.opts<ConnectionFlags>(), client);
         for (const file of files)
-          for (const one of await importFile(client, nodes, file, flags.name ?? ''))
+          for (const one of await importFile(startUpload, nodes, file, flags.name ?? ''))
             tell(flags, `${one.name} imported on ${one.node}`, one);
       });
     });

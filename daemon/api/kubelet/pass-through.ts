@@ -2,6 +2,7 @@ import { type ClientRequest, type IncomingMessage, STATUS_CODES } from 'node:htt
 import type { Agent } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { coalesce, freeCoalesced } from '../../lib/bulk-chunks.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { openRequest } from '../../transport/http/client.ts';
 import { type Dialer, DialingAgent, PlainDialingAgent } from '../../transport/http/dialer.ts';
@@ -134,8 +135,19 @@ export function passThrough(exchange: Exchange, upstream: Upstream, refuse = fal
       resolve();
     });
     if (body === undefined) request.end();
+    else if (upstream.protocol === 'https') sendOverTls(exchange.bodyStream, request);
     else exchange.bodyStream.pipe(request);
   });
+}
+
+/** As `pipe`, at less cost for a body as large as an image. TLS is done with a chunk once it is written; a bare tunnel is not. */
+function sendOverTls(body: NodeJS.ReadableStream, request: ClientRequest): void {
+  const chunks = body.pipe(coalesce());
+  chunks.on('data', (chunk: Buffer) => {
+    if (!request.write(chunk, (error) => error ?? freeCoalesced(chunk))) chunks.pause();
+  });
+  chunks.on('end', () => request.end());
+  request.on('drain', () => chunks.resume()).on('close', () => chunks.destroy());
 }
 
 /** Of another origin than this server's: what it allows the pages of others is not for it to say here. */

@@ -16,25 +16,12 @@ import { GrpcError } from '../../transport/grpc/status.ts';
 import { certificatesOf, hasDroppedCa, isSignedBy } from '../../transport/tls/bundle.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
+import { grpcStatusOf } from './grpc-status.ts';
 import type { createRestCallers, RestCaller } from './rest-caller.ts';
 import { writeReply } from './write-reply.ts';
 
-/** HTTP status of the Kubernetes API to the gRPC code that means the same. */
-const grpcCodes: Readonly<Record<number, status>> = {
-  400: status.INVALID_ARGUMENT,
-  401: status.UNAUTHENTICATED,
-  403: status.PERMISSION_DENIED,
-  404: status.NOT_FOUND,
-  409: status.ABORTED,
-  410: status.OUT_OF_RANGE,
-  422: status.INVALID_ARGUMENT,
-  429: status.RESOURCE_EXHAUSTED,
-  503: status.UNAVAILABLE,
-  504: status.DEADLINE_EXCEEDED,
-};
-
 function toServiceError(error: unknown, logger: Logger): Partial<ServiceError> {
-  if (error instanceof ApiError) return { code: grpcCodes[error.code] ?? status.UNKNOWN, details: error.message };
+  if (error instanceof ApiError) return grpcStatusOf(error);
   if (error instanceof GrpcError || error instanceof StoreError)
     return { code: status.FAILED_PRECONDITION, details: error.message.replace(/^etcdserver: /, '') };
   logger.error({ err: error }, 'a control call failed');

@@ -7,7 +7,8 @@ import type {
   RemoveImageRequest,
 } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
-import type { RestCaller, RestRequest } from './rest-caller.ts';
+import type { RestCaller } from './rest-caller.ts';
+import type { RestResponse } from './rest-response.ts';
 
 /** As the kubelet's `/images` answers. */
 interface KubeletImage {
@@ -36,16 +37,12 @@ function firstLine(body: Readable): Promise<string> {
   });
 }
 
-/** Asks through the API's proxy, which authorizes the caller. */
-async function askKubelet(
-  caller: RestCaller,
-  node: string,
-  request: Omit<RestRequest, 'path'>,
-): Promise<ImagesResponse> {
+/** Asks through the API's proxy, which authorizes the caller. `send` is called at once. */
+export async function askKubelet(node: string, send: (path: string) => Promise<RestResponse>): Promise<ImagesResponse> {
   if (!/^[a-z0-9][a-z0-9.-]*$/.test(node))
     throw apiError('BadRequest', `${JSON.stringify(node)} is not the name of a node`);
   const path = `/api/v1/nodes/${node}/proxy/images`;
-  const { body } = await caller.stream({ ...request, path }).catch((error: unknown) => {
+  const { body } = await send(path).catch((error: unknown) => {
     if (isApiError(error) && error.message === '404 page not found')
       throw apiError('BadRequest', "this node's balsad is too old to manage images: upgrade it");
     throw error;
@@ -63,10 +60,10 @@ async function askKubelet(
 }
 
 export const listImages = (caller: RestCaller, { node }: ListImagesRequest): Promise<ImagesResponse> =>
-  askKubelet(caller, node, { method: 'GET' });
+  askKubelet(node, (path) => caller.stream({ method: 'GET', path }));
 
 export const removeImage = (caller: RestCaller, { node, name }: RemoveImageRequest): Promise<ImagesResponse> =>
-  askKubelet(caller, node, { method: 'DELETE', query: { name } });
+  askKubelet(node, (path) => caller.stream({ method: 'DELETE', path, query: { name } }));
 
 /** Passes the archive on as fast as the node takes it; nothing is stored on the way. */
 export async function importImages(
@@ -86,14 +83,8 @@ export async function importImages(
   }
   const upload = Readable.from(chunks(), { objectMode: false });
   try {
-    call.write(
-      await askKubelet(caller, node, {
-        method: 'POST',
-        query: { name: name || undefined },
-        upload,
-        signal: ended.signal,
-      }),
-    );
+    const request = { method: 'POST', query: { name: name || undefined }, upload, signal: ended.signal } as const;
+    call.write(await askKubelet(node, (path) => caller.stream({ ...request, path })));
   } finally {
     // An upload that was refused before its end.
     if (!upload.readableEnded) ended.abort();

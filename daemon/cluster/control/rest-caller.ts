@@ -1,12 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
-import { ApiError, apiError } from '../../apimachinery/api-error.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { sendRequest } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
+import { failure, type RestResponse, successful } from './rest-response.ts';
 
 export interface RestRequest {
   readonly method: 'GET' | 'PATCH' | 'DELETE' | 'POST' | 'PUT';
@@ -18,11 +19,6 @@ export interface RestRequest {
   /** In place of `body`: bytes of unknown length. */
   readonly upload?: Readable;
   readonly signal?: AbortSignal;
-}
-
-export interface RestResponse {
-  readonly status: number;
-  readonly body: IncomingMessage;
 }
 
 /** The Kubernetes API in its wire form, as one caller sees it. The control API adds nothing to what that caller may do. */
@@ -40,23 +36,6 @@ export interface RestEndpoint {
   readonly port: number;
   /** With the certificate of a user who may impersonate. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
-}
-
-async function text(stream: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stream) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
-}
-
-async function failure(response: IncomingMessage): Promise<ApiError> {
-  const body = await text(response);
-  try {
-    const status = JSON.parse(body) as Status;
-    if (status.kind === 'Status') return new ApiError(status);
-  } catch {
-    // Not JSON: some proxies and subresources answer in plain text, which is then the message.
-  }
-  return apiError('', body.trim() || `HTTP ${response.statusCode}`, undefined, response.statusCode ?? 500);
 }
 
 /** Callers of one API server; each call of the result makes requests as that identity, by impersonation. */
@@ -122,12 +101,7 @@ export function createRestCallers(endpoint: RestEndpoint): { as(identity: Identi
   }
 
   const as = (identity: Identity): RestCaller => {
-    const stream = async (options: RestRequest): Promise<RestResponse> => {
-      const response = await send(identity, options);
-      const status = response.statusCode ?? 500;
-      if (status < 200 || status > 299) throw await failure(response);
-      return { status, body: response };
-    };
+    const stream = async (options: RestRequest): Promise<RestResponse> => successful(await send(identity, options));
     return {
       identity,
       stream,

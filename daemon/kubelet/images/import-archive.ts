@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { Readable, type Writable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
+import { freeCoalesced } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { type ArchiveImage, ImageRequestError, indexFiles, readArchiveIndex } from './archive-index.ts';
@@ -45,7 +46,10 @@ export async function copyArchive(
   });
   const write = (chunk: unknown): Promise<unknown> => new Promise((resolve) => output.write(chunk, resolve));
   void (async () => {
-    for await (const chunk of pack) await write(chunk);
+    for await (const chunk of pack) {
+      const error = await write(chunk);
+      if (!error) freeCoalesced(chunk as Buffer);
+    }
     output.end();
   })().catch(() => undefined);
   try {

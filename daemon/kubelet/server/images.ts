@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { finished } from 'node:stream/promises';
+import { coalesce } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { ImageRequestError } from '../images/archive-index.ts';
 import type { ImportedImages } from '../images/imported-images.ts';
@@ -27,8 +28,9 @@ export async function handleImages(
   const name = url.searchParams.get('name') ?? undefined;
   const gone = new AbortController();
   response.on('close', () => gone.abort());
-  // The connection must outlive a refusal, to carry the reason.
-  const body = request.iterator({ destroyOnReturn: false });
+  // Not a pipeline: the connection must outlive a refusal, to carry the reason.
+  const body = request.pipe(coalesce());
+  const received = finished(request).catch(() => body.destroy());
   let work: Promise<readonly object[]>;
   if (request.method === 'GET') work = images.list();
   else if (request.method === 'POST') work = images.import(body, { name, signal: gone.signal });
@@ -37,7 +39,8 @@ export async function handleImages(
   response.writeHead(200, { 'Content-Type': 'application/json' }).write(' ');
   response.write(`${JSON.stringify(await outcomeOf(work))}\n`);
   // Closing during an upload would lose the line in a reset. A client that has gone needs no end.
-  await body.return?.();
-  await finished(request.resume()).catch(() => undefined);
+  request.unpipe(body).resume();
+  body.destroy();
+  await received;
   response.end();
 }

@@ -130,6 +130,8 @@ await t.test('images', async (t) => {
     stdout: [server, agent].map(({ name }) => `localhost/own:latest imported on ${name}\n`).join(''),
   });
   await Promise.all([ready('own'), ready('preloaded')]);
+  const viaControlApi = [`--server=${server.namespace.address}`, `--node=${server.name}`];
+  t.match(await server.balsactl('image', 'import', ...viaControlApi, file), { code: 0, stdout: /imported on/ });
 
   const cut = await server.balsactl(
     'image',

@@ -1,0 +1,98 @@
+// The two routes of an archive to a node. Both end in the API server's proxy to the kubelet, which authorizes and audits the upload.
+import type { IncomingMessage } from 'node:http';
+import { setTimeout as delay } from 'node:timers/promises';
+import { apiError, isApiError } from '../../daemon/apimachinery/api-error.ts';
+import { grpcStatusOf } from '../../daemon/cluster/control/grpc-status.ts';
+import { askKubelet } from '../../daemon/cluster/control/images.ts';
+import { successful } from '../../daemon/cluster/control/rest-response.ts';
+import { type HttpRequest, openRequest, requestText } from '../../daemon/transport/http/client.ts';
+import { originOf } from '../../daemon/transport/http/proxy-environment.ts';
+import { liveAgent } from '../../daemon/transport/tls/live-agent.ts';
+import type { ImagesClient, ImagesResponse } from '../../proto/generated/balsa/control/v1/images.ts';
+import { type ConnectionFlags, directApiServers } from '../client/connection.ts';
+
+/** One archive on its way to one node. */
+export interface Upload {
+  /** A refusal may come before the end of the archive. */
+  readonly answer: Promise<ImagesResponse>;
+  /** `done`: the chunk is not used any more. After a failure it may never be called. */
+  write(chunk: Buffer, done: () => void): void;
+  end(): void;
+  cancel(): void;
+}
+
+/** `name`: for the archive's one image, or empty. */
+export type StartUpload = (node: string, name: string) => Upload;
+
+type ApiServer = Pick<HttpRequest, 'host' | 'port' | 'agent'>;
+
+const probeTimeoutMs = 3000;
+/** As gRPC waits before it also tries the next address. */
+const nextServerMs = 250;
+
+function throughControlApi(client: ImagesClient, node: string, name: string): Upload {
+  const stream = client.import();
+  stream.write({ node, name, chunk: Buffer.alloc(0) });
+  return {
+    answer: new Promise((resolve, reject) => stream.on('data', resolve).on('error', reject)),
+    write: (chunk, done) => stream.write({ node: '', name: '', chunk }, done),
+    end: () => stream.end(),
+    cancel: () => stream.cancel(),
+  };
+}
+
+function throughApiServer(server: ApiServer, node: string, name: string): Upload {
+  let request: ReturnType<typeof openRequest> | undefined;
+  const query = name === '' ? '' : `?${new URLSearchParams({ name })}`;
+  const post = (path: string): Promise<IncomingMessage> =>
+    new Promise((resolve, reject) => {
+      const headers = { accept: 'application/json', 'user-agent': 'balsactl' };
+      request = openRequest('https', { ...server, method: 'POST', path: `${path}${query}`, headers })
+        .on('response', resolve)
+        .on('error', ({ message }) =>
+          reject(apiError('ServiceUnavailable', `the API server does not answer: ${message}`)),
+        );
+    });
+  return {
+    answer: askKubelet(node, (path) => post(path).then(successful))
+      .catch((error: unknown) => {
+        throw isApiError(error) ? Object.assign(new Error(error.message), grpcStatusOf(error)) : error;
+      })
+      .finally(() => request?.writableEnded || request?.destroy()),
+    write: (chunk, done) => request?.write(chunk, done),
+    end: () => request?.end(),
+    cancel: () => request?.destroy(),
+  };
+}
+
+/** The first that answers and accepts the user's certificate. */
+async function findApiServer(flags: ConnectionFlags): Promise<ApiServer | undefined> {
+  const { urls, tls } = directApiServers(flags);
+  const agent = liveAgent(tls);
+  const found = new AbortController();
+  const { signal } = found;
+  const probes = urls.map(async (url, index) => {
+    await delay(index * nextServerMs, undefined, { signal });
+    const { host, port } = originOf(new URL(url));
+    const server = { host, port, agent };
+    const { code } = await requestText({
+      ...server,
+      path: '/api',
+      timeoutMs: probeTimeoutMs,
+      maxBytes: 65_536,
+      signal,
+    });
+    if (code !== 200) throw new Error(`status ${code}`);
+    return server;
+  });
+  // If the control API fails as well, its error is reported.
+  const server = await Promise.any(probes).catch(() => undefined);
+  found.abort();
+  return server;
+}
+
+/** Prefers the API server's own port: relaying through the control API takes several times the CPU time. */
+export async function chooseUploadRoute(flags: ConnectionFlags, client: ImagesClient): Promise<StartUpload> {
+  const server = await findApiServer(flags);
+  return (node, name) => (server ? throughApiServer(server, node, name) : throughControlApi(client, node, name));
+}
