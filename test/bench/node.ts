@@ -16,17 +16,19 @@ import { machineCpuSeconds, proportionalMebibytes, versionOf } from './common/pr
 import { sized } from './common/size.ts';
 import { shieldHost, Testbed } from './common/testbed.ts';
 import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
+import { baselineCommit, baselinePrograms } from './node/baseline.ts';
 import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 
 const options = new Options(['only', 'pods', 'idle']);
-const parts = options.choices('only', ['idle', 'balsa', 'balsa-runc', 'kubelet']);
+const parts = options.choices('only', ['idle', 'balsa', 'balsa-runc', 'kubelet', 'release']);
 const podCounts = options.counts('pods', sized([1, 30, 110], [2]));
 /** A node without pods is left alone for this long, and then measured for as long again. One with pods gets half the time. */
 const idleSeconds = options.count('idle', sized(30, 1));
 
 // Downloads come first: the private network has no way out.
 const peer = parts.has('kubelet') ? `${prepareKubernetesNode()}, ` : '';
+const release = parts.has('release') ? baselinePrograms() : undefined;
 enterPrivateNetwork(import.meta.url);
 
 async function printIdle(scope: Scope): Promise<void> {
@@ -49,7 +51,7 @@ async function printIdle(scope: Scope): Promise<void> {
   printRow(['idle, resident MiB', ...idle.map((usage) => figure(usage.mebibytes))]);
 }
 
-type Side = 'balsa' | 'balsa-runc' | 'kubelet';
+type Side = 'balsa' | 'balsa-runc' | 'kubelet' | 'release';
 
 /** Returns the figures of starting `count` pods, by the row's title. */
 async function measureStart(host: TestNode, count: number, start: () => Promise<number>): Promise<[string, number][]> {
@@ -91,7 +93,7 @@ async function measurePods(scope: Scope, side: Side): Promise<Map<string, number
     const cgroups = { systemd: usesSystemdCgroups(), cgroup2: hasCgroup2() };
     scope.teardown(async () => void (await Promise.all([...uids].map((uid) => removePodCgroup(uid, cgroups)))));
   }
-  const testbed = new Testbed(scope);
+  const testbed = new Testbed(scope, side === 'release' ? release : undefined);
   const server = await testbed.startServer();
   const host = testbed.host(side);
   if (side === 'kubelet') await startKubernetesNode(host, server);
@@ -123,10 +125,13 @@ await withCleanUp(async (scope) => {
   if (parts.has('idle')) await withCleanUp(printIdle);
   const measure = (side: Side) => (parts.has(side) ? withCleanUp((scope) => measurePods(scope, side)) : undefined);
   const [balsa, withRunc, kubelet] = [await measure('balsa'), await measure('balsa-runc'), await measure('kubelet')];
-  if ((balsa ?? withRunc ?? kubelet) === undefined) return;
+  const released = await measure('release');
+  if ((balsa ?? withRunc ?? kubelet ?? released) === undefined) return;
   printNote(
     `${peer}containerd ${versionOf('containerd')}, runc ${versionOf('runc')}; one HTTP probe for each pod every ${probePeriodSeconds} s.`,
   );
-  if (balsa || !withRunc) printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
+  if (balsa || (kubelet && !withRunc))
+    printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
   if (withRunc) printComparison(['runc on both sides', 'Balsa', 'kubelet and kube-proxy'], withRunc, kubelet);
+  if (released) printComparison(['against a release', 'Balsa', baselineCommit], balsa, released);
 });

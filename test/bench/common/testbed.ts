@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { Switch } from '../../harness/namespace.ts';
-import { builtPrograms, eventually, TestNode } from '../../harness/test-node.ts';
+import { builtPrograms, eventually, type Programs, TestNode } from '../../harness/test-node.ts';
 import type { Scope } from './clean-up.ts';
 import { startServer } from './processes.ts';
 
@@ -55,9 +55,11 @@ export function shieldHost(scope: Scope): void {
 /** Hosts on one switch, each a network namespace with a directory of its own. The benchmark's namespace is plugged in too. */
 export class Testbed {
   readonly #scope: Scope;
+  readonly #programs: Programs;
   readonly #switch = new Switch('switch', prefix);
 
-  constructor(scope: Scope) {
+  constructor(scope: Scope, programs = builtPrograms) {
+    this.#programs = programs;
     this.#scope = scope;
     scope.teardown(() => this.#switch.destroy());
     run('ip', 'link', 'add', 'bench0', 'type', 'veth', 'peer', 'name', 'bench', 'netns', this.#switch.name);
@@ -69,7 +71,7 @@ export class Testbed {
 
   /** Returns a host on which nothing runs yet. Its run directory is a tmpfs, as /run is. */
   host(name: string): TestNode {
-    const host = new TestNode(this.#switch.plug(name));
+    const host = new TestNode(this.#switch.plug(name), [], this.#programs);
     this.#scope.teardown(() => host.destroy());
     mkdirSync(host.runDir);
     run('mount', '-t', 'tmpfs', 'balsa-bench', host.runDir);
@@ -80,7 +82,7 @@ export class Testbed {
   async startServer(): Promise<Server> {
     const host = this.host('server');
     const [program, args] = host.namespace.enter([
-      ...builtPrograms.balsad,
+      ...host.programs.balsad,
       '--role=server',
       `--node-name=${host.name}`,
       `--node-ip=${host.namespace.address}`,
