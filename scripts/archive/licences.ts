@@ -50,7 +50,8 @@ export async function addLicences(debian: DebianFiles, stage: string): Promise<v
     ...(existsSync(join(out, 'helm')) ? [`From conda-forge, ${helmPackage}: see helm/.`, ''] : []),
     `From Debian ${suite}: see debian/<package>. common-licenses/ has the texts that those files refer to.`,
     'Debian publishes the source of each under the name and version below (apt-get source <source>=<version>).',
-    'Changed here: the loader and library path of each program, and the path of built-in modules in libnode.',
+    'Changed here: the loader and library path of each program, the path of built-in modules in libnode,',
+    'and the value of GOMAXPROCS in containerd-shim-runc-v2.',
     '',
     ...(await addDebianLicences(debian, out)),
   ];

@@ -41,6 +41,20 @@ function relocateNodeBuiltins(debian: DebianFiles, libnode: string, stage: strin
   writeFileSync(libnode, bytes);
 }
 
+/**
+ * Each pod has a shim, which starts itself with `GOMAXPROCS=4` whatever its environment says. It mostly waits, and Go's caches and
+ * threads for the other three processors are a quarter of its memory.
+ */
+function giveShimOneProcessor(shim: string): void {
+  const setting = 'GOMAXPROCS=4';
+  const bytes = readFileSync(shim);
+  const at = bytes.indexOf(setting);
+  if (at === -1 || at !== bytes.lastIndexOf(setting))
+    throw new Error(`${shim} must hold ${setting} once: adapt giveShimOneProcessor to this containerd`);
+  bytes.write('GOMAXPROCS=1', at, 'latin1');
+  writeFileSync(shim, bytes);
+}
+
 /** Copies Debian's programs into `stage`, and into its `lib` every library that they or our own machine code need. */
 export async function addPrograms(
   debian: DebianFiles,
@@ -59,6 +73,7 @@ export async function addPrograms(
       users.push(target);
     }
   }
+  giveShimOneProcessor(join(stage, 'bin/containerd-shim-runc-v2'));
   const extensions = `usr/lib/${triplet}/xtables`;
   for (const name of readdirSync(join(debian.root, extensions))) {
     const target = join(stage, 'lib/xtables', name);
