@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs';
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import path from 'node:path';
 import { networkName } from './cni-config.ts';
@@ -34,7 +34,7 @@ export async function readPodAttachments(ipamDir: string): Promise<PodAttachment
   const attachments = new Map<string, PodAttachment>();
   for (const { containerId, ifName } of await readLeases(ipamDir)) {
     if (containerId === '' || attachments.has(containerId)) continue;
-    const cached = await unlessGone(readFile(path.join(resultsDir, `${networkName}-${containerId}-${ifName}`), 'utf8'));
+    const cached = textOf(path.join(resultsDir, `${networkName}-${containerId}-${ifName}`));
     const parsed = cached === undefined ? undefined : parseCachedResult(cached);
     if (parsed !== undefined) attachments.set(containerId, { containerId, ifName, ...parsed });
   }
@@ -62,9 +62,9 @@ interface Lease {
 async function readLeases(ipamDir: string): Promise<Lease[]> {
   const directory = path.join(ipamDir, networkName);
   const leases: Lease[] = [];
-  for (const address of ((await unlessGone(readdir(directory))) ?? []).filter(isIP)) {
+  for (const address of ((await readdir(directory).catch(unlessGone)) ?? []).filter(isIP)) {
     const file = path.join(directory, address);
-    const [containerId = '', ifName = 'eth0'] = (await unlessGone(readFile(file, 'utf8')))?.trim().split(/\s+/) ?? [];
+    const [containerId = '', ifName = 'eth0'] = textOf(file)?.trim().split(/\s+/) ?? [];
     leases.push({ file, containerId, ifName });
   }
   return leases;
@@ -90,9 +90,16 @@ function parseCachedResult(text: string): Pick<PodAttachment, 'portMappings' | '
   return cached.result === undefined ? undefined : { portMappings, result: cached.result };
 }
 
-function unlessGone<T>(reading: Promise<T>): Promise<T | undefined> {
-  return reading.catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
+function unlessGone(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+  throw error;
+}
+
+/** Synchronous: while pods start, two small files of each are read every second, and trips to the thread pool would cost far more. */
+function textOf(file: string): string | undefined {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (error) {
+    return unlessGone(error);
+  }
 }

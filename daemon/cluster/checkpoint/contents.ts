@@ -115,6 +115,12 @@ export const objectKey = ({ resource }: Resource, { namespace, name }: ObjectKey
 export const tokenKey = ({ spec }: TokenRequest): string =>
   `token ${spec.boundObjectRef?.uid} ${spec.expirationSeconds} ${spec.audiences?.join()}`;
 
+/** The pods that may need `key`: a token is for one pod alone. */
+export function candidatesFor(key: string, ownPods: readonly Pod[]): readonly Pod[] {
+  const [kind, uid] = key.split(' ');
+  return kind === 'token' ? ownPods.filter(({ metadata }) => (metadata.uid ?? '') === uid) : ownPods;
+}
+
 export type Fetch = (client: ApiClient) => Promise<unknown>;
 
 function tokenRequestsOf({ metadata: { name = '', uid = '' }, spec }: Pod): TokenRequest[] {

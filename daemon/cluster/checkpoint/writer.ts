@@ -12,7 +12,14 @@ import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { wasRemoved } from '../left-cluster.ts';
 import { markBehind, markCurrent } from './behind-marker.ts';
 import { Collection } from './collection.ts';
-import { type Fetch, neededBy, ownPodsKey, requiredCollections, withoutBookkeeping } from './contents.ts';
+import {
+  candidatesFor,
+  type Fetch,
+  neededBy,
+  ownPodsKey,
+  requiredCollections,
+  withoutBookkeeping,
+} from './contents.ts';
 import {
   type CheckpointContents,
   CheckpointFiles,
@@ -100,7 +107,7 @@ export class CheckpointWriter implements Recorder {
     const text = object && JSON.stringify(withoutBookkeeping(object));
     const known = this.#objects.get(key);
     const file = text === undefined ? undefined : this.#files.nameOf(text);
-    if (known === undefined ? !this.#needed().has(key) : known.entry.file === file) return;
+    if (known === undefined ? !this.#needed(key).has(key) : known.entry.file === file) return;
     const volume = (object as PersistentVolumeClaim | undefined)?.spec?.volumeName;
     this.#objects.set(key, { entry: { ...(file && { file }), ...(volume && { volume }) }, text });
     this.#schedule();
@@ -164,9 +171,10 @@ export class CheckpointWriter implements Recorder {
     return [...(this.#informers.get(key) ?? [])].find((informer) => informer.hasSynced());
   }
 
-  #needed(): Map<string, Fetch> {
+  /** With `key`, pods that cannot need it are left out. */
+  #needed(key = ''): Map<string, Fetch> {
     const pods = this.#synced(ownPodsKey(this.#options.nodeName))?.lister.list() ?? [];
-    return neededBy(pods as readonly Pod[], (key) => this.#objects.get(key)?.entry.volume);
+    return neededBy(candidatesFor(key, pods as readonly Pod[]), (claim) => this.#objects.get(claim)?.entry.volume);
   }
 
   /** Takes over what is intact of the last run's checkpoint. */

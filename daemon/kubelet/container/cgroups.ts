@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -89,7 +90,7 @@ async function makeCgroup(root: string, path: string, cgroup2: boolean): Promise
     if (cgroup2)
       await ignoring(['ENOENT', 'EROFS', 'EBUSY'], writeFile(join(at, 'cgroup.subtree_control'), enable.join(' ')));
     at = join(at, part);
-    await ignoring(['EEXIST', 'ENOENT', 'EROFS', 'EPERM'], mkdir(at));
+    if (!existsSync(at)) await ignoring(['EEXIST', 'ENOENT', 'EROFS', 'EPERM'], mkdir(at));
   }
 }
 

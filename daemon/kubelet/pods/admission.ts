@@ -47,9 +47,10 @@ export function shortagesFor(
   const active = others.filter((other) => !isOver(other));
   return nodeResourcesOf(pod).flatMap((name) => {
     const requested = requestOf(pod, name);
+    if (requested === 0) return [];
     const capacity = amountOf(name, allocatable[name]);
     const used = active.reduce((sum, other) => sum + requestOf(other, name), 0);
-    if (requested === 0 || requested + used <= capacity) return [];
+    if (requested + used <= capacity) return [];
     const facts = `requested: ${requested}, used: ${used}, capacity: ${capacity}`;
     const refusal = { reason: `OutOf${name}`, message: `Node didn't have enough resource: ${name}, ${facts}` };
     return [{ name, amount: requested + used - capacity, refusal }];

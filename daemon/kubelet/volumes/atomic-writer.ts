@@ -1,16 +1,4 @@
-import {
-  chmod,
-  lstat,
-  mkdir,
-  mkdtemp,
-  readdir,
-  readFile,
-  readlink,
-  rename,
-  rm,
-  symlink,
-  writeFile,
-} from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 export interface PayloadFile {
@@ -71,8 +59,7 @@ export async function writePayload(
   await mkdir(directory, { recursive: true });
   const old = await currentVersion(directory);
   if (old !== undefined && (await holds(join(directory, old), payload).catch(() => false))) {
-    await linkNames(directory, payload);
-    await removeLeftovers(directory, old, payload);
+    await updateNames(directory, old, payload);
     return false;
   }
   const stamp = new Date().toISOString().replace(/[-T:]/g, '_').replace('Z', '');
@@ -80,7 +67,7 @@ export async function writePayload(
   await chmod(version, 0o755);
   for (const [path, { data, mode }] of payload) {
     const file = join(version, path);
-    await mkdir(dirname(file), { recursive: true, mode: 0o755 });
+    if (path.includes('/')) await mkdir(dirname(file), { recursive: true, mode: 0o755 });
     await writeFile(file, data);
     await chmod(file, mode); // Not subject to the umask.
   }
@@ -89,26 +76,20 @@ export async function writePayload(
   await rm(next, { force: true });
   await symlink(version.slice(directory.length + 1), next);
   await rename(next, join(directory, DATA));
-  await linkNames(directory, payload);
-  await removeLeftovers(directory, version.slice(directory.length + 1), payload);
+  await updateNames(directory, version.slice(directory.length + 1), payload);
   return true;
 }
 
 const firstElements = (payload: Payload): Set<string> =>
   new Set([...payload.keys()].map((path) => path.split('/')[0] ?? path));
 
-async function linkNames(directory: string, payload: Payload): Promise<void> {
-  for (const name of firstElements(payload)) {
-    const link = join(directory, name);
-    const present = await lstat(link).catch(() => undefined);
-    if (present === undefined) await symlink(join(DATA, name), link);
-  }
-}
-
-/** Names that are no longer in the payload, and versions (of a writer that was killed, too) that nothing points to. */
-async function removeLeftovers(directory: string, version: string, payload: Payload): Promise<void> {
+/** Links the payload's names. Removes other names, and versions (of a writer that was killed, too) that nothing points to. */
+async function updateNames(directory: string, version: string, payload: Payload): Promise<void> {
   const keep = firstElements(payload);
-  for (const entry of await readdir(directory, { withFileTypes: true })) {
+  const entries = await readdir(directory, { withFileTypes: true });
+  const present = new Set(['.', ...entries.map(({ name }) => name)]);
+  for (const name of keep) if (!present.has(name)) await symlink(join(DATA, name), join(directory, name));
+  for (const entry of entries) {
     const { name } = entry;
     // A mount point: removing it would unmount another volume in the containers.
     if (!entry.isSymbolicLink() && !name.startsWith('..')) continue;
