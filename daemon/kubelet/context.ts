@@ -18,6 +18,7 @@ import type { Pressures } from './node/node-status.ts';
 import type { PodRanges } from './node/pod-ranges.ts';
 import type { KubeletPaths } from './paths.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
+import type { SandboxQueue } from './pods/sandbox-queue.ts';
 import type { ProbeManager } from './probes/probe-manager.ts';
 import type { ContainerRuntime } from './runtime.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
@@ -66,6 +67,9 @@ export interface KubeletContext {
   networkProblem(): string | undefined;
   /** Resolves once NetworkPolicies hold for a pod at its sandbox's addresses. Rejects when they cannot be enforced. */
   readonly isolate?: ((pod: Pod, ips: readonly string[]) => Promise<void>) | undefined;
+  /** False only if the cluster is known to have none. */
+  mayHaveNetworkPolicies(): boolean;
+  readonly sandboxQueue: SandboxQueue;
   readonly simulation?: Simulation | undefined;
   pressures(): Pressures;
   isShuttingDown(): boolean;

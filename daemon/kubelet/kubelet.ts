@@ -24,6 +24,7 @@ export interface KubeletOptions {
   readonly podObjects?: ((client: ApiClient) => Pick<ApiClient, 'get' | 'createSubresource'>) | undefined;
   /** See `KubeletContext`. */
   readonly isolate?: KubeletContext['isolate'];
+  readonly mayHaveNetworkPolicies?: KubeletContext['mayHaveNetworkPolicies'];
   /** The ranges from which Balsa's pod network gives out addresses on this host. */
   readonly podCidrs?: () => readonly string[];
   readonly nodeName: string;

@@ -142,6 +142,13 @@ export async function startNodeKubelet(
     podObjects: checkpoint && ((client) => fallbackClient(client, checkpoint)),
     podCidrs: () => configuredPodCidrs(context.config.dataDir),
     isolate: isDisabled(context.config, 'network-policy') ? undefined : (pod, ips) => policies().isolate(pod, ips),
+    mayHaveNetworkPolicies() {
+      try {
+        return policies().mayHavePolicies();
+      } catch {
+        return true; // The component is disabled, or down, which `isolate` reports.
+      }
+    },
   });
 }
 

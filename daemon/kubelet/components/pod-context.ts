@@ -23,6 +23,7 @@ import { readMachine } from '../node/host-facts.ts';
 import { NodeHealth } from '../node/node-health.ts';
 import { PodRanges } from '../node/pod-ranges.ts';
 import { PodWorkers } from '../pods/pod-workers.ts';
+import { createSandboxQueue } from '../pods/sandbox-queue.ts';
 import { ProbeManager } from '../probes/probe-manager.ts';
 import { cachedFeatures } from '../runtime-features.ts';
 import { traitsOf } from '../runtime-traits.ts';
@@ -176,6 +177,8 @@ export function createPodParts(
     networkProblem: () => health.networkProblem ?? context.podRanges.problem,
     // A static pod runs also when there is no API to read policies from.
     isolate: async (pod, ips) => (isStatic(pod) ? undefined : options.isolate?.(pod, ips)),
+    mayHaveNetworkPolicies: options.mayHaveNetworkPolicies ?? (() => true),
+    sandboxQueue: createSandboxQueue(systemClock),
     pressures: () => health.pressures,
     isShuttingDown: () => health.isShuttingDown,
     expireVolumeSources: sources.expire,

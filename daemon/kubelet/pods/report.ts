@@ -15,7 +15,12 @@ function resizeFindings({ pendingResize, resizing, resizeError }: PodState) {
 }
 
 /** Works out the pod's status from what is known now, and hands it on to be written. */
-export async function reportStatus(context: KubeletContext, state: PodState, terminated: boolean): Promise<PodStatus> {
+export async function reportStatus(
+  context: KubeletContext,
+  state: PodState,
+  terminated: boolean,
+  delayMs = 0,
+): Promise<PodStatus> {
   const { pod, verdict } = state;
   if (verdict?.refused === true) {
     // Nothing is known of the containers of a pod that was never let in.
@@ -41,6 +46,6 @@ export async function reportStatus(context: KubeletContext, state: PodState, ter
     ...(verdict === undefined ? {} : { verdict }),
     resize: resizeFindings(state),
   });
-  context.status.set(pod, status);
+  context.status.set(pod, status, delayMs);
   return status;
 }

@@ -31,6 +31,8 @@ import { withUsedVolumes } from './used-volumes.ts';
 const VOLUME_REFRESH_MS = 60_000;
 /** How often a pod checks whether its volumes have been attached, and after how long an event says that they have not. */
 const PENDING_VOLUME = { retryMs: 500, timeoutMs: 123_000 };
+/** Containers that start within this time share one status write with their sandbox. */
+const SANDBOX_STATUS_DELAY_MS = 1000;
 
 /** A step failed in a way that was reported; try again after the pod's back-off, or at a certain time. */
 export class SyncError extends Error {
@@ -157,9 +159,10 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
     const features = await context.runtimeFeatures();
     requireUserNamespace(pod, handler, features);
     reportIgnoredFields(context, pod, features);
-    await context.runtime.runPodSandbox(config, handler);
+    await context.sandboxQueue(state.ending.signal, () => context.runtime.runPodSandbox(config, handler));
     context.metrics.startedPods.inc();
   } catch (error) {
+    state.ending.signal.throwIfAborted();
     const message = `Failed to create pod sandbox: ${errorMessage(error)}`;
     context.events.pod(pod, 'Warning', 'FailedCreatePodSandBox', message);
     throw new SyncError(message);
@@ -355,7 +358,8 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
     await prepareClaims(context, state);
     await createSandbox(context, state, config);
     state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
-    await reportStatus(context, state, false);
+    // Other nodes' NetworkPolicies need the pod's address before its first connection.
+    await reportStatus(context, state, false, context.mayHaveNetworkPolicies() ? 0 : SANDBOX_STATUS_DELAY_MS);
   } else if (actions.kills.length > 0) state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
   await limitBandwidth(context, state);
   const { started, failed, retryMs } = await startAll(context, state, order, config, volumes);

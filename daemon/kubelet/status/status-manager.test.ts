@@ -35,3 +35,22 @@ t.test('a status that was stored without an answer is taken back', async (t) => 
   await manager.flush(web.metadata.uid);
   t.same(await conditions(), ['Ready']);
 });
+
+t.test('a delayed status is written unless a newer one replaces it', async (t) => {
+  const written: string[] = [];
+  const client = {
+    async patch(_resource, _key, patch) {
+      written.push(patch.status.message);
+      return patch;
+    },
+  };
+  const manager = new StatusManager(client, recordingLogger().logger);
+  const web = pod('web', {}, { uid: 'web' });
+  manager.set(web, { message: 'replaced' }, 1);
+  manager.set(web, { message: 'running' });
+  await manager.flush('web');
+  manager.set(web, { message: 'pulling' }, 1);
+  t.same(written, ['running']);
+  await manager.flush('web');
+  t.same(written, ['running', 'pulling']);
+});

@@ -109,7 +109,8 @@ export class StatusManager {
     return this.#entries.get(uid)?.status;
   }
 
-  set(pod: Pod, status: PodStatus): void {
+  /** With `delayMs`, the write may wait that long for a newer status to replace it. */
+  set(pod: Pod, status: PodStatus, delayMs = 0): void {
     const uid = uidOf(pod);
     const entry = this.#entries.get(uid);
     if (entry === undefined) {
@@ -126,7 +127,9 @@ export class StatusManager {
       entry.pod = pod;
       entry.status = status;
     }
-    this.#write(uid);
+    const write = (): void => this.#write(uid);
+    if (delayMs === 0) write();
+    else setTimeout(guarded(this.#logger, write), delayMs).unref();
   }
 
   /** Takes a pod from the watch. A status that another has changed, as the node controller does while a node is away, is written again. */
@@ -264,8 +267,9 @@ function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? '';
   const entries = Object.entries(value)
-    .filter(([, one]) => Boolean(one) && !['{}', '[]'].includes(canonical(one)))
+    .map(([key, one]) => [key, one ? canonical(one) : ''] as const)
+    .filter(([, text]) => !['', '{}', '[]'].includes(text))
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([key, one]) => `${JSON.stringify(key)}:${canonical(one)}`);
+    .map(([key, text]) => `${JSON.stringify(key)}:${text}`);
   return `{${entries.join()}}`;
 }

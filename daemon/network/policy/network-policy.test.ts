@@ -29,6 +29,7 @@ async function holdsPodsWhileBroken(t: Test, part: 'API' | 'kernel', cause: RegE
   const isolate = () => enforcer.isolate(pod('web', { nodeName: 'here' }, { namespace: 'default' }), ['10.0.0.1']);
   await until(() => cause.test(enforcer.problem() ?? ''));
   await t.rejects(isolate(), cause);
+  t.ok(enforcer.mayHavePolicies());
   broken = undefined;
   await eventually('the pod may start', () => isolate().then(() => true));
   t.equal(enforcer.problem(), undefined);

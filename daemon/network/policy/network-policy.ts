@@ -40,6 +40,8 @@ export interface NetworkPolicyEnforcer {
    * containers must wait.
    */
   isolate(pod: Pod, ips: readonly string[]): Promise<void>;
+  /** False only if the cluster is known to have none. */
+  mayHavePolicies(): boolean;
   /** Why the policies are not in force, if they are not. */
   problem(): string | undefined;
   stop(): Promise<void>;
@@ -100,13 +102,18 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     logger,
   });
   const always = { onAdd: request, onUpdate: request, onDelete: request };
+  const mayHavePolicies = (): boolean => !ready || policyInformer.lister.list().length > 0;
+  const podChanged = (): void => {
+    if (mayHavePolicies()) request();
+  };
   const unsubscribe = [
     policyInformer.addHandler(always),
     namespaceInformer.addHandler(always),
     podInformer.addHandler({
-      ...always,
+      onAdd: podChanged,
+      onDelete: podChanged,
       onUpdate: (pod, old) => {
-        if (matters(pod) !== matters(old)) request();
+        if (matters(pod) !== matters(old)) podChanged();
       },
     }),
   ];
@@ -122,6 +129,7 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     Promise.race([work.then(() => true), delay(ms, false, { ref: false })]);
   return {
     synced,
+    mayHavePolicies,
     problem: () => (ready || performance.now() < readBy ? loop.problem : unread),
     async isolate(pod, ips) {
       if (!ready) await within(timeoutMs, started);
