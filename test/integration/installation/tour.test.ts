@@ -1,15 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { SmallHost } from '../../harness/small-host.ts';
+import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
-/** The README's tour, with real kubectl, containerd, CNI and nftables: what a user does in the first five minutes. */
+/** The README's tour, with real kubectl, containerd, CNI and nftables: a user's first five minutes, on the smallest supported host. */
 requireRoot();
 t.setTimeout(300_000);
 t.jobs = 1;
 
 const manifest = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
-const node = createTestNode(t);
+const limitMiB = 512;
+const host = new SmallHost(t, limitMiB);
+const node = createTestNodesOf(t, { ...builtPrograms, balsad: host.enter(builtPrograms.balsad) }, 1)[0]!;
 const { namespace } = node;
 
 const curl = (url: string): Promise<string> => namespace.exec(['curl', '-sS', '--max-time', '5', url]);
@@ -58,6 +61,12 @@ await t.test('the cluster IP and the node port reach every pod', async (t) => {
   t.same([...(await answeringPods(`http://${namespace.address}:30080/`))].sort(), pods);
 });
 
+await t.test('an Ingress reaches the pods', async (t) => {
+  await node.kubectl(['create', 'ingress', 'web', '--rule=/*=web:80']);
+  const answers = async (): Promise<boolean> => /hello from web-/.test(await curl(`http://${namespace.address}/`));
+  await t.resolves(eventually('HAProxy answers', answers));
+});
+
 await t.test('describe, logs and exec', async (t) => {
   const [pod = ''] = await podNames();
   const described = await node.kubectl(['describe', 'pod', pod]);
@@ -95,9 +104,28 @@ await t.test('a service name resolves and answers inside a pod', async (t) => {
   );
 });
 
-await t.test('scale, rolling update, undo', async (t) => {
+await t.test(`five pods and all that runs them fit into ${limitMiB} MiB`, async (t) => {
   await node.kubectl(['scale', 'deployment/web', '--replicas=5']);
   await eventually('five pods ready', async () => /web +5\/5 /.test(await node.kubectl(['get', 'deployment', 'web'])));
+  const { inside, outside } = host.commandsOf(node.ownProcesses());
+  t.same(outside, []);
+  for (const program of [
+    'balsad.js',
+    'containerd --config',
+    'containerd-shim',
+    'balsa-dns',
+    'haproxy',
+    'pause',
+    'httpd',
+  ])
+    t.match(inside.join('\n'), program);
+  const usedMiB = host.workingSetMiB();
+  t.ok(usedMiB < limitMiB, `${usedMiB} MiB with the programs' code`);
+  const { status } = JSON.parse(await node.kubectl(['get', 'node', node.name, '-o', 'json']));
+  t.equal(status.allocatable.memory, `${limitMiB - 100}Mi`);
+});
+
+await t.test('scale down, rolling update, undo', async (t) => {
   await node.kubectl(['scale', 'deployment/web', '--replicas=2']);
   await eventually('two pods left', async () => (await podNames()).length === 2);
   await node.kubectl(['set', 'image', 'deployment/web', 'web=balsa.local/demo:v2']);
@@ -130,6 +158,13 @@ await t.test('deleting the Deployment removes its pods, and the Service then ref
   );
   await eventually('no pod is left', async () => (await node.kubectl(['get', 'pods', '-o', 'name'])) === '');
   await t.rejects(curl(`http://${namespace.address}:30080/`));
+});
+
+await t.test('memory was never short', async (t) => {
+  t.equal(host.oomKills(), 0);
+  const reasons = await node.kubectl(['get', 'events', '-A', '-o', 'jsonpath={.items[*].reason}']);
+  t.match(reasons, 'NodeHasSufficientMemory');
+  t.notMatch(reasons, /NodeHasInsufficientMemory|Evict/);
 });
 
 await t.test('it stops in order', async (t) => {
