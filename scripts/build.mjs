@@ -52,11 +52,10 @@ const descriptions = 'descriptions.generated.json';
 
 async function bundles() {
   // esbuild is there once the packages are.
-  const { bundle, bundleAsScript, bundleConsolePage } = await import('./bundle.mjs');
+  const { bundle, bundleAsScript, bundleConsolePage, compact } = await import('./bundle.mjs');
   const define = { __sourceCommit: JSON.stringify(readFileSync(join(root, 'dist/commit.json'), 'utf8')) };
   const inputs = await bundle(
     {
-      balsad: 'daemon/main.ts',
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
       'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
       'acme-library': 'daemon/acme/acme-library.ts',
@@ -71,6 +70,7 @@ async function bundles() {
     'dist',
     define,
   );
+  inputs.push(...(await bundle({ balsad: 'daemon/main.ts' }, 'dist', define, compact)));
   inputs.push(...(await bundleConsolePage('dist')));
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
   inputs.push(...(await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js', define)));

@@ -28,8 +28,14 @@ const requireHttp = {
 const inputsOf = ({ outputs }) =>
   Object.values(outputs).flatMap(({ inputs }) => Object.keys(inputs).filter((file) => inputs[file].bytesInOutput > 0));
 
+/**
+ * For a program that runs all day. V8 keeps its source, and a table of its lines. Names stay, for stack traces; lines are bounded,
+ * as Node prints the one that a fatal error comes from.
+ */
+export const compact = { minifyWhitespace: true, lineLimit: 500 };
+
 /** `entryPoints`: the sources by the name of their bundle in `outdir`. */
-export async function bundle(entryPoints, outdir, define = {}) {
+export async function bundle(entryPoints, outdir, define = {}, layout = {}) {
   const { outputFiles, metafile } = await build({
     absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
     entryPoints,
@@ -39,6 +45,7 @@ export async function bundle(entryPoints, outdir, define = {}) {
     target: 'node20',
     format: 'esm',
     minifySyntax: true,
+    ...layout,
     sourcemap: 'linked',
     metafile: true,
     define,

@@ -53,8 +53,10 @@ export function addApplication(stage: string): void {
   for (const { from, to, replace, executable } of edited) {
     let text = readFileSync(join(projectRoot, from), 'utf8');
     for (const [old, replacement] of Object.entries(replace)) {
-      if (!text.includes(old)) throw new Error(`${from} has no ${old} to replace: see scripts/archive/application.ts`);
-      text = text.replaceAll(old, replacement);
+      // A bundle's strings may continue on the next line after any character.
+      const pattern = new RegExp([...old].map((character) => `[${character}]`).join('(?:\\\\\\n)?'), 'g');
+      if (!pattern.test(text)) throw new Error(`${from} has no ${old} to replace: see scripts/archive/application.ts`);
+      text = text.replaceAll(pattern, replacement);
     }
     const target = join(stage, to);
     mkdirSync(dirname(target), { recursive: true });

@@ -28,7 +28,7 @@ const built = await buildArchive(process.arch === 'arm64' ? 'arm64' : 'amd64', s
 const next = version.replace(/(\d+)\.\d+$/, (_, minor) => `${Number(minor) + 1}.0`);
 const makeReleases = `pack() { tar -I 'pigz -1' -cf $1.tar.gz balsa; sha256sum $1.tar.gz >$1.tar.gz.sha256; }
   tar -xzf "$0"
-  sed -i -E 's/^( *version[0-9]* = )package_default[0-9]*\\.version/\\1"${next}"/' balsa/app/balsad.js
+  sed -i -zE 's/(\\bversion[0-9]*=\\s*)package_default[0-9]*\\s*\\.\\s*version/\\1"${next}"/' balsa/app/balsad.js
   sed -i 's/^version=.*/version=${next}/' balsa/RELEASE
   echo >>balsa/app/native/balsa-dns
   pack next

@@ -216,7 +216,7 @@ await t.test('run again it upgrades: pods run on and options are kept', { timeou
     [
       '-ec',
       `tar -xzf "$0"
-    sed -i -E 's/^( *version[0-9]* = )package_default[0-9]*\\.version/\\1"99.0.0"/' balsa/app/balsad.js
+    sed -i -zE 's/(\\bversion[0-9]*=\\s*)package_default[0-9]*\\s*\\.\\s*version/\\1"99.0.0"/' balsa/app/balsad.js
     tar -I 'pigz -1' -cf next.tar.gz balsa && rm -r balsa && sha256sum next.tar.gz >next.tar.gz.sha256`,
       built,
     ],
