@@ -15,7 +15,7 @@ import { catchUncaught } from './lib/uncaught-errors.ts';
 import { buildVersion } from './lib/version.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
-import { releaseIdleMemory } from './node/idle-memory.ts';
+import { releaseIdleMemory, releaseScarceMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
 import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
@@ -213,6 +213,7 @@ async function run(): Promise<void> {
     throw error;
   });
   releaseIdleMemory(logger);
+  releaseScarceMemory(logger);
   // Should a client's data ever lead to what all objects inherit, the request fails and nothing is added there.
   Object.preventExtensions(Object.prototype);
 }

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { createLogger } from '../lib/logger.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
-import { ownMemory, releaseIdleMemory } from './idle-memory.ts';
+import { ownMemory, releaseIdleMemory, releaseScarceMemory } from './idle-memory.ts';
 
 t.test('memory is released after a burst, and at no other time', async (t) => {
   const clock = new ManualClock();
@@ -34,6 +34,33 @@ t.test('memory is released after a burst, and at no other time', async (t) => {
   t.match(await run(10, 0.01, 200), { collect: 0 }, 'what is left is in use');
   await run(1, 0.5, 3000);
   t.match(await run(3, 0.01, 3000), { collect: 0 }, 'a heap whose collection would be a long pause');
+});
+
+t.test('a small host that runs short gets memory back during a burst', async (t) => {
+  const mib = 2 ** 20;
+  const collections = async (hostMib: number, availableMib: number, growthMib: number): Promise<number> => {
+    const clock = new ManualClock();
+    let [residentMib, count] = [150, 0];
+    const memory = {
+      heap: () => ({ usedBytes: 50 * mib }),
+      residentBytes: () => residentMib * mib,
+      hostBytes: () => hostMib * mib,
+      availableBytes: () => availableMib * mib,
+      collect: async () => void count++,
+      async trim() {},
+    };
+    releaseScarceMemory(createLogger('test', 'silent'), memory, clock);
+    residentMib += growthMib;
+    for (let second = 0; second < 10; second++) {
+      clock.advance(1000);
+      await setImmediate();
+    }
+    return count;
+  };
+  t.equal(await collections(512, 150, 50), 1, 'once, as what is left is in use');
+  t.equal(await collections(512, 300, 50), 0, 'there is room');
+  t.equal(await collections(512, 150, 5), 0, 'the pods have taken it');
+  t.equal(await collections(8192, 150, 50), 0, 'a large host');
 });
 
 t.test('collecting shrinks the real heap', async (t) => {

@@ -1,6 +1,8 @@
+import { freemem, totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { alignedDelayMs } from '../lib/periodic.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
 
 const checkIntervalMs = 10_000;
@@ -12,11 +14,18 @@ const collectAfterIdleChecks = [2, 11];
 const minGrowthBytes = 24 << 20;
 /** Collecting a larger heap at once would hold up requests for too long. It is left to V8, which marks it in steps. */
 const maxUsedBytes = 384 << 20;
+/** Up to this size, the garbage of one burst can take a host to the kubelet's eviction threshold. */
+const smallHostBytes = 1 << 30;
+/** Far enough above the default threshold of 100 MiB to act before the kubelet does. */
+const scarceBytes = 224 << 20;
 
 /** This process, as far as its memory is concerned. */
 export interface ProcessMemory {
   cpuMs(): number;
   heap(): { readonly usedBytes: number; readonly residentBytes: number };
+  residentBytes(): number;
+  hostBytes(): number;
+  availableBytes(): number;
   /** Collects all garbage, and shrinks the heap. */
   collect(): Promise<void>;
   /** Returns the C library's free memory to the kernel. By itself, glibc returns only the end of each of its heaps. */
@@ -32,6 +41,9 @@ export const ownMemory: ProcessMemory = {
     const { used_heap_size, total_physical_size, external_memory } = getHeapStatistics();
     return { usedBytes: used_heap_size, residentBytes: total_physical_size + external_memory };
   },
+  residentBytes: () => process.memoryUsage.rss(),
+  hostBytes: totalmem,
+  availableBytes: freemem,
   async collect() {
     if (!process.features.inspector) return;
     // Unlike `gc()`, this also compacts the heap. The session is within the process, and opens no port.
@@ -65,6 +77,32 @@ export function releaseIdleMemory(logger: Logger, memory: ProcessMemory = ownMem
   const schedule = (): void => {
     cpuMs = memory.cpuMs();
     clock.after(checkIntervalMs, () => {
+      void check()
+        .catch((err: unknown) => logger.warn({ err }, 'cannot return free memory to the kernel'))
+        .then(schedule);
+    });
+  };
+  schedule();
+}
+
+/** On a small host that runs short, returns the memory of a burst while it lasts, so that no pod is evicted for the daemon's garbage. */
+export function releaseScarceMemory(
+  logger: Logger,
+  memory: ProcessMemory = ownMemory,
+  clock: Clock = systemClock,
+): void {
+  if (memory.hostBytes() > smallHostBytes) return;
+  let smallestBytes = memory.residentBytes();
+  const check = async (): Promise<void> => {
+    const residentBytes = memory.residentBytes();
+    smallestBytes = Math.min(smallestBytes, residentBytes);
+    if (residentBytes < smallestBytes + minGrowthBytes || memory.availableBytes() > scarceBytes) return;
+    if (memory.heap().usedBytes < maxUsedBytes) await memory.collect();
+    await memory.trim();
+    smallestBytes = memory.residentBytes();
+  };
+  const schedule = (): void => {
+    clock.after(alignedDelayMs(1000), () => {
       void check()
         .catch((err: unknown) => logger.warn({ err }, 'cannot return free memory to the kernel'))
         .then(schedule);
