@@ -49,6 +49,7 @@ async function printIdle(scope: Scope): Promise<void> {
   printRow(['restart to Ready, s', figure(second), figure(rejoined)]);
   printRow(['idle, % of a core', ...idle.map((usage) => figure(usage.percentOfCore))]);
   printRow(['idle, resident MiB', ...idle.map((usage) => figure(usage.mebibytes))]);
+  printRow(['of that anonymous, MiB', ...idle.map((usage) => figure(usage.anonymousMebibytes))]);
 }
 
 type Side = 'balsa' | 'balsa-runc' | 'kubelet' | 'release';

@@ -29,6 +29,10 @@ function statFields(pid: number): string[] | undefined {
 export const proportionalMebibytes = (pid: number): number =>
   Number(/^Pss:\s+(\d+)/m.exec(procFile(pid, 'smaps_rollup') ?? '')?.[1] ?? 0) / 1024;
 
+/** Returns the resident memory that no file backs, and that the kernel therefore cannot give to pods. */
+export const anonymousMebibytes = (pid: number): number =>
+  Number(/^RssAnon:\s+(\d+)/m.exec(procFile(pid, 'status') ?? '')?.[1] ?? 0) / 1024;
+
 /** Returns the time that all cores have worked, kernel threads and interrupts included. */
 export function machineCpuSeconds(): number {
   const [, user, nice, system, , , irq, softirq] = readFileSync('/proc/stat', 'utf8').split(/\s+/);

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TestNode } from '../../harness/test-node.ts';
-import { commandOf, cpuSeconds, residentMebibytes, withDescendants } from './processes.ts';
+import { anonymousMebibytes, commandOf, cpuSeconds, residentMebibytes, withDescendants } from './processes.ts';
 
 export interface HostProcesses {
   /** balsad and its helpers, or the kubelet and kube-proxy. */
@@ -22,6 +22,7 @@ export const totalCpuSeconds = (pids: readonly number[]): number => pids.reduce(
 export interface Usage {
   readonly percentOfCore: number;
   readonly mebibytes: number;
+  readonly anonymousMebibytes: number;
 }
 
 /** Returns the processes' CPU use over the next `seconds`, and their resident memory at the end. */
@@ -31,5 +32,6 @@ export async function usageOver(seconds: number, pids: readonly number[]): Promi
   return {
     percentOfCore: (100 * (totalCpuSeconds(pids) - before)) / seconds,
     mebibytes: pids.reduce((sum, pid) => sum + (commandOf(pid) === undefined ? 0 : residentMebibytes(pid)), 0),
+    anonymousMebibytes: pids.reduce((sum, pid) => sum + anonymousMebibytes(pid), 0),
   };
 }
