@@ -59,7 +59,7 @@ export function showLeader(
       .catch((error: unknown) => logger.warn({ err: error }, 'cannot update the leader Leases'));
   };
   renew();
-  const timer = every(renewMs, { logger }, renew);
+  const timer = every(renewMs, { logger, isAligned: true }, renew);
   return {
     async stop() {
       void timer.stop();

@@ -68,7 +68,7 @@ export function watchNodeIp({ nodeIp, held, mayFallBack, onChange }: AddressWatc
     end();
     onChange(address);
   };
-  const timer = every(pollMs, {}, () => {
+  const timer = every(pollMs, { isAligned: true }, () => {
     const next = nextAddress(nodeIp, held);
     polls = next?.address === last ? polls + 1 : 1;
     last = next?.address;

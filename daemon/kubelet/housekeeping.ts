@@ -136,7 +136,9 @@ export class Housekeeping {
     const { logger } = this.#options.context;
     const failed = (err: unknown): void => logger.warn({ err, chore: chore.name }, 'housekeeping failed');
     const run = (): Promise<void> => chore.run().catch(failed);
-    this.#timers.push(every(chore.everyMs, { logger }, chore.overlaps ? () => waitBriefly(run()) : run));
+    this.#timers.push(
+      every(chore.everyMs, { logger, isAligned: true }, chore.overlaps ? () => waitBriefly(run()) : run),
+    );
   }
 
   #userOf(directory: string): string | undefined {

@@ -41,6 +41,36 @@ t.test("an interval beyond the range of Node's timers is kept", async (t) => {
   t.same(days, [30, 60]);
 });
 
+t.test('aligned tasks run in the same moments, whenever they began', async (t) => {
+  let now = 0;
+  // Node 20's mock timers go on with an interval that is cleared in its own callback.
+  const timers = new Set<{ run(): void; dueAt: number }>();
+  mock.method(globalThis, 'setInterval', (run: () => void, ms: number) => {
+    const timer = { run, dueAt: now + ms, unref() {} };
+    timers.add(timer);
+    return timer;
+  });
+  mock.method(globalThis, 'clearInterval', (timer) => timers.delete(timer));
+  mock.method(performance, 'now', () => now);
+  t.teardown(() => mock.reset());
+  const runs = { sync: [], async: [] };
+  const advanceTo = async (time: number): Promise<void> => {
+    while (now < time) {
+      now += 100;
+      for (const { run, dueAt } of [...timers]) if (dueAt <= now) run();
+      await nextTurn();
+    }
+  };
+  await advanceTo(300);
+  const first = every(1000, { isAligned: true }, () => runs.sync.push(now));
+  await advanceTo(800);
+  every(2000, { isAligned: true }, async () => runs.async.push(now));
+  await advanceTo(3000);
+  await first.stop();
+  await advanceTo(7000);
+  t.same(runs, { sync: [1000, 2000, 3000], async: [3000, 5000, 7000] });
+});
+
 t.test('repeat ends with its signal, or with the first failure', async (t) => {
   const abort = new AbortController();
   let steps = 0;

@@ -11,13 +11,26 @@ export interface PeriodicOptions {
   readonly logger?: Logger | undefined;
   /** Whether the timer keeps the process alive. Default: no. */
   readonly keepsAlive?: boolean;
+  /** For what an idle node polls: each interval is stretched or cut by `alignedDelayMs`. */
+  readonly isAligned?: boolean;
 }
 
 /** Node fires a longer interval every millisecond. */
 const maxIntervalMs = 2 ** 31 - 1;
 
+/**
+ * Returns the delay nearest to `ms` that ends at a whole second of this process, or at a multiple of a shorter `ms`.
+ * Polls that wait so share one wake-up, which costs more than most of them do.
+ */
+export function alignedDelayMs(ms: number): number {
+  const stepMs = Math.min(ms, 1000);
+  const now = performance.now();
+  return Math.ceil(Math.round((now + ms) / stepMs) * stepMs - now);
+}
+
 /** Runs `task` every `intervalMs`, also after it has failed. If it returns a promise, the next interval begins when that settles. */
-export function every(intervalMs: number, { logger, keepsAlive }: PeriodicOptions, task: () => unknown): Periodic {
+export function every(intervalMs: number, options: PeriodicOptions, task: () => unknown): Periodic {
+  const { logger, keepsAlive, isAligned } = options;
   const ticksPerRun = Math.max(1, Math.ceil(intervalMs / maxIntervalMs));
   let ticks = 0;
   let isStopped = false;
@@ -32,11 +45,15 @@ export function every(intervalMs: number, { logger, keepsAlive }: PeriodicOption
     if (result instanceof Promise) {
       clearInterval(timer);
       running = result.then(ended, ended);
+    } else if (isAligned) {
+      clearInterval(timer);
+      ended();
     }
     return result;
   });
   const start = (): NodeJS.Timeout => {
-    const started = setInterval(tick, Number.isFinite(intervalMs) ? intervalMs / ticksPerRun : maxIntervalMs);
+    const ms = Number.isFinite(intervalMs) ? intervalMs / ticksPerRun : maxIntervalMs;
+    const started = setInterval(tick, isAligned ? Math.min(alignedDelayMs(ms), maxIntervalMs) : ms);
     if (keepsAlive !== true) started.unref();
     return started;
   };
@@ -84,7 +101,7 @@ export function startPeriodicCheck(everyMs: number, logger: Logger, check: () =>
   const clockAhead = (): number => Date.now() - performance.now();
   let known = clockAhead();
   let dueAt = performance.now() + everyMs;
-  return every(Math.min(everyMs, tickMs), { logger }, async () => {
+  return every(Math.min(everyMs, tickMs), { logger, isAligned: everyMs >= tickMs }, async () => {
     const wasSet = Math.abs(clockAhead() - known) > setByMs;
     if (!wasSet && performance.now() < dueAt) return;
     known = clockAhead();

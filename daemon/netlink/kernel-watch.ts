@@ -53,7 +53,7 @@ export function watchKernel(options: KernelWatchOptions): KernelWatch {
   });
   const poller =
     poll &&
-    every(pollIntervalMs, { logger }, async () => {
+    every(pollIntervalMs, { logger, isAligned: true }, async () => {
       const text = await poll().catch((error: unknown) => {
         logger.debug({ err: error }, 'polling the kernel failed');
         return String(error);

@@ -39,7 +39,7 @@ interface PeerDiscoveryOptions extends DiscoveryOptions {
  */
 export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions;
-  readonly #timer: Periodic;
+  #timer: Periodic | undefined;
   #recorded: ReadonlyMap<number, string> = new Map();
   readonly #found = new Map<number, string>();
   /** Members that have joined since this one's records, as on an old disk image. It catches up only if it can answer their leader. */
@@ -56,9 +56,7 @@ export class PeerDiscovery {
 
   constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
-    this.#timer = every(tickMs, { logger: this.#options.logger }, () => {
-      if (!this.#searching && performance.now() >= this.#dueAt) void this.search();
-    });
+    this.#searchBy(0);
   }
 
   urlOf(id: number): string | undefined {
@@ -76,7 +74,7 @@ export class PeerDiscovery {
 
   /** A peer cannot be reached. */
   searchSoon(): void {
-    this.#dueAt = Math.min(this.#dueAt, this.#searchedAt + searchIntervalMs);
+    this.#searchBy(this.#searchedAt + searchIntervalMs);
   }
 
   /** Takes note of where another member says that it and the others are; returns the same of this one. */
@@ -115,7 +113,7 @@ export class PeerDiscovery {
     for (const [id, recorded] of this.#recorded) {
       const current = this.urlOf(id);
       const url = [recorded, current ?? '', ...answered.keys()].find((each) => answered.get(each) === id);
-      if (url === undefined) this.#dueAt = Math.min(this.#dueAt, performance.now() + idleSearchIntervalMs);
+      if (url === undefined) this.#searchBy(performance.now() + idleSearchIntervalMs);
       if (url === undefined || url === current) continue;
       logger.info({ peer: id, from: current, to: url }, 'a peer has a new address');
       if (url === recorded) this.#found.delete(id);
@@ -126,7 +124,19 @@ export class PeerDiscovery {
 
   stop(): void {
     this.#stopped = true;
-    void this.#timer.stop();
+    void this.#timer?.stop();
+  }
+
+  /** The timer runs only while a search is planned. */
+  #searchBy(time: number): void {
+    this.#dueAt = Math.min(this.#dueAt, time);
+    if (this.#stopped) return;
+    this.#timer ??= every(tickMs, { logger: this.#options.logger }, () => {
+      if (this.#dueAt === Number.POSITIVE_INFINITY) {
+        void this.#timer?.stop();
+        this.#timer = undefined;
+      } else if (!this.#searching && performance.now() >= this.#dueAt) void this.search();
+    });
   }
 
   #location(): PeerLocation {
@@ -141,7 +151,7 @@ export class PeerDiscovery {
       if (!this.#recorded.has(Number(id))) this.#unrecorded.set(Number(id), url);
       if (this.urlOf(Number(id)) === url || tried.has(url)) continue;
       this.#hints.add(url);
-      this.#dueAt = Math.min(this.#dueAt, this.#searchedAt + hintIntervalMs);
+      this.#searchBy(this.#searchedAt + hintIntervalMs);
     }
   }
 }

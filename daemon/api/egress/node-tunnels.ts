@@ -57,7 +57,9 @@ export class NodeTunnels {
     const replaced = this.#newest.get(node)?.connection;
     this.#newest.set(node, tunnel);
     this.#open.add(tunnel);
-    this.#revocationCheck ??= every(revocationCheckMs, { logger: this.#logger }, () => this.#closeRevoked());
+    this.#revocationCheck ??= every(revocationCheckMs, { logger: this.#logger, isAligned: true }, () =>
+      this.#closeRevoked(),
+    );
     // First, so that dials that wait on the replaced tunnel move over.
     for (const listener of [...this.#listeners]) listener(node);
     replaced?.retire();

@@ -31,7 +31,7 @@ export class Readiness {
     this.#options = options;
     this.#onLost = onLost;
     this.#agent = liveAgent(options.tls);
-    this.#timer = every(checkEveryMs, { logger: options.logger }, () => {
+    this.#timer = every(checkEveryMs, { logger: options.logger, isAligned: true }, () => {
       // An only server gets every connection, ready or not.
       if (options.servers.length < 2) return;
       for (const server of options.servers) inBackground(options.logger, this.#check(server));

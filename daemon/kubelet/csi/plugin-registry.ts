@@ -4,6 +4,7 @@ import { RegistrationService as Registration } from '../../../proto/generated/pl
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { own } from '../../lib/own-keys.ts';
+import { alignedDelayMs } from '../../lib/periodic.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { connectUnary } from '../unary-client.ts';
@@ -67,7 +68,7 @@ export class PluginRegistry {
         if (this.#stopped) return;
         this.#timer = setTimeout(
           guarded(this.#logger, () => this.start()),
-          LOOK_MS,
+          alignedDelayMs(LOOK_MS),
         );
         this.#timer.unref();
       });

@@ -1,4 +1,5 @@
 import type { Logger } from '../../lib/logger.ts';
+import { alignedDelayMs } from '../../lib/periodic.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { labels } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
@@ -98,7 +99,7 @@ export class PodLifecycleEvents {
           this.#current.then(() => this.#schedule()),
         );
       }),
-      RELIST_MS,
+      alignedDelayMs(RELIST_MS),
     );
     this.#timer.unref();
   }

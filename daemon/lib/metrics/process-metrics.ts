@@ -1,8 +1,8 @@
 import { createHistogram, type Histogram } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
 
-/** Every sample wakes the process, so an idle one takes few. */
-const sampleMs = { busy: 10, idle: 500 };
+/** Every sample wakes the process, so an idle one takes few. They drift past the polls of each whole second. */
+const sampleMs = { busy: 10, idle: 1100 };
 /** The share of its time that the event loop works, from which it counts as busy. */
 const busyUtilization = 0.25;
 

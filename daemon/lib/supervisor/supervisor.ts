@@ -189,7 +189,7 @@ export class Supervisor {
     signal.throwIfAborted();
     this.#restarts.cancel();
     this.#current = candidate;
-    this.#checks ??= every(checkIntervalMs, { logger }, () => {
+    this.#checks ??= every(checkIntervalMs, { logger, isAligned: true }, () => {
       this.#checkExit();
       this.#rotateLog();
     });

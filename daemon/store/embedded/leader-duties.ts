@@ -33,8 +33,8 @@ export class LeaderDuties {
 
   constructor(around: Surroundings) {
     this.#around = around;
-    this.#timers.push(every(leaseInterval, { logger: this.#around.logger }, () => this.#mindLeases()));
-    this.#timers.push(every(2000, { logger: this.#around.logger }, () => this.#mindSpace()));
+    this.#timers.push(every(leaseInterval, { logger: this.#around.logger, isAligned: true }, () => this.#mindLeases()));
+    this.#timers.push(every(2000, { logger: this.#around.logger, isAligned: true }, () => this.#mindSpace()));
     this.#timers.push(every(idle.intervalMs, { logger: this.#around.logger }, () => this.#dropIdleCaches()));
     this.#compaction = autoCompaction(around.setup.autoCompaction);
     if (this.#compaction !== undefined) {

@@ -104,7 +104,7 @@ export class RaftThread {
       if (!(message instanceof ArrayBuffer) && message.type === 'started') started(message.peerAddress);
       else this.failOnThrow(() => this.#receive(message));
     });
-    this.#sweep = every(1000, { logger: this.#logger }, () => this.#giveUp());
+    this.#sweep = every(1000, { logger: this.#logger, isAligned: true }, () => this.#giveUp());
   }
 
   get state(): MemberState | undefined {
