@@ -32,6 +32,7 @@ export interface KubeletContext {
   readonly runtime: ContainerRuntime;
   /** Such as `containerd`. */
   readonly runtimeName: string;
+  readonly runtimeSocket: string;
   readonly events: KubeletEvents;
   readonly logger: Logger;
   readonly metrics: KubeletMetrics;

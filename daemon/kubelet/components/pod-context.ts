@@ -127,6 +127,7 @@ export function createPodParts(
     client,
     runtime,
     runtimeName: version.runtimeName,
+    runtimeSocket: socket,
     events,
     logger,
     metrics,

@@ -25,7 +25,7 @@ import { kubeletMetrics, probeMetrics, resourceMetrics } from './metrics.ts';
 import { podCredentials } from './pod-credentials.ts';
 import { findPod, loggedContainer } from './pod-lookup.ts';
 import { statsSummary, UsageRates } from './stats.ts';
-import { passThrough, streamingUrl } from './streaming.ts';
+import { serveStream } from './streaming.ts';
 import { sendSystemLog } from './system-logs.ts';
 
 const RUNNING = 1;
@@ -207,7 +207,7 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
       await access.check(request);
       const url = urlOf(request);
       if (!/^\/(exec|attach|portForward)\//.test(url.pathname)) throw new HttpError(404, '404 page not found');
-      await passThrough(request, socket, head, await streamingUrl(context, workers, url));
+      await serveStream(context, workers, url, request, head);
     } catch (error) {
       const { code, message } = asHttpError(error);
       if (socket.destroyed) return;

@@ -2,13 +2,16 @@ import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { unbracketHost } from '../../lib/host-port.ts';
+import { every } from '../../lib/periodic.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { HttpError } from './http-error.ts';
 import { findPod, runningContainer, sandboxOf } from './pod-lookup.ts';
 import { relaySpdy } from './spdy-relay.ts';
+import { fifoBytes, unreadStdinDiscarder } from './unread-stdin.ts';
 
 const CONNECT_TIMEOUT_MS = 10_000;
+const STDIN_CHECK_INTERVAL_MS = 1000;
 
 interface StreamOptions {
   readonly tty: boolean;
@@ -35,17 +38,25 @@ function streamOptions(query: URLSearchParams): StreamOptions {
   return options;
 }
 
-/** Asks the runtime where to connect a client of `/exec`, `/attach` or `/portForward`. Rejects with an HttpError. */
-export async function streamingUrl(context: KubeletContext, workers: PodWorkers, url: URL): Promise<URL> {
+/** Serves a client of `/exec`, `/attach` or `/portForward`, and resolves at the end of its session. Rejects with an HttpError. */
+export async function serveStream(
+  context: KubeletContext,
+  workers: PodWorkers,
+  url: URL,
+  request: IncomingMessage,
+  head: Buffer,
+): Promise<void> {
+  const { socket } = request;
+  const relayTo = (target: string): Promise<void> => passThrough(request, socket, head, new URL(target));
   const [, verb = '', namespace = '', name = '', ...rest] = url.pathname.split('/').map(decodeURIComponent);
-  const { runtime } = context;
+  const { runtime, runtimeSocket, logger } = context;
   if (verb === 'portForward') {
     const pod = findPod(workers, namespace, name, rest[0]);
     const ports = url.searchParams
       .getAll('port')
       .flatMap((list) => list.split(','))
       .map(Number);
-    return new URL(await runtime.portForward(await sandboxOf(context, pod), ports));
+    return relayTo(await runtime.portForward(await sandboxOf(context, pod), ports));
   }
   const [uid, container] = rest.length > 1 ? rest : [undefined, rest[0]];
   if (container === undefined) throw new HttpError(404, 'page not found');
@@ -53,11 +64,17 @@ export async function streamingUrl(context: KubeletContext, workers: PodWorkers,
   const options = streamOptions(url.searchParams);
   const { status } = await runningContainer(context, pod, container);
   const containerId = status.id;
-  return new URL(
-    verb === 'exec'
-      ? await runtime.exec({ containerId, command: url.searchParams.getAll('command'), ...options })
-      : await runtime.attach({ containerId, ...options }),
-  );
+  if (verb === 'attach') return relayTo(await runtime.attach({ containerId, ...options }));
+  const session = relayTo(await runtime.exec({ containerId, command: url.searchParams.getAll('command'), ...options }));
+  if (!options.stdin) return session;
+  const discard = unreadStdinDiscarder(runtimeSocket, containerId);
+  const checks = every(STDIN_CHECK_INTERVAL_MS, { logger }, async () => {
+    if (socket.bytesRead < fifoBytes) return;
+    await discard().catch((err: unknown) =>
+      logger.warn({ err, containerId }, 'cannot discard the unread input of an exec'),
+    );
+  });
+  await session.finally(checks.stop);
 }
 
 /** Starts to relay, with the first bytes of the runtime's response. */

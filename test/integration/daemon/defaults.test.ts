@@ -167,6 +167,11 @@ await t.test('images', async (t) => {
   t.match(await event(agent.name, /notes.tar: cannot read/), { reason: 'ImageImportFailed' });
 });
 
+await t.test('exec ends with a command that leaves its input unread', async (t) => {
+  const command = ['exec', '-i', 'own', '--', '/busybox', 'sh', '-c', '/busybox sleep 0.3; exit 3'];
+  t.match(await server.tryKubectl(command, { input: 'x'.repeat(300_000) }), { code: 3 });
+});
+
 await t.test('DNS', async (t) => {
   t.match(await inPod('own', 'nslookup', '-type=a', 'nas.home.'), '192.0.2.3');
   t.match(await inPod('preloaded', 'cat', '/etc/resolv.conf'), /search corp.example\nnameserver 192.0.2.53/);

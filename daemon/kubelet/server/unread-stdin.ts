@@ -1,0 +1,57 @@
+// containerd reports the exit of an exec only after its last write to the stdin FIFO, which never returns if the command has ended
+// and the FIFO is full. Reading the FIFO ends that write.
+import { constants } from 'node:fs';
+import { open, readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isRunning } from '../../lib/processes.ts';
+import { ifMissing, namesIn } from '../files.ts';
+
+export const fifoBytes = 64 * 1024;
+
+/** Returns the paths of the FIFOs, without `-stdin`, of the execs whose command has ended. */
+async function endedExecs(stateDir: string, containerId: string): Promise<string[]> {
+  const io = join(stateDir, 'io.containerd.grpc.v1.cri/containers', containerId, 'io');
+  const bundle = join(stateDir, 'io.containerd.runtime.v2.task/k8s.io', containerId);
+  const ended: string[] = [];
+  for (const directory of await namesIn(io)) {
+    const id = (await namesIn(join(io, directory))).find((name) => name.endsWith('-stdin'))?.replace(/-stdin$/, '');
+    if (id === undefined) continue;
+    const pid = Number(await readFile(join(bundle, `${id}.pid`), 'utf8').catch(ifMissing('')));
+    if (pid > 0 && !isRunning(pid)) ended.push(join(io, directory, id));
+  }
+  return ended;
+}
+
+async function hasReader(fifo: string): Promise<boolean> {
+  try {
+    await (await open(fifo, constants.O_WRONLY | constants.O_NONBLOCK)).close();
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENXIO') return false;
+    throw error;
+  }
+}
+
+async function discardStdin(exec: string): Promise<void> {
+  // A child of the command keeps the session, and may still want the input.
+  if (await hasReader(`${exec}-stdout`)) return;
+  const stdin = await open(`${exec}-stdin`, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    await stdin.read(Buffer.allocUnsafe(fifoBytes), 0, fifoBytes, null);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+  } finally {
+    await stdin.close();
+  }
+}
+
+/** Returns a periodic task that discards the input that a container's ended execs have left. Only Balsa's own containerd has these files. */
+export function unreadStdinDiscarder(runtimeSocket: string, containerId: string): () => Promise<void> {
+  let endedBefore: string[] = [];
+  return async () => {
+    const ended = await endedExecs(join(dirname(runtimeSocket), 'state'), containerId);
+    // A short command can end before the shim has opened its FIFOs.
+    for (const exec of ended) if (endedBefore.includes(exec)) await discardStdin(exec).catch(ifMissing(undefined));
+    endedBefore = ended;
+  };
+}
