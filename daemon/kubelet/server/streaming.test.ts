@@ -92,3 +92,16 @@ t.test('output that has arrived survives a reset by the runtime', async (t) => {
   await Promise.all([done, once(client, 'end')]);
   t.same(output(), sent);
 });
+
+t.test('output that is still in the kernel survives a write of input that fails', async (t) => {
+  const { client, served, runtime, done, output } = await session(t, '/exec/n/p/c');
+  const sent = frame(1, 'exit code 3');
+  // Just before the relay sees the input.
+  served.prependOnceListener('data', () => {
+    runtime.write(sent);
+    runtime.resetAndDestroy();
+  });
+  client.write(frame(3, 'unread'));
+  await Promise.all([done, once(client, 'end')]);
+  t.same(output(), sent);
+});

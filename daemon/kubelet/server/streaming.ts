@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { connect } from 'node:net';
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { unbracketHost } from '../../lib/host-port.ts';
 import { every } from '../../lib/periodic.ts';
@@ -77,6 +77,20 @@ export async function serveStream(
   await session.finally(checks.stop);
 }
 
+/**
+ * A runtime closes the connection when the command ends, whatever input is on its way. At the failed write Node would destroy the
+ * socket, with the last output and the exit code unread. Here only reading ends it.
+ */
+class RuntimeSocket extends Socket {
+  override _write(chunk: Buffer, encoding: BufferEncoding, done: () => void): void {
+    super._write(chunk, encoding, () => done());
+  }
+
+  override _writev(chunks: { chunk: Buffer; encoding: BufferEncoding }[], done: () => void): void {
+    super._writev!(chunks, () => done());
+  }
+}
+
 /** Starts to relay, with the first bytes of the runtime's response. */
 function relay(client: Duplex, upstream: Duplex, first: Buffer, isPortForward: boolean): void {
   const head = first.subarray(0, first.indexOf('\r\n\r\n') + 4);
@@ -96,7 +110,7 @@ function relay(client: Duplex, upstream: Duplex, first: Buffer, isPortForward: b
  */
 export function passThrough(request: IncomingMessage, client: Duplex, head: Buffer, target: URL): Promise<void> {
   return new Promise((resolve, reject) => {
-    const upstream = connect({ host: unbracketHost(target.hostname), port: Number(target.port) });
+    const upstream = new RuntimeSocket().connect({ host: unbracketHost(target.hostname), port: Number(target.port) });
     const timer = setTimeout(
       () => upstream.destroy(new Error("the runtime's streaming server does not answer")),
       CONNECT_TIMEOUT_MS,
