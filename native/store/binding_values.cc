@@ -10,6 +10,8 @@ namespace {
 
 /// Below this a copy costs less than the bookkeeping of memory outside V8's heap.
 constexpr size_t kCopyBelow = 8 << 10;
+/// V8 frees an external buffer only in a full collection, and starts one for every 64 MiB of them. A copy dies young.
+constexpr size_t kCopyArrayBufferBelow = 4 << 20;
 
 const char* CodeOf(const rocksdb::Status& status) {
   if (status.IsInvalidArgument()) return ErrorCodeName(ErrorCode::kInvalidArgument);
@@ -134,7 +136,7 @@ napi_value FromString(napi_env env, std::string_view text) {
 
 napi_value ToArrayBuffer(napi_env env, std::string bytes) {
   napi_value value = nullptr;
-  if (bytes.size() < kCopyBelow) {
+  if (bytes.size() < kCopyArrayBufferBelow) {
     void* data = nullptr;
     napi_create_arraybuffer(env, bytes.size(), &data, &value);
     if (data != nullptr && !bytes.empty()) std::memcpy(data, bytes.data(), bytes.size());
@@ -149,7 +151,7 @@ napi_value ToArrayBuffer(napi_env env, std::string bytes) {
 
 napi_value ToArrayBuffer(napi_env env, Block block) {
   napi_value value = nullptr;
-  if (block.size < kCopyBelow) {
+  if (block.size < kCopyArrayBufferBelow) {
     void* data = nullptr;
     napi_create_arraybuffer(env, block.size, &data, &value);
     if (data != nullptr) std::memcpy(data, block.data.get(), block.size);
