@@ -49,7 +49,7 @@ type Row = [string, number, number, number, number, number | null, [number, stri
 
 const checksumBytes = 8;
 const checksumOf = (bytes: Buffer): Buffer => createHash('sha256').update(bytes).digest().subarray(0, checksumBytes);
-const fastest = { params: { [constants.BROTLI_PARAM_QUALITY]: 1 }, chunkSize: 32 * 1024 };
+const fastest = { [constants.BROTLI_PARAM_QUALITY]: 1 };
 
 /** A block is a checksum and, compressed off the main thread, a line of JSON that describes the entries, and their values. */
 export async function encodeBlock(entries: readonly Entry[]): Promise<Buffer> {
@@ -65,7 +65,9 @@ export async function encodeBlock(entries: readonly Entry[]): Promise<Buffer> {
     ],
   );
   const plain = Buffer.concat([Buffer.from(`${JSON.stringify(rows)}\n`), ...entries.map(({ value }) => value)]);
-  const compressed = await promisify(brotliCompress)(plain, fastest);
+  // Each chunk of the output costs a turn of the event loop.
+  const chunkSize = Math.max(32 * 1024, plain.length >> 3);
+  const compressed = await promisify(brotliCompress)(plain, { params: fastest, chunkSize });
   return Buffer.concat([checksumOf(compressed), compressed]);
 }
 

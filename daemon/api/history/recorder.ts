@@ -37,6 +37,8 @@ const positionEveryMs = 60_000;
 const retryMs = 2000;
 const catchUpTimeoutMs = 1000;
 const blockBytes = 512 * 1024;
+/** A block takes several turns of the event loop, in which a busy server writes more than `blockBytes`. */
+const backlogBlock = { maxBytes: 4 * 2 ** 20, shareOfJournal: 1 / 24 };
 /** With more waiting for the disk, the watch pauses. */
 const maxPendingBytes = 32 * 2 ** 20;
 const maxUnmatchedWrites = 50_000;
@@ -293,9 +295,10 @@ export class HistoryRecorder implements WriteObserver {
     const waiting = this.#pending.findIndex(({ entry, flush }) => flush > due && !this.#writes.has(entry.revision));
     let left = all || waiting === -1 ? this.#pending.length : waiting;
     if (left === 0 && this.#pending.length > 0) return;
+    const limit = Math.max(blockBytes, Math.min(backlogBlock.maxBytes, journal.maxBytes * backlogBlock.shareOfJournal));
     do {
       let [count, bytes] = [0, 0];
-      while (count < left && bytes < blockBytes) bytes += this.#pending[count++]!.bytes;
+      while (count < left && bytes < limit) bytes += this.#pending[count++]!.bytes;
       const block = this.#pending
         .slice(0, count)
         .map(({ entry, previous }) => ({ entry: this.#withWrite(entry), previous }));
