@@ -199,3 +199,20 @@ t.test('a flush does not wait for a retry', async (t) => {
   for (const when of ['during the write', 'after it'])
     t.ok(await Promise.race([recorder.flush().then(() => true), client.settle()]), when);
 });
+
+t.test('a backlog is written several at a time, and repeats in it are all counted', async (t) => {
+  const { client, recorder, stored } = setUp();
+  const create = client.create.bind(client);
+  const writes = { inFlight: 0, most: 0 };
+  client.create = (resource, object) => {
+    writes.most = Math.max(writes.most, ++writes.inFlight);
+    return create(resource, object).finally(() => writes.inFlight--);
+  };
+  for (let index = 0; index < 180; index++)
+    recorder.event({ kind: 'Node', name: `n${Math.floor(index / 3)}` }, 'Normal', 'Starting', 'Starting kubelet.');
+  t.same(
+    (await stored()).map(({ count }) => count),
+    new Array(60).fill(3),
+  );
+  t.equal(writes.most, 4);
+});

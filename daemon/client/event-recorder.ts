@@ -56,6 +56,8 @@ export interface EventRecorderOptions {
 const flushTimeoutMs = 5000;
 /** More than this many unwritten events are dropped. */
 const queueLimit = 1000;
+/** Events are written one by one. From a backlog of this length on, several about different objects are written at once. */
+const backlog = { length: 100, writes: 4 };
 const maxAttempts = 12;
 const retryDelayMs = 10_000;
 
@@ -160,16 +162,29 @@ class CorrelatingRecorder implements EventRecorder {
   async #drain(): Promise<void> {
     // Leaves the caller first, and takes what it still has to say along.
     await undefined;
-    for (let event = this.#queue.shift(); event !== undefined; event = this.#queue.shift()) {
-      try {
-        await this.#record(event);
-      } catch (error) {
-        this.#countDropped('unreachable');
-        this.#logger?.error({ err: error, reason: event.reason }, 'event could not be recorded');
-      }
+    while (this.#queue.length > 0) {
+      const writes = this.#takeNext().map((event) =>
+        this.#record(event).catch((error: unknown) => {
+          this.#countDropped('unreachable');
+          this.#logger?.error({ err: error, reason: event.reason }, 'event could not be recorded');
+        }),
+      );
+      await Promise.all(writes);
     }
     this.#writing = undefined;
     this.#endFlushes();
+  }
+
+  /** The events of one object keep their order, and never share a batch: a repeat patches the event before it. */
+  #takeNext(): Event[] {
+    const queue = this.#queue;
+    const batch = queue.splice(0, 1);
+    for (let index = 0; batch.length < backlog.writes && index < backlog.length && queue.length >= backlog.length; ) {
+      const { name } = queue[index]!.involvedObject;
+      if (batch.some(({ involvedObject }) => involvedObject.name === name)) index++;
+      else batch.push(...queue.splice(index, 1));
+    }
+    return batch;
   }
 
   async #record(event: Event): Promise<void> {
