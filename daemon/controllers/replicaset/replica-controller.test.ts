@@ -154,3 +154,16 @@ t.test('tries one pod in a namespace that is being deleted, and reports no failu
   t.same(await cluster.eventTexts(), []);
   await cluster.stop();
 });
+
+t.test('reports a new generation in the same write as the pods that it created for it', async (t) => {
+  const cluster = new TestCluster({ controllers: ['replicaset-controller'] });
+  cluster.client.seed(replicasets, replicaSet(3));
+  const updates = t.capture(cluster.client, 'update', cluster.client.update);
+  await cluster.start();
+  const statuses = updates().map(({ args }) => (args[1] as ReplicaSet).status);
+  t.match(
+    statuses.find((status) => status?.observedGeneration === 1),
+    { replicas: 3 },
+  );
+  await cluster.stop();
+});

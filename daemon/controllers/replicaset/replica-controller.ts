@@ -46,6 +46,8 @@ class ReplicaController<T extends KubernetesObject> {
   readonly #owners: Informer<T>;
   readonly #pods: Informer<Pod>;
   readonly #queue: WorkQueue;
+  /** Keys whose last reconcile left the status to the next. */
+  readonly #statusDeferred = new Set<string>();
 
   constructor(context: ControllerContext, kind: ReplicaKind<T>, workers: number) {
     this.#context = context;
@@ -75,6 +77,7 @@ class ReplicaController<T extends KubernetesObject> {
   }
 
   async #reconcile(key: string): Promise<void> {
+    const wasDeferred = this.#statusDeferred.delete(key);
     const owner = this.#owners.lister.get(key);
     if (owner === undefined) {
       this.#expectations.forget(key);
@@ -97,6 +100,14 @@ class ReplicaController<T extends KubernetesObject> {
     if (mayAct && !isTerminating(owner)) failure = await this.#manage(key, owner, active);
     // A Deployment trusts the counts of an observed generation, so they must include the pods that were created before it.
     const generation = mayAct ? owner.metadata?.generation : this.#kind.status(owner)?.observedGeneration;
+    const isResizing =
+      generation !== this.#kind.status(owner)?.observedGeneration && active.length !== this.#kind.replicas(owner);
+    if (isResizing && failure === undefined && !wasDeferred) {
+      // The counts are about to change, so one write reports both them and the generation.
+      this.#statusDeferred.add(key);
+      return this.#queue.add(key);
+    }
+    if (isNamespaceTerminating(failure)) failure = undefined;
     await this.#updateStatus(owner, generation, active, claimed.filter(isTerminating).length, failure);
     if (failure !== undefined) throw failure;
   }
@@ -119,7 +130,7 @@ class ReplicaController<T extends KubernetesObject> {
     };
     const largestBatch = Math.ceil(batchBytes / JSON.stringify(template).length);
     const { error } = await slowStart(count, createPod, largestBatch);
-    return isNamespaceTerminating(error) ? undefined : error;
+    return error;
   }
 
   async #delete(key: string, owner: T, active: readonly Pod[], count: number): Promise<unknown> {
