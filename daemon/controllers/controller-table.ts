@@ -47,6 +47,9 @@ const row = (
   eventSource: string = identity,
 ): ControllerRow => ({ name, identity, workers, start, eventSource });
 
+/** For the controllers of a rollout: the writes of their workers share a batch in the API, and an fsync in the store. */
+const rolloutWorkers = 32;
+
 /**
  * Every controller, under kube-controller-manager's name for it, and the service account of kube-system it acts as: the
  * default roles are bound to these accounts.
@@ -55,9 +58,9 @@ export const controllerRows: readonly ControllerRow[] = [
   row('serviceaccount-controller', 'service-account-controller', 1, startServiceAccountController),
   row('serviceaccount-token-controller', 'balsa-tokens-controller', 5, startTokensController),
   row('root-ca-certificate-publisher-controller', 'root-ca-cert-publisher', 1, startRootCaPublisher),
-  row('replicaset-controller', 'replicaset-controller', 5, startReplicaSetController),
+  row('replicaset-controller', 'replicaset-controller', rolloutWorkers, startReplicaSetController),
   row('replicationcontroller-controller', 'replication-controller', 5, startReplicationController),
-  row('deployment-controller', 'deployment-controller', 5, startDeploymentController),
+  row('deployment-controller', 'deployment-controller', rolloutWorkers, startDeploymentController),
   row('daemonset-controller', 'daemon-set-controller', 2, startDaemonSetController, 'daemonset-controller'),
   row('statefulset-controller', 'statefulset-controller', 5, startStatefulSetController),
   row('job-controller', 'job-controller', 5, startJobController),
@@ -69,7 +72,7 @@ export const controllerRows: readonly ControllerRow[] = [
   row(
     'endpointslice-controller',
     'endpointslice-controller',
-    5,
+    rolloutWorkers,
     startEndpointSliceController,
     'endpoint-slice-controller',
   ),

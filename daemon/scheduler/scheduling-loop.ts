@@ -41,7 +41,7 @@ export interface SchedulingLoopOptions {
 }
 
 /** Decisions may hold the event loop no longer than this at a time. */
-const sliceMs = 10;
+const sliceMs = 4;
 /** Decided but not yet bound: beyond this many, deciding waits for binding. */
 const maxBinding = 200;
 const readBackIntervalMs = 1000;

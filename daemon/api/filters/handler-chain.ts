@@ -2,6 +2,7 @@ import { unescape as unescaped } from 'node:querystring';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { backgroundWork } from '../../lib/background-work.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { StoreError } from '../../store/store.ts';
@@ -75,8 +76,9 @@ export class HandlerChain {
 
   async handle(exchange: Exchange): Promise<void> {
     const started = performance.now();
-    await joinRequestBatch();
     const info = parseRequest(exchange.method, exchange.url);
+    // A batch starts after the controllers' slice, which takes far longer than a get.
+    await (info?.verb === 'get' && backgroundWork.isRunning ? undefined : joinRequestBatch());
     const { isServed } = this.#options;
     const warnings: string[] = [];
     let audited: AuditedRequest | undefined;

@@ -25,6 +25,8 @@ import {
 
 /** Requests in flight beyond which further ones are refused. */
 const maxPending = 50_000;
+/** A round costs the store about the same whatever it carries, so fewer proposals are not hurried while it has others. */
+const minHurriedProposals = 12;
 
 interface Pending<T> {
   readonly since: number;
@@ -142,7 +144,8 @@ export class RaftThread {
     this.#hurrying = true;
     afterMicrotasks(() => {
       this.#hurrying = false;
-      this.failOnThrow(() => this.#flush());
+      const waiting = this.#batch.length;
+      if (waiting >= Math.min(minHurriedProposals, this.#proposals.size)) this.failOnThrow(() => this.#flush());
     });
   }
 
