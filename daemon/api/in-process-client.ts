@@ -26,7 +26,7 @@ import type { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import type { Fence } from './registry/fence.ts';
 import { storeFailure } from './registry/object-store.ts';
 import { selectionOf } from './registry/selection.ts';
-import type { WriteRequest } from './registry/write-request.ts';
+import { ignoreWarning, type WriteRequest } from './registry/write-request.ts';
 import type { ResourceApi } from './resource-api.ts';
 import type { ResourceDescriptor } from './resources/resource-descriptor.ts';
 import { noSuchResource } from './status-errors.ts';
@@ -345,7 +345,7 @@ export class InProcessClient implements ApiClient {
       dryRun: options.dryRun === true,
       fieldManager: options.fieldManager ?? this.identity.name,
       fieldValidation: options.fieldValidation ?? 'Ignore',
-      warn: options.onWarning ?? (() => undefined),
+      warn: options.onWarning ?? ignoreWarning,
       fence: this.#fence,
     };
   }

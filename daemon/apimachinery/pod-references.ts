@@ -1,3 +1,4 @@
+import { equalJson } from './json-value.ts';
 import type { Pod } from './types/core-v1.ts';
 
 /** Objects that a pod makes its node need, as `resource namespace/name`: itself among them. */
@@ -39,4 +40,13 @@ export function referencesOf({ spec, status, metadata }: Pod): string[] {
   for (const claim of status?.resourceClaimStatuses ?? []) add('resourceclaims', claim.resourceClaimName);
   add('resourceclaims', status?.extendedResourceClaimStatus?.resourceClaimName);
   return [...found];
+}
+
+/** Whether two versions of a pod have the same node, and agree in all that `referencesOf` reads. */
+export function hasSameReferences(pod: Pod, old: Pod): boolean {
+  return (
+    equalJson(pod.spec, old.spec) &&
+    equalJson(pod.status?.resourceClaimStatuses, old.status?.resourceClaimStatuses) &&
+    equalJson(pod.status?.extendedResourceClaimStatus, old.status?.extendedResourceClaimStatus)
+  );
 }

@@ -1,13 +1,12 @@
-import { Counter, Gauge, Histogram } from 'prom-client';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
 import type { BackgroundWork } from '../lib/background-work.ts';
 import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { metrics } from '../lib/metrics/metrics.ts';
 import { RequestAbortedError } from './abortable-client.ts';
 import { isNamespaceDeleted } from './namespace-errors.ts';
+import { type QueueMetrics, queueMetrics } from './work-queue-metrics.ts';
 
 /**
  * A queue of keys with client-go's guarantees: a key is handled by one worker at a time, a key added while it is handled
@@ -46,37 +45,6 @@ export interface WorkQueueOptions {
   readonly background?: Pick<BackgroundWork, 'turn' | 'isSaturated'> | undefined;
 }
 
-const registers = [metrics];
-const labelNames = ['name'] as const;
-const seconds = [1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 0.1, 1, 10];
-const depth = new Gauge({ name: 'workqueue_depth', help: 'Keys that wait', labelNames, registers });
-const adds = new Counter({
-  name: 'workqueue_adds_total',
-  help: 'Keys that have been added',
-  labelNames,
-  registers,
-});
-const retries = new Counter({
-  name: 'workqueue_retries_total',
-  help: 'Keys that have been put back for another try',
-  labelNames,
-  registers,
-});
-const queueDuration = new Histogram({
-  name: 'workqueue_queue_duration_seconds',
-  help: 'Seconds that a key waits until a worker takes it',
-  labelNames,
-  buckets: seconds,
-  registers,
-});
-const workDuration = new Histogram({
-  name: 'workqueue_work_duration_seconds',
-  help: 'Seconds that a worker spends on a key',
-  labelNames,
-  buckets: seconds,
-  registers,
-});
-
 /** Keys handled in a row may not hold the event loop longer than this. */
 const sliceMs = 10;
 /** How long a key rests after the storage limit has refused its reconcile. */
@@ -84,6 +52,7 @@ const storageFullBackoff = { initialMs: 1000, maxMs: 15_000 };
 
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
+  readonly #metrics: QueueMetrics;
   readonly #logger: Logger | undefined;
   readonly #clock: Clock;
   readonly #backoff: BackoffLimits;
@@ -110,6 +79,7 @@ class KeyedWorkQueue implements WorkQueue {
 
   constructor(name: string, options: WorkQueueOptions) {
     this.#name = name;
+    this.#metrics = queueMetrics(name);
     this.#logger = options.logger;
     this.#background = options.background;
     this.#clock = options.clock ?? systemClock;
@@ -127,14 +97,14 @@ class KeyedWorkQueue implements WorkQueue {
     if (this.#running.has(key)) {
       if (!this.#again.has(key)) {
         this.#again.add(key);
-        adds.labels(this.#name).inc();
+        this.#metrics.adds++;
       }
       return;
     }
     if (!this.#ready.has(key)) {
       this.#ready.set(key, this.#clock.elapsed());
-      adds.labels(this.#name).inc();
-      depth.labels(this.#name).set(this.#ready.size);
+      this.#metrics.adds++;
+      this.#metrics.depth = this.#ready.size;
       this.#pump();
     }
   }
@@ -177,7 +147,7 @@ class KeyedWorkQueue implements WorkQueue {
     if (this.#running.has(key)) {
       this.#putBack.add(key);
     }
-    retries.labels(this.#name).inc();
+    this.#metrics.retries++;
     this.addAfter(key, backoffMs(failures, this.#backoff));
   }
 
@@ -208,7 +178,7 @@ class KeyedWorkQueue implements WorkQueue {
     this.#paused.clear();
     this.#ready.clear();
     this.#again.clear();
-    depth.labels(this.#name).set(0);
+    this.#metrics.depth = 0;
     if (this.#running.size > 0) {
       await new Promise<void>((resolve) => {
         this.#drained = resolve;
@@ -233,8 +203,8 @@ class KeyedWorkQueue implements WorkQueue {
       const [key, addedAt] = next.value;
       this.#ready.delete(key);
       this.#running.add(key);
-      depth.labels(this.#name).set(this.#ready.size);
-      queueDuration.labels(this.#name).observe((this.#clock.elapsed() - addedAt) / 1000);
+      this.#metrics.depth = this.#ready.size;
+      this.#metrics.queueDuration.observe((this.#clock.elapsed() - addedAt) / 1000);
       void this.#handle(key, this.#reconcile);
     }
   }
@@ -262,7 +232,7 @@ class KeyedWorkQueue implements WorkQueue {
       else this.addRateLimited(key);
     }
     const end = performance.now();
-    workDuration.labels(this.#name).observe((end - start) / 1000);
+    this.#metrics.workDuration.observe((end - start) / 1000);
     this.#running.delete(key);
     this.#putBack.delete(key);
     if (this.#closed) {
@@ -273,7 +243,7 @@ class KeyedWorkQueue implements WorkQueue {
     }
     if (this.#again.delete(key)) {
       this.#ready.set(key, this.#clock.elapsed());
-      depth.labels(this.#name).set(this.#ready.size);
+      this.#metrics.depth = this.#ready.size;
     }
     this.#continue(end);
   }
@@ -282,7 +252,7 @@ class KeyedWorkQueue implements WorkQueue {
     if (this.#closed) return;
     this.#failures.set(key, failures);
     this.#again.delete(key);
-    retries.labels(this.#name).inc();
+    this.#metrics.retries++;
     const cancel = this.#clock.after(backoffMs(failures - 1, storageFullBackoff), () => {
       this.#paused.delete(key);
       this.add(key);

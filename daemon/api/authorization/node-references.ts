@@ -1,5 +1,5 @@
 import { hasDeleteOrder, localPathOf } from '../../apimachinery/local-path.ts';
-import { referencesOf } from '../../apimachinery/pod-references.ts';
+import { hasSameReferences, referencesOf } from '../../apimachinery/pod-references.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
@@ -90,8 +90,11 @@ export class NodeReferences {
 
   #onPods(events: readonly CacheEvent[]): void {
     for (const event of events) {
-      if (event.previous !== undefined) this.#count(event.previous.object as Pod, -1);
-      if (event.type !== 'DELETED') this.#count(event.object.object as Pod, 1);
+      const old = event.previous?.object as Pod | undefined;
+      const pod = event.type === 'DELETED' ? undefined : (event.object.object as Pod);
+      if (old !== undefined && pod !== undefined && hasSameReferences(pod, old)) continue;
+      if (old !== undefined) this.#count(old, -1);
+      if (pod !== undefined) this.#count(pod, 1);
     }
   }
 

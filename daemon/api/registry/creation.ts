@@ -11,6 +11,7 @@ import { cacheKey, type StoredObject } from './stored-object.ts';
 import {
   admissionOf,
   dryRunResult,
+  ignoreWarning,
   refuseInvalid,
   tracked,
   type WriteParts,
@@ -112,7 +113,8 @@ export class Creation {
 
         ...(row.validate?.(object, context) ?? []),
       ]);
-      for (const warning of row.warnings?.(object, undefined) ?? []) write.warn(warning);
+      if (write.warn !== ignoreWarning)
+        for (const warning of row.warnings?.(object, undefined) ?? []) write.warn(warning);
       await this.#parts.admission.validate(admission);
       const name = metadata.name!;
       const key = cacheKey(namespace, name);

@@ -110,7 +110,7 @@ export class Deletion {
       }
       if (write.dryRun) return this.#gone(row, view);
       const result = await this.#objects.remove(current, write);
-      if ('revision' in result) return this.#gone(row, view, result.revision);
+      if ('revision' in result) return this.#gone(row, view, result.revision, old);
       current = await afterLosing(result.newer);
     }
   }
@@ -138,10 +138,10 @@ export class Deletion {
     return { status: successStatus(row.handle, name, undefined) };
   }
 
-  #gone(row: ResourceDescriptor, object: StoredObject, revision?: number): Deleted {
+  #gone(row: ResourceDescriptor, object: StoredObject, revision?: number, decoded?: KubernetesObject): Deleted {
     if (row.returnsDeleted)
       return { object: revision === undefined ? object : object.withRevision(revision), gone: true };
-    return { status: successStatus(row.handle, object.name, object.object.metadata?.uid) };
+    return { status: successStatus(row.handle, object.name, (decoded ?? object.peek()).metadata?.uid) };
   }
 }
 

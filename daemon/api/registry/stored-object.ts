@@ -241,15 +241,12 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
 
   /** The same object at another revision: what a watcher is told of a deletion. */
   withRevision(revision: number): StoredObject<T> {
+    const text = this.#storedText();
+    const isDecoded = (this.#fresh ?? this.#object?.deref()) !== undefined;
+    if (text !== undefined && !isDecoded) return new StoredObject<T>(this.row, this.key, revision, text);
     const object = this.borrow();
     const copy = { ...object, metadata: { ...object.metadata, resourceVersion: String(revision) } };
-    return new StoredObject<T>(
-      this.row,
-      this.key,
-      revision,
-      this.#storedText() ?? encodeForStore(this.row, copy),
-      copy,
-    );
+    return new StoredObject<T>(this.row, this.key, revision, text ?? encodeForStore(this.row, copy), copy);
   }
 
   /** The text without the revision, if this process has encoded it and put the revision in. */

@@ -19,6 +19,7 @@ import {
   admissionOf,
   type ComputeUpdate,
   dryRunResult,
+  ignoreWarning,
   refuseInvalid,
   tracked,
   type UpdateTarget,
@@ -205,7 +206,7 @@ export class Update {
       ...metadataErrors,
       ...(strategy.validateUpdate?.(next, old, context) ?? []),
     ]);
-    for (const warning of strategy.warnings?.(next, old) ?? []) write.warn(warning);
+    if (write.warn !== ignoreWarning) for (const warning of strategy.warnings?.(next, old) ?? []) write.warn(warning);
     if (write.isAdmitted !== true) await this.#parts.admission.validate(admission);
     keepTimesIfUnchanged(next, old);
     return !equalJson(next, old);

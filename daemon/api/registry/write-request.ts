@@ -118,3 +118,6 @@ export function dryRunResult(
   if (revision > 0) object.metadata!.resourceVersion = String(revision);
   return new StoredObject(row, key, revision, encodeForStore(row, object), object);
 }
+
+/** The `warn` of a writer that reads no warnings, so that none are looked for. */
+export const ignoreWarning = (): void => undefined;

@@ -31,10 +31,12 @@ function patchedText({ handle }: ResourceDescriptor, { value, managedFields }: P
 export class Writes {
   readonly #creation: Creation;
   readonly #update: Update;
+  readonly #objects: WriteParts['objects'];
 
   constructor(parts: WriteParts) {
     this.#creation = new Creation(parts);
     this.#update = new Update(parts);
+    this.#objects = parts.objects;
   }
 
   /** Creates `object`, which becomes the registry's own. */
@@ -67,9 +69,13 @@ export class Writes {
     requireCreate: () => Promise<void>,
   ): Promise<{ object: StoredObject; created: boolean }> {
     const { row, name, namespace } = target;
+    const managedFields = this.#storedManagedFields(target, body);
+    const rest =
+      managedFields === undefined ? body : { value: withManagedFields(body.value as KubernetesObject, undefined) };
     const decoded = (validation: FieldValidation, warn: (text: string) => void): KubernetesObject => {
-      const next = decodeBody<KubernetesObject>(row.handle, body, validation, warn);
+      const next = decodeBody<KubernetesObject>(row.handle, rest, validation, warn);
       next.metadata ??= {};
+      if (managedFields !== undefined) next.metadata.managedFields = managedFields;
       if (next.metadata.name !== name) throw nameMismatch(next.metadata.name ?? '', name);
       setNamespace(row, next, namespace);
       dropRepeatedOwners(next, warn, false);
@@ -96,6 +102,16 @@ export class Writes {
       await requireCreate();
       return { object: await this.createObject(row, namespace, take(), write, name), created: true };
     }
+  }
+
+  /** An in-process client sends back the very managed fields that it got from the cache, which need no decoding. */
+  #storedManagedFields({ row, namespace, name }: UpdateTarget, body: RequestBody): ManagedFieldsEntry[] | undefined {
+    if (body.text !== undefined || body.bytes !== undefined) return undefined;
+    const sent = (body.value as KubernetesObject | undefined)?.metadata?.managedFields;
+    if (sent === undefined) return undefined;
+    return sent === this.#objects.cached(row, cacheKey(namespace, name))?.peek().metadata?.managedFields
+      ? sent
+      : undefined;
   }
 
   /** A patch: `patch` makes the JSON of the next object from that of the current one. */

@@ -1,6 +1,7 @@
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
+import { withManagedFields } from '../patch/managers.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate, VirtualResource } from '../resource-api.ts';
@@ -29,7 +30,8 @@ async function bind({ api, row, namespace, name, body, write }: SubresourceCreat
   await api.registry.writes.update(
     { row, namespace, name, subresource: 'binding' },
     (current) => {
-      const pod = copyJson(current) as Pod;
+      // The update puts the managed fields back.
+      const pod = copyJson(withManagedFields(current, undefined)) as Pod;
       const refuse = (why: string) => conflict({ group: '', resource: 'pods/binding' }, name, why);
       const key = cacheKey(namespace, name);
       checkPrecondition(row, key, binding.metadata.uid, pod.metadata.uid);

@@ -25,7 +25,11 @@ export function startEndpointSliceMirroring(context: ControllerContext, workers:
   const queue = context.reconciler('endpoint_slice_mirroring', workers, reconcile);
   const slices = new ManagedSlices(context, managedBy, queue);
   const enqueue = <T extends Endpoints | Service>(object: T): void => queue.add(keyOf(object));
-  const endpointsInformer = context.watch(endpoints, { onAdd: enqueue, onUpdate: enqueue, onDelete: enqueue });
+  const updated = (object: Endpoints): void => {
+    const service = serviceInformer.lister.get(keyOf(object));
+    if (service === undefined || !hasSelector(service)) enqueue(object);
+  };
+  const endpointsInformer = context.watch(endpoints, { onAdd: enqueue, onUpdate: updated, onDelete: enqueue });
   const serviceInformer = context.watch(services, { onAdd: enqueue, onUpdate: enqueue, onDelete: enqueue });
 
   async function reconcile(key: string): Promise<void> {
