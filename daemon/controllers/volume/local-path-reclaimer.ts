@@ -80,8 +80,9 @@ export class LocalPathReclaimer {
     const isHeld = metadata.finalizers?.includes(localPathFinalizer) === true;
     if (local === undefined && !isHeld) return false;
     const deletes = local !== undefined && spec.persistentVolumeReclaimPolicy === 'Delete';
-    // Without a claim it is never released, and a finalizer would keep it for ever.
-    const hold = deletes && (!isTerminating(volume) || (isHeld && Boolean(spec.claimRef?.uid)));
+    // A terminating volume cannot become bound. An unbound one is never released, and a finalizer would keep it for ever.
+    const isUnbound = !spec.claimRef?.uid || ['Pending', 'Available'].includes(volume.status?.phase ?? '');
+    const hold = deletes && (!isTerminating(volume) || (isHeld && !isUnbound));
     const { [deleteOrderAnnotation]: order, ...annotations } = metadata.annotations ?? {};
     const next = {
       ...metadata,

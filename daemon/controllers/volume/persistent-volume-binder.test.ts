@@ -390,3 +390,18 @@ t.test('a local-path claim that grows is told that nothing will expand it', asyn
   await cluster.advance(3);
   t.match(await cluster.eventTexts(), [/^FieldIgnored a local-path volume needs no expansion/]);
 });
+
+t.test('a local-path volume that is deleted before it is bound goes', async (t) => {
+  const claimRef = { namespace: 'default', name: 'data', uid: 'u' };
+  const made = localPathObject(
+    { volume: 'pvc-u', node: 'n1', path: '/v/pvc-u_default_data' },
+    { ...volume('', '1Gi').spec, persistentVolumeReclaimPolicy: 'Delete', claimRef },
+  );
+  made.metadata.deletionTimestamp = '2026-01-01T00:00:00Z';
+  const cluster = await started(({ client }) => {
+    client.seed(persistentvolumeclaims, { ...claim('data', '1Gi'), metadata: claimRef });
+    client.seed(persistentvolumes, { ...made, status: { phase: 'Pending' } });
+  });
+  t.same(await cluster.names(persistentvolumes), []);
+  await cluster.stop();
+});
