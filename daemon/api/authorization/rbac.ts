@@ -32,10 +32,10 @@ interface Binding {
 const maxMemo = 8192;
 const maxMemoKey = 512;
 
-/** In a review any part may hold any text: no two questions may read alike. */
+/** In a review any part may hold any text: no two questions may read alike. The object's name is left out. */
 function memoKey({ verb, path, resource: what }: Attributes): string {
   return JSON.stringify(
-    what === undefined ? [verb, path] : [verb, what.group, what.resource, what.subresource, what.namespace, what.name],
+    what === undefined ? [verb, path] : [verb, what.group, what.resource, what.subresource, what.namespace],
   );
 }
 
@@ -65,18 +65,22 @@ export class RbacAuthorizer implements Authorizer {
   authorize(attributes: Attributes): Decision {
     const { identity } = attributes;
     const key = memoKey(attributes);
-    if (key.length > maxMemoKey) return this.#decide(attributes);
+    const name = ` ${attributes.resource?.name ?? ''}`;
+    if (key.length + name.length > maxMemoKey) return this.#decide(attributes);
     let memo = this.#memo.get(identity);
     if (memo === undefined) {
       memo = new Map();
       this.#memo.set(identity, memo);
     }
 
-    let decision = memo.get(key);
+    let decision = memo.get(key) ?? memo.get(key + name);
     if (decision === undefined) {
-      decision = this.#decide(attributes);
+      let dependsOnName = false;
+      decision = this.#decide(attributes, (rule) => {
+        if (rule.resourceNames?.length) dependsOnName ||= ruleAllows({ ...rule, resourceNames: [] }, attributes);
+      });
       if (memo.size >= maxMemo) memo.clear();
-      memo.set(key, decision);
+      memo.set(dependsOnName ? key + name : key, decision);
     }
     return decision;
   }
@@ -107,12 +111,15 @@ export class RbacAuthorizer implements Authorizer {
     return (stored.object as ClusterRole | Role).rules ?? [];
   }
 
-  #decide(attributes: Attributes): Decision {
+  #decide(attributes: Attributes, onRule?: (rule: PolicyRule) => void): Decision {
     const errors: string[] = [];
     const binding = this.#visit(
       attributes.identity,
       attributes.resource?.namespace ?? '',
-      (rule) => ruleAllows(rule, attributes),
+      (rule) => {
+        onRule?.(rule);
+        return ruleAllows(rule, attributes);
+      },
       errors,
     );
     if (binding !== undefined) return { allowed: true, reason: allowedBy(binding) };
