@@ -22,6 +22,13 @@ function differsFromReported(pod: Pod, { name, resources }: Container, id: strin
   return stableStringify(reported) !== stableStringify({ limits, requests });
 }
 
+/** Makes the cgroup for a new sandbox. A first one is empty and takes any limit, so it need not be set again when containers run. */
+export async function preparePodCgroup(context: KubeletContext, state: PodState): Promise<void> {
+  const { pod, runtime } = state;
+  await ensurePodCgroup(pod, context.cgroups);
+  state.podResources = runtime.sandboxes.length === 0 ? textOf(podLinuxResources(pod)) : undefined;
+}
+
 /** Tells the runtime the resources of running containers when they changed in the spec; those that need a restart for it are left to that. */
 export async function resizeContainers(context: KubeletContext, state: PodState): Promise<void> {
   const { pod, runtime, resources } = state;

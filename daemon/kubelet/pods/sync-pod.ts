@@ -4,7 +4,6 @@ import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../apimachinery/types/resources.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { ensurePodCgroup } from '../container/cgroups.ts';
 import { inheritedDns, podDns } from '../container/dns.ts';
 import { checkHostname } from '../container/hosts-file.ts';
 import { containerHash, formatPod, uidOf } from '../container/labels.ts';
@@ -22,7 +21,7 @@ import { killContainer, killContainers, killPod } from './kill.ts';
 import { isExited, newestContainer, type PodRuntime, readPodRuntime, readySandbox, sandboxIps } from './pod-runtime.ts';
 import { type PodState, podVersion } from './pod-state.ts';
 import { reportStatus } from './report.ts';
-import { resizeContainers } from './resize.ts';
+import { preparePodCgroup, resizeContainers } from './resize.ts';
 import { StartError, startContainer } from './start-container.ts';
 import { reportIgnoredFields, requireUserNamespace } from './unsupported-fields.ts';
 import { withUsedVolumes } from './used-volumes.ts';
@@ -32,7 +31,7 @@ const VOLUME_REFRESH_MS = 60_000;
 /** How often a pod checks whether its volumes have been attached, and after how long an event says that they have not. */
 const PENDING_VOLUME = { retryMs: 500, timeoutMs: 123_000 };
 /** Containers that start within this time share one status write with their sandbox. */
-const SANDBOX_STATUS_DELAY_MS = 1000;
+const SANDBOX_STATUS_DELAY_MS = 2000;
 
 /** A step failed in a way that was reported; try again after the pod's back-off, or at a certain time. */
 export class SyncError extends Error {
@@ -152,7 +151,7 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
     throw new SyncError(`network is not ready: ${problem}`, 500);
   }
   await mkdir(podLogDirectory(context.paths, pod), { recursive: true, mode: 0o755 });
-  await ensurePodCgroup(pod, context.cgroups);
+  await preparePodCgroup(context, state);
   try {
     checkHostname(config.hostname);
     const handler = await runtimeHandler(context, pod);

@@ -1,3 +1,4 @@
+import { mock } from 'node:test';
 import t from 'tap';
 import { startTestingServer } from '../../api/testing/server.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
@@ -53,4 +54,24 @@ t.test('a delayed status is written unless a newer one replaces it', async (t) =
   t.same(written, ['running']);
   await manager.flush('web');
   t.same(written, ['running', 'pulling']);
+});
+
+t.test('a watch that is behind our own write causes no other', async (t) => {
+  let writes = 0;
+  const client = {
+    patch: async (_resource, _key, { status }) => ({ metadata: { resourceVersion: `${9 + ++writes}` }, status }),
+  };
+  const manager = new StatusManager(client, recordingLogger().logger);
+  const pending = (resourceVersion: string) => pod('web', {}, { uid: 'web', resourceVersion });
+  manager.set(pending('9'), { phase: 'Running' });
+  const writesAfterObserving = async (resourceVersion: string): Promise<number> => {
+    mock.timers.enable({ apis: ['setTimeout'] });
+    manager.observe(pending(resourceVersion));
+    mock.timers.runAll();
+    mock.timers.reset();
+    await new Promise(setImmediate);
+    return writes;
+  };
+  t.equal(await writesAfterObserving('9'), 1);
+  t.ok((await writesAfterObserving('11')) > 1, "another's later change does");
 });

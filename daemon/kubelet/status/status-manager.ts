@@ -23,6 +23,7 @@ interface Entry {
   retry: NodeJS.Timeout | undefined;
   /** What the API made of the last write. */
   stored?: PodStatus | undefined;
+  storedVersion?: number;
   reconcile?: NodeJS.Timeout;
 }
 
@@ -140,9 +141,12 @@ export class StatusManager {
     if (entry === undefined) return;
     clearTimeout(entry.reconcile);
     if (isPodTerminal(pod)) return;
+    const { stored } = entry;
     const reconcile = (): void => {
       // A write that fails is repeated anyway.
       if (entry.written === undefined || entry.stored === undefined) return;
+      // The watch has yet to bring a write that we have made since.
+      if (entry.stored !== stored && Number(pod.metadata.resourceVersion) < (entry.storedVersion ?? 0)) return;
       const conditions = entry.stored.conditions?.filter(({ type }) =>
         entry.status.conditions?.some((own) => own.type === type),
       );
@@ -213,6 +217,7 @@ export class StatusManager {
       .then(
         (result) => {
           entry.stored = result.status;
+          entry.storedVersion = Number(result.metadata.resourceVersion);
           if (entry.object === object) entry.written = text;
           entry.inDoubt = false;
           this.#backOff.forget(uid);
