@@ -27,7 +27,7 @@ import { replicaStatus } from './replica-status.ts';
 /** The most pods created or deleted for one owner in one round. */
 const burstReplicas = 500;
 /** The most bytes of pods that are being created for one owner at a time. */
-const batchBytes = 2 * 2 ** 20;
+const batchBytes = 2 ** 19;
 
 export function startReplicaSetController(context: ControllerContext, workers: number): void {
   new ReplicaController(context, replicaSetKind, workers);
