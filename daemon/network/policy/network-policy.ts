@@ -2,16 +2,18 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy } from '../../apimachinery/types/networking-v1.ts';
-import { namespaces, networkpolicies, pods } from '../../apimachinery/types/resources.ts';
+import { namespaces, networkpolicies } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';
 import { touchesTable, watchKernel } from '../../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../../netlink/netlink.ts';
 import { PeerNodes } from './peer-nodes.ts';
+import { PeerPods } from './peer-pods.ts';
 import { policyRules } from './policy-rules.ts';
 import { PolicyTable, tableName } from './policy-table.ts';
 import { StartingPods } from './starting-pods.ts';
@@ -58,13 +60,14 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
   const { nodeName, logger, timeoutMs = 10_000 } = options;
   const netlink = options.netlink ?? loadNetlink();
   const informers = options.informers ?? createSharedInformers(options.client, logger);
-  const podInformer = informers.informer(pods);
   const namespaceInformer = informers.informer(namespaces);
   const policyInformer = informers.informer(networkpolicies);
   const tables = ipFamilies().map((family) => new PolicyTable(netlink, family, options.withoutIpvs));
   const peerNodes =
     options.nodesClient && new PeerNodes(createSharedInformers(options.nodesClient, logger), () => loop.request());
   const starting = new StartingPods();
+  let peerPods: PeerPods | undefined;
+  const lacksPods = (): boolean => peerPods?.informer.hasSynced() === false;
   let ready = false;
   let changedByOthers = false;
   let markSynced: () => void = () => {};
@@ -74,11 +77,14 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
 
   const sync = async (): Promise<void> => {
     if (!ready) return;
+    const nodes = await peerNodes?.listFor(policyInformer.lister.list());
+    // Rules without the pods would lift the isolation that the kernel has from the last run.
+    if (lacksPods()) return;
     const rules = policyRules({
       nodeName,
-      nodes: await peerNodes?.listFor(policyInformer.lister.list()),
+      nodes,
       policies: policyInformer.lister.list(),
-      pods: starting.applyTo(podInformer.lister.list()),
+      pods: starting.applyTo(peerPods?.informer.lister.list() ?? []),
       namespaces: namespaceInformer.lister.list(),
     });
     if (changedByOthers) for (const table of tables) table.invalidate();
@@ -101,21 +107,17 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     },
     logger,
   });
-  const always = { onAdd: request, onUpdate: request, onDelete: request };
-  const mayHavePolicies = (): boolean => !ready || policyInformer.lister.list().length > 0;
-  const podChanged = (): void => {
-    if (mayHavePolicies()) request();
+  const onPolicies = (): void => {
+    if (policyInformer.lister.size > 0) peerPods ??= new PeerPods(options.client, logger, request);
+    else if (peerPods !== undefined) {
+      inBackground(logger, peerPods.stop());
+      peerPods = undefined;
+    }
+    request();
   };
   const unsubscribe = [
-    policyInformer.addHandler(always),
-    namespaceInformer.addHandler(always),
-    podInformer.addHandler({
-      onAdd: podChanged,
-      onDelete: podChanged,
-      onUpdate: (pod, old) => {
-        if (matters(pod) !== matters(old)) podChanged();
-      },
-    }),
+    policyInformer.addHandler({ onAdd: onPolicies, onUpdate: request, onDelete: onPolicies }),
+    namespaceInformer.addHandler({ onAdd: request, onUpdate: request, onDelete: request }),
   ];
   const started = informers.start().then(
     () => {
@@ -124,25 +126,31 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
     },
     (error: unknown) => logger.error({ err: error }, 'network policies cannot be read'),
   );
-  const readBy = performance.now() + timeoutMs;
+  const startedAt = performance.now();
+  const isOverdue = (): boolean => performance.now() >= (peerPods?.startedAt ?? startedAt) + timeoutMs;
   const within = (ms: number, work: Promise<unknown>): Promise<boolean> =>
     Promise.race([work.then(() => true), delay(ms, false, { ref: false })]);
   return {
     synced,
-    mayHavePolicies,
-    problem: () => (ready || performance.now() < readBy ? loop.problem : unread),
+    mayHavePolicies: () => !ready || policyInformer.lister.size > 0,
+    problem: () => ((!ready || lacksPods()) && isOverdue() ? unread : loop.problem),
     async isolate(pod, ips) {
       if (!ready) await within(timeoutMs, started);
       if (!ready) throw new Error(unread);
       if (!policyInformer.lister.list().some((policy) => selects(policy, pod))) return;
+      if (lacksPods()) await within(timeoutMs, peerPods!.listed);
+      if (lacksPods()) throw new Error(unread);
       starting.add(pod, ips);
       if (!(await within(timeoutMs, loop.completed()))) throw new Error(loop.problem ?? 'timed out');
+      // The only policy was replaced meanwhile.
+      if (lacksPods()) throw new Error(unread);
     },
     async stop() {
       watch.stop();
       for (const stop of unsubscribe) stop();
       if (options.informers === undefined) await informers.stop();
       await started;
+      await peerPods?.stop();
       await loop.stop();
       await peerNodes?.stop();
     },
@@ -155,14 +163,3 @@ export async function removeNetworkPolicy(netlink: Netlink): Promise<void> {
 
 const selects = ({ metadata, spec }: NetworkPolicy, { metadata: { namespace, labels = {} } }: Pod): boolean =>
   metadata.namespace === namespace && labelSelectorMatcher(spec.podSelector ?? {}).matches(labels);
-
-/** What of a pod a policy can depend on. */
-function matters(pod: Pod): string {
-  return JSON.stringify([
-    pod.metadata?.labels,
-    pod.status?.podIPs,
-    pod.status?.podIP,
-    pod.status?.phase,
-    pod.spec?.nodeName,
-  ]);
-}
