@@ -15,13 +15,18 @@ export interface ReadinessOptions {
 }
 
 const checkEveryMs = 1000;
-const answerWithinMs = 2000;
+/** Each further check during which the answer is still due is a miss. */
+const answerWithinChecks = 2;
+/** Giving up costs the connection, and a server that is slow would then get a handshake from every node. */
+const requestTimeoutMs = 10_000;
 /** A server that is merely busy misses a check now and then. */
 const missesAllowed = 2;
 
 /** Which servers say that they are ready; those not asked yet count as ready. */
 export class Readiness {
   readonly #misses = new Map<string, number>();
+  /** For each server with a request in flight, the checks since it was sent. */
+  readonly #overdue = new Map<string, number>();
   readonly #options: ReadinessOptions;
   readonly #onLost: (server: string) => void;
   readonly #agent: ReturnType<typeof liveAgent>;
@@ -48,11 +53,20 @@ export class Readiness {
   }
 
   async #check(server: string): Promise<void> {
+    const checks = (this.#overdue.get(server) ?? -1) + 1;
+    this.#overdue.set(server, checks);
+    if (checks >= answerWithinChecks) this.#record(server, undefined);
+    if (checks > 0) return;
     const target = targetOf(new URL(`${server}/readyz`));
-    const code = await sendRequest({ ...target, agent: this.#agent, timeoutMs: answerWithinMs }).then(
+    const code = await sendRequest({ ...target, agent: this.#agent, timeoutMs: requestTimeoutMs }).then(
       (response) => response.resume().statusCode,
       () => undefined,
     );
+    this.#overdue.delete(server);
+    this.#record(server, code);
+  }
+
+  #record(server: string, code: number | undefined): void {
     const misses = code === 200 ? 0 : (this.#misses.get(server) ?? 0) + 1;
     this.#misses.set(server, misses);
     // Where no other is ready, as without any quorum, its connections stay: it still serves watches and cached reads.
