@@ -1,7 +1,10 @@
-import { createServer, type Http2Server } from 'node:http2';
+import { once } from 'node:events';
+import { createSecureServer, createServer, type Http2Server } from 'node:http2';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
+import { mock } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
+import { createCa, issue } from '../transport/tls/certificate.ts';
 import { ConnectionError, Http2Pool } from './http2-pool.ts';
 
 async function listening(server: { listen(port: number, host: string, done: () => void): unknown }): Promise<void> {
@@ -84,4 +87,27 @@ t.test('a server whose socket never connects is given up in time', async (t) => 
     /no connection to https:..b.invalid in time/,
   );
   t.same(tried, ['a.invalid', 'b.invalid']);
+});
+
+t.test('it begins with `firstServer`, and waits for a handshake that is queued there', async (t) => {
+  const ca = await createCa('test', new Date());
+  const pair = await issue(ca, { commonName: 'x', names: ['127.0.0.1'], usages: ['server'], days: 1 }, new Date());
+  const secure = createSecureServer(pair, (_, response) => response.writeHead(204).end());
+  const busy = createTcpServer({ pauseOnConnect: true });
+  await listening(busy);
+  t.teardown(() => busy.close());
+  const tls = { ca: ca.cert, lookup: () => void t.fail('another server is asked') };
+  const pool = new Http2Pool({
+    servers: ['https://a.invalid', `https://127.0.0.1:${portOf(busy)}`],
+    firstServer: 1,
+    tls,
+  });
+  t.teardown(() => pool.close());
+  mock.timers.enable({ apis: ['setTimeout'] });
+  const response = pool.request({ method: 'GET', path: '/', headers: {} });
+  const [socket] = await once(busy, 'connection');
+  await once(socket, 'readable');
+  mock.timers.tick(5000);
+  secure.emit('connection', socket);
+  t.equal((await response.finally(() => mock.timers.reset())).status, 204);
 });

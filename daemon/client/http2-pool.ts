@@ -14,6 +14,8 @@ import { every } from '../lib/periodic.ts';
 export interface Http2PoolOptions {
   /** Such as `https://10.0.0.1:6443`; asked in order, the next when one cannot be reached. */
   readonly servers: readonly string[];
+  /** The index of the one to begin with. Default: 0. */
+  readonly firstServer?: number | undefined;
   /** Read for each connection; a new one is made when the certificate is another. */
   readonly tls: SecureClientSessionOptions;
   /** Milliseconds between two pings, and how long one may go unanswered; default: 5 s and 10 s. */
@@ -52,6 +54,8 @@ export class ConnectionError extends Error {
 }
 
 const defaultConnectTimeoutMs = 3_000;
+/** Further time once TCP has connected. After a failover many handshakes queue, and a client that gives up only queues another. */
+const handshakeTimeoutMs = 10_000;
 /**
  * A connection that answers no ping for this long is taken for dead, however quiet its watches may be: a node whose server is cut off
  * has another one well before its lease runs out.
@@ -63,7 +67,7 @@ const defaultPing = { every: 5000, timeout: 10_000 };
  */
 export class Http2Pool {
   readonly #options: Http2PoolOptions;
-  #current = 0;
+  #current: number;
   #session: Promise<ClientHttp2Session> | undefined;
   #open: ClientHttp2Session | undefined;
   #openTo: string | undefined;
@@ -78,6 +82,7 @@ export class Http2Pool {
       throw new Error('a client needs at least one server');
     }
     this.#options = options;
+    this.#current = options.firstServer ?? 0;
   }
 
   /** The response as soon as its headers are there. Throws `ConnectionError`, or the signal's reason. */
@@ -188,7 +193,11 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     const connecting = new AbortController();
     const socketOptions = { ...tls, ALPNProtocols: ['h2'], signal: connecting.signal };
     const session = connect(server, socketOptions);
-    const timer = setTimeout(() => failed(new Error(`no connection to ${server} in time`)), connectTimeoutMs);
+    const timeOut = (): void => failed(new Error(`no connection to ${server} in time`));
+    let timer = setTimeout(() => {
+      if (session.destroyed || session.socket.connecting) timeOut();
+      else timer = setTimeout(timeOut, handshakeTimeoutMs);
+    }, connectTimeoutMs);
     const giveUp = (): void => failed(signal?.reason);
     signal?.addEventListener('abort', giveUp, { once: true });
     const settle = (): void => {

@@ -9,6 +9,8 @@ import { RestClient, type RestRequest, statusError, textOf } from './rest-client
 export interface HttpsClientOptions {
   /** Such as `https://10.0.0.1:6443`; the next is asked when one cannot be reached. */
   readonly servers: readonly string[];
+  /** The index of the one to begin with. Default: 0. */
+  readonly firstServer?: number | undefined;
   readonly tls: {
     /** PEM of the CA that signed the servers' certificates. All of these are read for each connection. */
     readonly ca: string;
@@ -50,6 +52,7 @@ class Http2Client extends RestClient implements HttpsClient {
     this.#userAgent = options.userAgent ?? 'balsa';
     this.#pool = new Http2Pool({
       servers: options.servers,
+      firstServer: options.firstServer,
       tls: options.tls,
       stopConnecting: options.stopConnecting,
       ...(options.logger === undefined ? {} : { logger: options.logger }),

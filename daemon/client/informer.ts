@@ -50,3 +50,10 @@ export interface StartedInformer extends Informer<KubernetesObject> {
   /** Resolves once it has synced or stopped. */
   readonly synced: Promise<void>;
 }
+
+/** An informer of a whole resource that feeds the informers of several components. */
+export interface SharedWatch<T> {
+  readonly informer: Informer<T>;
+  readonly synced: Promise<void>;
+  release(): Promise<void>;
+}

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { parseLabelSelector } from '../apimachinery/label-selector.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
 import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
@@ -7,7 +9,7 @@ import type { Logger } from '../lib/logger.ts';
 import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
-import type { Informer, InformerHandler, InformerOptions, SharedInformers } from './informer.ts';
+import type { Informer, InformerHandler, InformerOptions, SharedInformers, SharedWatch } from './informer.ts';
 import { listAndWatch, type Retry } from './list-and-watch.ts';
 
 export interface SharedInformersOptions {
@@ -98,6 +100,29 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   }
 
   #run(): Promise<void> {
+    const shared = this.#client.sharedWatch?.(this.#resource, this.#options);
+    return shared === undefined ? this.#listAndWatch() : this.#follow(shared);
+  }
+
+  async #follow({ informer, synced, release }: SharedWatch<T>): Promise<void> {
+    const { signal } = this.#abort;
+    const stopped = once(signal, 'abort');
+    const selector = parseLabelSelector(this.#options.labelSelector ?? '');
+    const onDelete = (object: T): void => this.#delete(object);
+    const onSet = (object: T): void =>
+      selector.matches(object.metadata?.labels) ? this.#set(object) : onDelete(object);
+    // As with a list, no handler runs before `start` has returned.
+    await Promise.resolve();
+    const unsubscribe = informer.addHandler({ onAdd: onSet, onUpdate: onSet, onDelete });
+    await Promise.race([synced, stopped]);
+    this.#hasSynced = !signal.aborted;
+    this.#markSynced();
+    await stopped;
+    unsubscribe();
+    await release();
+  }
+
+  #listAndWatch(): Promise<void> {
     const { signal } = this.#abort;
     return listAndWatch<T>({
       list: () => this.#list(),

@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import type { ApiClient } from '../client/api-client.ts';
 import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
@@ -24,7 +25,7 @@ import { live } from '../transport/tls/live.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { serviceAccount, systemUser } from './identities.ts';
-import { createObjectSharing } from './shared-objects.ts';
+import { shareWatches } from './shared-watches.ts';
 
 /** How the parts of an agent reach the API, each as itself, and what the kubelet shows to those who reach it. */
 export interface AgentAccess {
@@ -143,20 +144,30 @@ export function remoteAccess(
   const { pairs } = pki;
   const logger = log('client');
   const httpsClients: HttpsClient[] = [];
-  const sharing = createObjectSharing();
+  // Agents spread over the servers: the first would otherwise serve all watches, and its loss move them all at once.
+  const firstServer = randomInt(Math.max(servers.length, 1));
   const clientWith = (pair: KeyPair): ApiClient => {
     const tls = live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key });
-    const client = createHttpsClient({ servers, tls, userAgent: 'balsad', stopConnecting: signal, logger });
+    const client = createHttpsClient({
+      servers,
+      firstServer,
+      tls,
+      userAgent: 'balsad',
+      stopConnecting: signal,
+      logger,
+    });
     onStop(() => client.close());
     httpsClients.push(client);
-    return sharing(client);
+    return client;
   };
+  const proxyClient = clientWith(pairs['kube-proxy']);
+  const sharing = shareWatches(proxyClient, logger);
   const clients = {
-    kubelet: clientWith(pairs.kubelet),
-    'kube-proxy': clientWith(pairs['kube-proxy']),
-    coredns: clientWith(pairs.coredns),
+    kubelet: sharing(clientWith(pairs.kubelet)),
+    'kube-proxy': sharing(proxyClient),
+    coredns: sharing(clientWith(pairs.coredns)),
     'balsa-network': clientWith(pairs['balsa-network']),
-    'balsa-ingress': clientWith(pairs['balsa-ingress']),
+    'balsa-ingress': sharing(clientWith(pairs['balsa-ingress'])),
   };
   return {
     clients,
