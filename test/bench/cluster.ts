@@ -1,4 +1,4 @@
-// A whole control plane under simulated kubelets and Deployments: Balsa beside Kubernetes, then Balsa alone at larger sizes.
+// A whole control plane under simulated kubelets and Deployments: Balsa beside Kubernetes, then Balsa alone with ten times the pods.
 import { execFileSync } from 'node:child_process';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { buildLoadProgram, type Load, type Phase, type Run, runLoad } from './cluster/run-load.ts';
@@ -7,26 +7,19 @@ import { figure, printHeader, printNote, printRow, ratio } from './common/markdo
 import { Options } from './common/options.ts';
 import { sized } from './common/size.ts';
 
-const options = new Options(['only', 'nodes', 'deployments', 'replicas', 'large-nodes', 'large-deployments', 'limit']);
-const parts = options.choices('only', ['balsa', 'kubernetes', 'tenfold', 'large']);
-const small: Load = {
-  nodes: options.count('nodes', sized(500, 5)),
-  deployments: options.count('deployments', sized(100, 2)),
-  replicas: options.count('replicas', sized(50, 3)),
-  lastPhase: 'down',
-  limitSeconds: options.count('limit', 1800),
-  watchNodes: false,
-};
-const tenfold: Load = { ...small, deployments: 10 * small.deployments, lastPhase: 'up' };
-const large: Load = {
-  ...small,
-  nodes: options.count('large-nodes', sized(5000, 20)),
-  deployments: options.count('large-deployments', sized(3000, 10)),
-  lastPhase: 'up',
-  watchNodes: true,
-  // The default, an eighth of the heap, ends at about 110,000 such pods.
-  maxStoredBytes: '1Gi',
-};
+const options = new Options(['only', 'nodes', 'deployments', 'replicas', 'runs', 'limit']);
+const parts = options.choices('only', ['balsa', 'kubernetes', 'tenfold']);
+const runCount = options.count('runs', 1);
+const pods = sized(3000, 6);
+const shapes = options.counts('replicas', sized([3, 20, 50], [3])).map(
+  (replicas): Load => ({
+    nodes: options.count('nodes', sized(300, 5)),
+    deployments: options.count('deployments', Math.ceil(pods / replicas)),
+    replicas,
+    lastPhase: 'down',
+    limitSeconds: options.count('limit', 1800),
+  }),
+);
 
 // Downloads come first: the private network has no way out.
 const program = buildLoadProgram();
@@ -38,15 +31,25 @@ const timedPhases = ['up', 'roll', 'down'] as const;
 
 const sizeOf = ({ nodes, deployments, replicas }: Load): string =>
   `${figure(nodes)} nodes, ${figure(deployments)} Deployments of ${figure(replicas)} pods`;
-const phaseOf = (run: Run | undefined, name: Phase['phase']): Phase | undefined =>
-  run?.phases.find(({ phase }) => phase === name);
+const phaseOf = (run: Run, name: Phase['phase']): Phase | undefined => run.phases.find(({ phase }) => phase === name);
 const peakMiB = (run: Run): number => Math.max(...run.phases.map((phase) => phase.peakMiB));
 const failures = (run: Run): number => run.phases.reduce((sum, phase) => sum + phase.failures, 0);
 const cell = (value: number | undefined): string => (value === undefined ? '' : figure(value));
-const secondsCell = (phase: Phase | undefined): string =>
-  `${phase?.finished === false ? 'not done after ' : ''}${cell(phase?.seconds)}`;
-const secondsRatio = (a: Phase | undefined, b: Phase | undefined): string =>
-  a?.finished && b?.finished ? ratio(a.seconds, b.seconds) : '';
+
+/** Of the runs that have the figure. */
+function median(runs: readonly Run[], read: (run: Run) => number | undefined): number | undefined {
+  const values = runs.flatMap((run) => read(run) ?? []).sort((a, b) => a - b);
+  return values.length === 0 ? undefined : (values[values.length >> 1]! + values[(values.length - 1) >> 1]!) / 2;
+}
+
+const seconds = (runs: readonly Run[], name: Phase['phase']): number | undefined =>
+  median(runs, (run) => phaseOf(run, name)?.seconds);
+const timedOut = (runs: readonly Run[], name: Phase['phase']): boolean =>
+  runs.some((run) => phaseOf(run, name)?.finished === false);
+const secondsCell = (runs: readonly Run[], name: Phase['phase']): string =>
+  `${timedOut(runs, name) ? 'not done after ' : ''}${cell(seconds(runs, name))}`;
+const secondsRatio = (a: readonly Run[], b: readonly Run[], name: Phase['phase']): string =>
+  timedOut([...a, ...b], name) ? '' : ratio(seconds(a, name) ?? 0, seconds(b, name) ?? 0);
 
 async function run(side: 'Balsa' | 'Kubernetes', load: Load): Promise<Run> {
   const result = await runLoad(program, side, load);
@@ -54,28 +57,32 @@ async function run(side: 'Balsa' | 'Kubernetes', load: Load): Promise<Run> {
   return result;
 }
 
-function printComparison(balsa: Run | undefined, kubernetes: Run | undefined): void {
+function printComparison(load: Load, balsa: readonly Run[], kubernetes: readonly Run[]): void {
   const row = (title: string, read: (run: Run) => number | undefined): void => {
-    const [ours, theirs] = [balsa && read(balsa), kubernetes && read(kubernetes)];
+    const [ours, theirs] = [median(balsa, read), median(kubernetes, read)];
     printRow([title, cell(ours), cell(theirs), ratio(theirs ?? 0, ours ?? 0)]);
   };
-  printNote(`${sizeOf(small)}${peer}.`);
+  printNote(`${sizeOf(load)}${peer}${runCount > 1 ? `; medians of ${runCount} runs` : ''}.`);
   printHeader(['control plane', 'Balsa', 'Kubernetes', 'ratio']);
-  for (const name of timedPhases) {
-    const [ours, theirs] = [phaseOf(balsa, name), phaseOf(kubernetes, name)];
-    printRow([`${name}, s`, secondsCell(ours), secondsCell(theirs), secondsRatio(theirs, ours)]);
-  }
+  for (const name of timedPhases)
+    printRow([
+      `${name}, s`,
+      secondsCell(balsa, name),
+      secondsCell(kubernetes, name),
+      secondsRatio(kubernetes, balsa, name),
+    ]);
   for (const name of timedPhases) row(`${name}, CPU s`, (run) => phaseOf(run, name)?.cpuSeconds);
   for (const name of timedPhases) row(`bystander's get during ${name}, p50 ms`, (run) => phaseOf(run, name)?.p50Ms);
   for (const name of timedPhases) row(`bystander's get during ${name}, p99 ms`, (run) => phaseOf(run, name)?.p99Ms);
   row('peak resident memory, MiB', peakMiB);
-  row('failed requests', failures);
+  const failed = (runs: readonly Run[]): string => runs.map(failures).join(', ');
+  printRow(['failed requests', failed(balsa), failed(kubernetes), '']);
 }
 
 function printAlone(load: Load, run: Run, furtherRow: readonly [string, string]): void {
   const dropped = [...run.droppedEvents].map(([cause, count]) => `${count.toLocaleString('en')} \`${cause}\``);
   printHeader([sizeOf(load), 'Balsa']);
-  printRow(['up, s', secondsCell(phaseOf(run, 'up'))]);
+  printRow(['up, s', secondsCell([run], 'up')]);
   printRow(furtherRow);
   printRow(["bystander's get during up, p50 ms", cell(phaseOf(run, 'up')?.p50Ms)]);
   printRow(["bystander's get during up, p99 ms", cell(phaseOf(run, 'up')?.p99Ms)]);
@@ -84,16 +91,23 @@ function printAlone(load: Load, run: Run, furtherRow: readonly [string, string])
   printRow(['failed requests', figure(failures(run))]);
 }
 
-const balsa = parts.has('balsa') ? await run('Balsa', small) : undefined;
-const kubernetes = parts.has('kubernetes') ? await run('Kubernetes', small) : undefined;
-if (balsa !== undefined || kubernetes !== undefined) printComparison(balsa, kubernetes);
-if (parts.has('tenfold')) {
-  const baseline = balsa ?? (await run('Balsa', { ...small, lastPhase: 'up' }));
-  const result = await run('Balsa', tenfold);
-  const slowdown = secondsRatio(phaseOf(result, 'up'), phaseOf(baseline, 'up'));
-  printAlone(tenfold, result, [`up, against ${figure(small.deployments)} Deployments`, slowdown]);
+const results = shapes.map((load) => ({ load, balsa: [] as Run[], kubernetes: [] as Run[] }));
+// Round by round, so that a slow minute of the machine does not hit all runs of one shape.
+for (let round = 1; round <= runCount && (parts.has('balsa') || parts.has('kubernetes')); round++) {
+  for (const { load, balsa, kubernetes } of results) {
+    console.error(`Run ${round} of ${runCount}: ${sizeOf(load)}`);
+    if (parts.has('balsa')) balsa.push(await run('Balsa', load));
+    if (parts.has('kubernetes')) kubernetes.push(await run('Kubernetes', load));
+    if (round === runCount) printComparison(load, balsa, kubernetes);
+  }
 }
-if (parts.has('large')) {
-  const result = await run('Balsa', large);
-  printAlone(large, result, ['nodes ever NotReady, Unknown or tainted', `${phaseOf(result, 'up')?.unhealthyNodes}`]);
+if (parts.has('tenfold')) {
+  const { load, balsa } = results.at(-1)!;
+  const baseline = balsa.length > 0 ? balsa : [await run('Balsa', { ...load, lastPhase: 'up' })];
+  const tenfold: Load = { ...load, deployments: 10 * load.deployments, lastPhase: 'up' };
+  const result = await run('Balsa', tenfold);
+  printAlone(tenfold, result, [
+    `up, against ${figure(load.deployments)} Deployments`,
+    secondsRatio([result], baseline, 'up'),
+  ]);
 }

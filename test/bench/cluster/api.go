@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -26,7 +27,23 @@ var sharedClient = newClient()
 
 // newClient returns a client with a connection of its own.
 func newClient() *http.Client {
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}}
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true, Dial: dialAny}}
+}
+
+// dialAny falls back to the other servers, as a load balancer would.
+func dialAny(network, address string) (net.Conn, error) {
+	socket, err := net.Dial(network, address)
+	for i := 0; err != nil && i < len(cluster.Servers); i++ {
+		socket, err = net.Dial(network, cluster.Servers[i].api())
+	}
+	return socket, err
+}
+
+func contentTypeOf(method string) string {
+	if method == "PATCH" {
+		return "application/strategic-merge-patch+json"
+	}
+	return "application/json"
 }
 
 func send(client *http.Client, method, path, body string) (*http.Response, error) {
@@ -35,10 +52,7 @@ func send(client *http.Client, method, path, body string) (*http.Response, error
 		return nil, err
 	}
 	request.Header.Set("Authorization", "Bearer "+*token)
-	request.Header.Set("Content-Type", "application/json")
-	if method == "PATCH" {
-		request.Header.Set("Content-Type", "application/strategic-merge-patch+json")
-	}
+	request.Header.Set("Content-Type", contentTypeOf(method))
 	return client.Do(request)
 }
 

@@ -10,7 +10,10 @@ const (
 	leases        = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 	leaseInterval = 10 * time.Second
 	podWorkers    = 48
+	deleteAtOnce  = `{"apiVersion":"v1","kind":"DeleteOptions","gracePeriodSeconds":0}`
 )
+
+func podIP(n int) string { return fmt.Sprintf("100.%d.%d.%d", 64+n>>16, n>>8&255, n&255) }
 
 func microTime() string { return time.Now().UTC().Format("2006-01-02T15:04:05.000000Z") }
 
@@ -43,11 +46,10 @@ func runPods() {
 		case eventType == "DELETED" || spec.NodeName == "":
 		case meta.DeletionTimestamp != "" && !deleted[meta.UID]:
 			deleted[meta.UID] = true
-			work <- func() { call("DELETE", path, `{"apiVersion":"v1","kind":"DeleteOptions","gracePeriodSeconds":0}`) }
+			work <- func() { call("DELETE", path, deleteAtOnce) }
 		case status.Phase == "Pending" && !started[meta.UID]:
 			started[meta.UID] = true
-			n := len(started)
-			ip := fmt.Sprintf("100.%d.%d.%d", 64+n>>16, n>>8&255, n&255)
+			ip := podIP(len(started))
 			work <- func() {
 				call("PATCH", path+"/status", fmt.Sprintf(`{"status":{"phase":"Running","podIP":%q,"podIPs":[{"ip":%[1]q}],"conditions":[{"type":"Ready","status":"True","lastTransitionTime":%q}]}}`, ip, time.Now().UTC().Format(time.RFC3339)))
 			}
@@ -58,7 +60,7 @@ func runPods() {
 // nodeHealth tracks the nodes that the control plane has taken for unhealthy, although all renew their leases.
 type nodeHealth struct {
 	lock sync.Mutex
-	// Admission gives a new node the not-ready taint, which counts only if it stays or comes back.
+	// A new node is NotReady and has that taint, which counts only if it stays or comes back.
 	wasUntainted, marked map[string]bool
 }
 
@@ -73,7 +75,7 @@ func watchNodeHealth() *nodeHealth {
 		health.lock.Lock()
 		defer health.lock.Unlock()
 		for _, condition := range status.Conditions {
-			if condition.Type == "Ready" && condition.Status != "True" {
+			if condition.Type == "Ready" && condition.Status != "True" && health.wasUntainted[meta.Name] {
 				health.marked[meta.Name] = true
 			}
 		}
@@ -87,6 +89,12 @@ func watchNodeHealth() *nodeHealth {
 		}
 	})
 	return health
+}
+
+func (health *nodeHealth) haveAllJoined() bool {
+	health.lock.Lock()
+	defer health.lock.Unlock()
+	return len(health.wasUntainted) == *nodes
 }
 
 func (health *nodeHealth) unhealthy() int {

@@ -19,7 +19,7 @@ var (
 	idle        = flag.Duration("idle", 15*time.Second, "pause between the last node and the first Deployment")
 	limit       = flag.Duration("limit", 5*time.Minute, "longest phase")
 	lastPhase   = flag.String("last-phase", "down", "up, roll or down")
-	watchNodes  = flag.Bool("watch-nodes", false, "count the nodes that are marked NotReady or tainted")
+	agents      = flag.String("agents", "", "the plan of run-agents.ts: plays whole Balsa agents instead")
 )
 
 const deploymentsPerNamespace = 20
@@ -83,32 +83,27 @@ func allNamespacesGone() func() bool {
 
 func main() {
 	flag.Parse()
+	if *agents != "" {
+		runAgents(*agents)
+		return
+	}
 	go runBystander()
 	go runSampler()
-	var health *nodeHealth
-	if *watchNodes {
-		health = watchNodeHealth()
-	}
-	immediately := func() bool { return true }
 	settle := func() {
 		go runPods()
 		go watchDeployments()
 		each(namespaces(), createNamespace)
 		time.Sleep(*idle)
 	}
-	phases := []struct {
-		name  string
-		start func()
-		done  func() bool
-	}{
-		{"nodes", func() { each(*nodes, registerNode) }, immediately},
-		{"idle", settle, immediately},
-		{"up", func() { each(*deployments, createApp) }, allAvailableAt(1)},
-		{"roll", func() { each(*deployments, rollApp) }, allAvailableAt(2)},
-		{"down", func() { each(namespaces(), deleteNamespace) }, allNamespacesGone()},
+	phases := []phase{
+		{name: "nodes", start: func() { each(*nodes, registerNode) }, done: immediately},
+		{name: "idle", start: settle, done: immediately},
+		{name: "up", start: func() { each(*deployments, createApp) }, done: allAvailableAt(1)},
+		{name: "roll", start: func() { each(*deployments, rollApp) }, done: allAvailableAt(2)},
+		{name: "down", start: func() { each(namespaces(), deleteNamespace) }, done: allNamespacesGone()},
 	}
 	for _, phase := range phases {
-		if !measure(phase.name, health, phase.start, phase.done) || phase.name == *lastPhase {
+		if !report(measure(phase)) || phase.name == *lastPhase {
 			return
 		}
 	}

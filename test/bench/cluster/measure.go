@@ -45,25 +45,39 @@ func runBystander() {
 	}
 }
 
+type stat struct {
+	name                    string
+	cpuSeconds, residentMiB float64
+}
+
+// readStat reads a process's or a thread's directory of /proc. The result is empty if that has ended.
+func readStat(directory string) stat {
+	text, err := os.ReadFile(directory + "/stat")
+	if err != nil {
+		return stat{}
+	}
+	nameEnd := bytes.LastIndexByte(text, ')')
+	fields := strings.Fields(string(text[nameEnd+2:]))
+	number := func(i int) float64 { return must(strconv.ParseFloat(fields[i], 64)) }
+	name := string(text[bytes.IndexByte(text, '(')+1 : nameEnd])
+	return stat{name, (number(11) + number(12)) / ticksPerSecond, number(21) * float64(os.Getpagesize()) / (1 << 20)}
+}
+
 // sampleUsage notes the control plane's resident memory and returns its CPU seconds.
 func sampleUsage() float64 {
-	ticks, pages := 0, 0
+	cpuSeconds, residentMiB := 0.0, 0.0
 	for _, pid := range strings.Split(*pids, ",") {
-		text, err := os.ReadFile("/proc/" + pid + "/stat")
-		if err != nil {
+		process := readStat("/proc/" + pid)
+		if process.name == "" && pid != fmt.Sprint(killedPid.Load()) {
 			fmt.Fprintf(os.Stderr, "process %q of the control plane has ended\n", pid)
 			os.Exit(1)
 		}
-		fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+2:]))
-		user, _ := strconv.Atoi(fields[11])
-		system, _ := strconv.Atoi(fields[12])
-		resident, _ := strconv.Atoi(fields[21])
-		ticks, pages = ticks+user+system, pages+resident
+		cpuSeconds, residentMiB = cpuSeconds+process.cpuSeconds, residentMiB+process.residentMiB
 	}
 	samples.Lock()
 	defer samples.Unlock()
-	samples.peakMiB = max(samples.peakMiB, float64(pages*os.Getpagesize())/(1<<20))
-	return float64(ticks) / ticksPerSecond
+	samples.peakMiB = max(samples.peakMiB, residentMiB)
+	return cpuSeconds
 }
 
 func runSampler() {
@@ -72,17 +86,36 @@ func runSampler() {
 	}
 }
 
-// measure runs one phase, prints its result as a line of JSON, and returns whether it ended within the limit.
-func measure(name string, health *nodeHealth, start func(), done func() bool) bool {
+type phase struct {
+	name  string
+	start func()
+	done  func() bool
+	// If set, it is called after the measurement, and adds to the result.
+	outcome func() any
+}
+
+func immediately() bool { return true }
+
+var phaseDeadline time.Time
+
+// waitUntil returns whether done came true within the current phase's limit.
+func waitUntil(done func() bool) bool {
+	for ; !done(); time.Sleep(sampleInterval) {
+		if time.Now().After(phaseDeadline) {
+			return false
+		}
+	}
+	return true
+}
+
+func measure(phase phase) map[string]any {
 	samples.Lock()
 	samples.getsMs, samples.peakMiB = nil, 0
 	samples.Unlock()
 	began, cpuBefore, failuresBefore := time.Now(), sampleUsage(), failures.Load()
-	start()
-	finished := done()
-	for ; !finished && time.Since(began) < *limit; finished = done() {
-		time.Sleep(sampleInterval)
-	}
+	phaseDeadline = began.Add(*limit)
+	phase.start()
+	finished := waitUntil(phase.done)
 	seconds, cpuSeconds := time.Since(began).Seconds(), sampleUsage()-cpuBefore
 
 	samples.Lock()
@@ -93,12 +126,17 @@ func measure(name string, health *nodeHealth, start func(), done func() bool) bo
 	}
 	sort.Float64s(gets)
 	result := map[string]any{
-		"phase": name, "finished": finished, "seconds": seconds, "cpuSeconds": cpuSeconds, "peakMiB": samples.peakMiB,
+		"phase": phase.name, "finished": finished, "seconds": seconds, "cpuSeconds": cpuSeconds, "peakMiB": samples.peakMiB,
 		"p50Ms": gets[len(gets)/2], "p99Ms": gets[len(gets)*99/100], "failures": failures.Load() - failuresBefore,
 	}
-	if health != nil {
-		result["unhealthyNodes"] = health.unhealthy()
+	if phase.outcome != nil {
+		result["outcome"] = phase.outcome()
 	}
+	return result
+}
+
+// report prints a phase's result as a line of JSON, and returns whether the phase ended within the limit.
+func report(result map[string]any) bool {
 	json.NewEncoder(os.Stdout).Encode(result)
-	return finished
+	return result["finished"].(bool)
 }

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { withCleanUp } from '../common/clean-up.ts';
+import { type Scope, withCleanUp } from '../common/clean-up.ts';
 import { apiUrl, ControlPlane, startBalsa, startKubernetes } from '../common/control-planes.ts';
 import { buildGoProgram, goFlags } from '../common/go.ts';
 import { sized } from '../common/size.ts';
@@ -20,7 +20,6 @@ export interface Phase {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly failures: number;
-  readonly unhealthyNodes?: number;
 }
 
 export interface Load {
@@ -29,9 +28,6 @@ export interface Load {
   readonly replicas: number;
   readonly lastPhase: Phase['phase'];
   readonly limitSeconds: number;
-  readonly watchNodes: boolean;
-  /** Balsa's `--max-stored-bytes`; absent: its default. */
-  readonly maxStoredBytes?: string;
 }
 
 export interface Run {
@@ -40,18 +36,13 @@ export interface Run {
   readonly droppedEvents: ReadonlyMap<string, number>;
 }
 
-const token = 'bench';
+export const token = 'bench';
 /** Has a /24 for each of 16,384 nodes. */
-const podCidr = '100.64.0.0/10';
+export const podCidr = '100.64.0.0/10';
 const noRateLimit = ['--kube-api-qps=5000', '--kube-api-burst=5000'];
 
 const starts = {
-  Balsa: (plane: ControlPlane, tokenFlag: string, { maxStoredBytes }: Load) =>
-    startBalsa(plane, [
-      tokenFlag,
-      `--pod-cidr=${podCidr}`,
-      ...(maxStoredBytes === undefined ? [] : [`--max-stored-bytes=${maxStoredBytes}`]),
-    ]),
+  Balsa: (plane: ControlPlane, tokenFlag: string) => startBalsa(plane, [tokenFlag, `--pod-cidr=${podCidr}`]),
   Kubernetes: (plane: ControlPlane, tokenFlag: string) =>
     startKubernetes(plane, {
       etcd: ['--quota-backend-bytes=8000000000'],
@@ -78,16 +69,33 @@ function droppedEventsIn(metrics: string): Map<string, number> {
   return counts;
 }
 
-/** Starts a control plane, puts the load on it, and removes it. Each phase is shown on stderr as it ends. */
+export const tokenFlagOf = (plane: ControlPlane): string =>
+  `--token-auth-file=${plane.file('tokens', `${token},admin,1,"system:masters"\n`)}`;
+
+/** Runs the Go program. Each phase is also shown on stderr as it ends, after `title`. */
+export async function* phasesOf<T extends Phase>(
+  scope: Scope,
+  title: string,
+  program: string,
+  flags: readonly string[],
+): AsyncGenerator<T> {
+  const child = spawn(program, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+  scope.teardown(() => void child.kill('SIGKILL'));
+  const closed = once(child, 'close');
+  for await (const line of createInterface(child.stdout)) {
+    console.error(`${title}: ${line}`);
+    yield JSON.parse(line) as T;
+  }
+  const [code, signal] = await closed;
+  if (code !== 0) throw new Error(`the load on ${title} ended with ${signal ?? code}`);
+}
+
+/** Starts a control plane, puts the load on it, and removes it. */
 export function runLoad(program: string, side: keyof typeof starts, load: Load): Promise<Run> {
   return withCleanUp(async (scope) => {
     const plane = ControlPlane.create(scope);
     try {
-      await starts[side](
-        plane,
-        `--token-auth-file=${plane.file('tokens', `${token},admin,1,"system:masters"\n`)}`,
-        load,
-      );
+      await starts[side](plane, tokenFlagOf(plane));
       // A controller creates it, which shows that they are running.
       await plane.waitFor('get serviceaccount default');
       console.error(`${side}: processes ${plane.pids().join(', ')}; files in ${plane.directory}`);
@@ -101,17 +109,9 @@ export function runLoad(program: string, side: keyof typeof starts, load: Load):
         idle: sized('15s', '1s'),
         limit: `${load.limitSeconds}s`,
         'last-phase': load.lastPhase,
-        'watch-nodes': load.watchNodes,
       });
-      const child = spawn(program, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
-      scope.teardown(() => void child.kill('SIGKILL'));
       const phases: Phase[] = [];
-      createInterface(child.stdout).on('line', (line) => {
-        console.error(`${side}: ${line}`);
-        phases.push(JSON.parse(line) as Phase);
-      });
-      const [code, signal] = await once(child, 'close');
-      if (code !== 0) throw new Error(`the load on ${side} ended with ${signal ?? code}`);
+      for await (const phase of phasesOf(scope, side, program, flags)) phases.push(phase);
       // Connections that the load has left behind are accepted first.
       await plane.waitFor('get serviceaccount default');
       const droppedEvents = side === 'Balsa' ? droppedEventsIn(await plane.kubectl('get --raw /metrics')) : new Map();

@@ -1,0 +1,123 @@
+// What an agent does besides using the API's resources: its certificates, tunnels, and checks of membership and readiness.
+package main
+
+import (
+	"bufio"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/binary"
+	"encoding/pem"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+type identity struct {
+	Name, User string
+	Groups     []string
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+var agentKey = must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+var clusterCA = sync.OnceValue(func() tls.Certificate {
+	ca := must(tls.LoadX509KeyPair(cluster.PkiDir+"/ca.crt", cluster.PkiDir+"/ca.key"))
+	ca.Leaf = must(x509.ParseCertificate(ca.Certificate[0]))
+	return ca
+})
+
+func issueCertificate(identity identity, a *agent) []tls.Certificate {
+	template := &x509.Certificate{
+		Subject:     pkix.Name{CommonName: a.fill(identity.User), Organization: identity.Groups, OrganizationalUnit: []string{a.name}},
+		NotBefore:   time.Now().Add(-time.Minute),
+		NotAfter:    time.Now().Add(24 * time.Hour),
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		IPAddresses: []net.IP{net.ParseIP(a.ip)},
+	}
+	der := must(x509.CreateCertificate(rand.Reader, template, clusterCA().Leaf, agentKey.Public(), clusterCA().PrivateKey))
+	return []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: agentKey}}
+}
+
+func (a *agent) followServers() {
+	certificates := a.clients["kubelet"].certificates
+	for _, server := range cluster.Servers {
+		go keepTunnel(server, certificates)
+		if len(cluster.Servers) > 1 {
+			every(traffic.ReadinessMs, readinessCheck(server, certificates))
+		}
+	}
+	message := belongRequest(certificates[0])
+	every(traffic.MembershipMs, func() { checkMembership(message) })
+}
+
+func keepTunnel(server serverProcess, certificates []tls.Certificate) {
+	for failed := 0; ; failed++ {
+		if tunnel, err := connect(server.api(), tunnelAlpn, certificates, 5*time.Second); err == nil {
+			tunnel.pingEvery(traffic.TunnelPingMs.duration())
+			failed = 0
+		}
+		time.Sleep(jittered(100 * time.Millisecond << min(failed, 4)))
+	}
+}
+
+// readinessCheck returns a function that asks for /readyz over HTTP/1.1. A late answer costs the connection.
+func readinessCheck(server serverProcess, certificates []tls.Certificate) func() {
+	const timeout = 10 * time.Second
+	var socket net.Conn
+	return func() {
+		if socket == nil {
+			dialed, err := dialTLS(server.api(), "http/1.1", certificates, timeout)
+			if err != nil {
+				return
+			}
+			socket = dialed
+		}
+		socket.SetDeadline(time.Now().Add(timeout))
+		io.WriteString(socket, "GET /readyz HTTP/1.1\r\nHost: balsa\r\n\r\n")
+		if response, err := http.ReadResponse(bufio.NewReaderSize(socket, 512), nil); err != nil || response.Body.Close() != nil {
+			socket.Close()
+			socket = nil
+		}
+	}
+}
+
+// belongRequest returns a gRPC frame with a BelongRequest of join.proto.
+func belongRequest(certificate tls.Certificate) string {
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]})
+	hash := sha256.Sum256(text)
+	var message []byte
+	for i, field := range [][]byte{text, must(ecdsa.SignASN1(rand.Reader, agentKey, hash[:]))} {
+		message = append(binary.AppendUvarint(append(message, byte(i+1)<<3|2), uint64(len(field))), field...)
+	}
+	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + string(message)
+}
+
+// checkMembership asks one server after the other, each time on a new connection.
+func checkMembership(message string) {
+	for _, server := range cluster.Servers {
+		c, err := connect(server.Host+":6441", "h2", nil, 30*time.Second)
+		if err != nil {
+			continue
+		}
+		// An error has no message.
+		received := 0
+		c.request("POST", "/balsa.join.v1.Join/Belong", "application/grpc", message, func(data []byte) { received += len(data) })
+		c.socket.Close()
+		if received > 0 {
+			return
+		}
+	}
+	failures.Add(1)
+}

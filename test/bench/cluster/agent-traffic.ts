@@ -1,0 +1,97 @@
+// What one agent asks of the servers. agent.go plays this table, and check-agent.ts compares it with a real agent.
+import { type AgentLeafName, agentLeafRows } from '../../../daemon/cluster/pki/layout.ts';
+import * as bodies from './agent-bodies.ts';
+
+export interface AgentRequest {
+  readonly as: AgentLeafName;
+  readonly method: string;
+  readonly path: string;
+  readonly body?: object;
+  readonly everyMs?: number;
+}
+
+const get = (as: AgentLeafName, path: string): AgentRequest => ({ as, method: 'GET', path });
+const write = (method: string, path: string, body: object = {}): AgentRequest => ({
+  as: 'kubelet',
+  method,
+  path,
+  body,
+});
+const every = (seconds: number, request: AgentRequest): AgentRequest => ({ ...request, everyMs: seconds * 1000 });
+const named = (path: string, name: string): string => `${path}?fieldSelector=metadata.name=${name}`;
+
+const [nodes, services, namespaces] = ['/api/v1/nodes', '/api/v1/services', '/api/v1/namespaces'];
+const [discovery, networking] = ['/apis/discovery.k8s.io/v1', '/apis/networking.k8s.io/v1'];
+const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
+const ownNode = `${nodes}/{node}`;
+const podNamespace = `${namespaces}/{namespace}`;
+const podStatus = `${podNamespace}/pods/{pod}/status`;
+const getRootCa = get('kubelet', `${podNamespace}/configmaps/kube-root-ca.crt`);
+
+/** Each has a connection of its own. There is also a tunnel to each server. */
+export const identities = agentLeafRows.map(({ name, commonName, organizations }) => ({
+  name,
+  user: commonName('{node}'),
+  groups: organizations,
+}));
+
+export const watches: readonly AgentRequest[] = [
+  get('kubelet', '/api/v1/pods?fieldSelector=spec.nodeName={node}'),
+  get('kube-proxy', nodes),
+  get('kube-proxy', named(nodes, '{node}')),
+  get('kube-proxy', services),
+  get('kube-proxy', `${discovery}/endpointslices`),
+  get('coredns', named(`${namespaces}/kube-system/configmaps`, 'coredns-custom')),
+  get('coredns', namespaces),
+  get('balsa-network', named(`${namespaces}/kube-system/configmaps`, 'balsa-network-encryption')),
+  get('balsa-network', `${networking}/networkpolicies`),
+  get('balsa-network', namespaces),
+  get('balsa-ingress', `${networking}/ingresses`),
+  get('balsa-ingress', `${networking}/ingressclasses`),
+  get('balsa-ingress', named(crds, 'gateways.gateway.networking.k8s.io')),
+];
+
+/** Further ones, in a cluster that has a NetworkPolicy. */
+export const policyWatches: readonly AgentRequest[] = [get('balsa-network', '/api/v1/pods')];
+
+/** Without a starting node's Events, and its reads of its own objects. */
+export const registration: readonly AgentRequest[] = [
+  write('POST', nodes, bodies.node),
+  write('POST', '/apis/storage.k8s.io/v1/csinodes', bodies.csiNode),
+  write('POST', leases, bodies.lease),
+  write('PATCH', ownNode, bodies.haproxyReport),
+  write('PATCH', `${ownNode}/status`, bodies.nodeReady),
+];
+
+export const periodic: readonly AgentRequest[] = [
+  every(10, write('PUT', `${leases}/{node}`)),
+  // For the node's status, for local-path volumes to remove, and for those without a PersistentVolume.
+  ...[10, 5, 15].map((seconds) => every(seconds, get('kubelet', ownNode))),
+  every(300, write('PATCH', `${ownNode}/status`, bodies.nodeReady)),
+  every(
+    10,
+    get(
+      'kube-proxy',
+      `${discovery}/namespaces/default/endpointslices?labelSelector=kubernetes.io/service-name=kubernetes`,
+    ),
+  ),
+];
+
+export const podStart: readonly AgentRequest[] = [
+  write('PATCH', podStatus, bodies.podStatus('admitted')),
+  write('POST', `${podNamespace}/serviceaccounts/default/token`, bodies.tokenRequest),
+  getRootCa,
+  write('PATCH', podStatus, bodies.podStatus('sandbox')),
+  ...['Pulled', 'Created', 'Started'].map((reason) => write('POST', `${podNamespace}/events`, bodies.podEvent(reason))),
+  write('PATCH', podStatus, bodies.podStatus('running')),
+];
+
+export const podPeriodic: readonly AgentRequest[] = [every(60, getRootCa)];
+
+// These are not in an audit log: see http2-pool.ts, agent-tunnels.ts, membership-check.ts and server-readiness.ts in daemon/.
+export const pingMs = 5000;
+export const tunnelPingMs = 10_000;
+export const connectTimeoutMs = 13_000;
+export const membershipMs = 15_000;
+export const readinessMs = 1000;

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/tls"
+	"io"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+const (
+	// As in an agent: the default windows, which are refilled when half is used.
+	refillBytes = 32 * 1024
+	tunnelAlpn  = "balsa-tunnel/1"
+)
+
+// connection is a minimal HTTP/2 client. Unlike net/http, it hands response data over without a copy or another goroutine,
+// which leaves the cores to the server. Request bodies are small, so it ignores the server's windows.
+type connection struct {
+	socket     net.Conn
+	closed     chan struct{}
+	unrefilled uint32
+
+	lock    sync.Mutex
+	framer  *http2.Framer
+	output  bytes.Buffer
+	block   bytes.Buffer
+	encoder *hpack.Encoder
+	streams map[uint32]*stream
+	nextID  uint32
+}
+
+type stream struct {
+	onData     func([]byte)
+	status     int
+	unrefilled uint32
+	ended      chan struct{}
+}
+
+func dialTLS(address, alpn string, certificates []tls.Certificate, timeout time.Duration) (net.Conn, error) {
+	config := &tls.Config{InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{alpn}}
+	return tls.DialWithDialer(&net.Dialer{Timeout: timeout, KeepAlive: -1}, "tcp", address, config)
+}
+
+func connect(address, alpn string, certificates []tls.Certificate, timeout time.Duration) (*connection, error) {
+	socket, err := dialTLS(address, alpn, certificates, timeout)
+	if err != nil {
+		return nil, err
+	}
+	c := &connection{socket: socket, closed: make(chan struct{}), streams: map[uint32]*stream{}, nextID: 1}
+	input := bufio.NewReaderSize(socket, 64)
+	c.framer, c.encoder = http2.NewFramer(&c.output, input), hpack.NewEncoder(&c.block)
+	c.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	c.framer.SetReuseFrames()
+	// In a tunnel the server is the HTTP/2 client. If its preface fails to come, so does the first frame.
+	if alpn == tunnelAlpn {
+		io.CopyN(io.Discard, input, int64(len(http2.ClientPreface)))
+	} else {
+		c.output.WriteString(http2.ClientPreface)
+	}
+	c.write(func() { c.framer.WriteSettings() })
+	go c.read()
+	return c, nil
+}
+
+func (c *connection) isOpen() bool {
+	select {
+	case <-c.closed:
+		return false
+	default:
+		return true
+	}
+}
+
+// write sends the frames that f writes in one piece.
+func (c *connection) write(f func()) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	f()
+	if _, err := c.output.WriteTo(c.socket); err != nil {
+		c.socket.Close()
+	}
+}
+
+func (c *connection) pingEvery(interval time.Duration) {
+	for {
+		select {
+		case <-c.closed:
+			return
+		case <-time.After(interval):
+			c.write(func() { c.framer.WritePing(false, [8]byte{}) })
+		}
+	}
+}
+
+// request returns the status once the response has ended, or 0 if it was cut off. onData gets nil when a good response begins.
+func (c *connection) request(method, path, contentType, body string, onData func([]byte)) int {
+	s := &stream{onData: onData, ended: make(chan struct{})}
+	c.write(func() {
+		id := c.nextID
+		c.streams[id], c.nextID = s, id+2
+		c.block.Reset()
+		for _, field := range [][2]string{{":method", method}, {":scheme", "https"}, {":authority", "balsa"}, {":path", path}, {"accept", "application/json"}, {"user-agent", "balsad"}, {"content-type", contentType}} {
+			c.encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
+		}
+		c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: body == ""})
+		if body != "" {
+			c.framer.WriteData(id, true, []byte(body))
+		}
+	})
+	select {
+	case <-s.ended:
+		return s.status
+	case <-c.closed:
+		return 0
+	}
+}
+
+func (c *connection) read() {
+	defer close(c.closed)
+	defer c.socket.Close()
+	for {
+		frame, err := c.framer.ReadFrame()
+		if err != nil {
+			return
+		}
+		if frame.Header().StreamID != 0 {
+			c.onStreamFrame(frame)
+		} else if settings, ok := frame.(*http2.SettingsFrame); ok && !settings.IsAck() {
+			c.write(func() { c.framer.WriteSettingsAck() })
+		} else if ping, ok := frame.(*http2.PingFrame); ok && !ping.IsAck() {
+			c.write(func() { c.framer.WritePing(true, ping.Data) })
+		}
+	}
+}
+
+func (c *connection) onStreamFrame(frame http2.Frame) {
+	header := frame.Header()
+	ends := header.Flags.Has(http2.FlagDataEndStream) || header.Type == http2.FrameRSTStream
+	c.lock.Lock()
+	s := c.streams[header.StreamID]
+	if ends {
+		delete(c.streams, header.StreamID)
+	}
+	c.lock.Unlock()
+	if s == nil {
+		return
+	}
+	switch frame := frame.(type) {
+	case *http2.MetaHeadersFrame:
+		if s.status == 0 {
+			if s.status, _ = strconv.Atoi(frame.PseudoValue("status")); s.status == 200 {
+				s.onData(nil)
+			}
+		}
+	case *http2.RSTStreamFrame:
+		s.status = 0
+	case *http2.DataFrame:
+		if header.Length > 0 {
+			s.onData(frame.Data())
+		}
+		c.write(func() {
+			c.refill(0, &c.unrefilled, header.Length)
+			c.refill(header.StreamID, &s.unrefilled, header.Length)
+		})
+	}
+	if ends {
+		close(s.ended)
+	}
+}
+
+func (c *connection) refill(id uint32, unrefilled *uint32, received uint32) {
+	if *unrefilled += received; *unrefilled >= refillBytes {
+		c.framer.WriteWindowUpdate(id, *unrefilled)
+		*unrefilled = 0
+	}
+}
