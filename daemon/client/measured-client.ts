@@ -21,6 +21,7 @@ export function measuredClient(client: ApiClient, observe: RequestObserver): Api
   return {
     identity: client.identity,
     ...(client.onInformer && { onInformer: client.onInformer.bind(client) }),
+    ...(client.sharedWatch && { sharedWatch: client.sharedWatch.bind(client) }),
     watch: (...args) => client.watch(...args),
     get: (...args) => measure('GET', () => client.get(...args)),
     list: (...args) => measure('GET', () => client.list(...args)),
