@@ -12,9 +12,7 @@ import { sized } from './common/size.ts';
 
 const options = new Options(['only', 'sizes', 'failover-nodes', 'limit']);
 const parts = options.choices('only', ['agent', 'failover', 'etcd', 'policy', 'ladder']);
-const sizes = [...new Set(options.counts('sizes', sized([200, 500, 1000, 1500, 2000, 3000], [5, 10])))].sort(
-  (a, b) => a - b,
-);
+const sizes = [...new Set(options.counts('sizes', sized([100, 200, 400, 800, 1600], [5, 10])))].sort((a, b) => a - b);
 const failoverNodes = options.count('failover-nodes', sizes[0]!);
 const limitSeconds = options.count('limit', 900);
 

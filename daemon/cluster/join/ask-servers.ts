@@ -45,12 +45,13 @@ export async function askServers<Reply>(
   known: KnownServers,
   ca: string,
   use: (call: Caller) => Promise<Reply>,
+  callServer: typeof callJoinServer = callJoinServer,
 ): Promise<Reply> {
   let answer: Error | undefined;
   let failure = 'none is known';
   for (const address of joinAddresses(known)) {
     try {
-      return await callJoinServer(address, await validCa(address, ca), use);
+      return await callServer(address, await validCa(address, ca), use);
     } catch (error) {
       if (error instanceof JoinError && !error.isUnavailable) answer = error;
       failure = errorMessage(error);

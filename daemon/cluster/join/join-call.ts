@@ -1,4 +1,11 @@
-import { type CallOptions, type ClientUnaryCall, credentials, type ServiceError, status } from '@grpc/grpc-js';
+import {
+  type CallOptions,
+  type ClientUnaryCall,
+  connectivityState,
+  credentials,
+  type ServiceError,
+  status,
+} from '@grpc/grpc-js';
 import { JoinClient } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { hostOf, hostPort } from '../../lib/host-port.ts';
 import { setClockAdvice } from '../../lib/plausible-clock.ts';
@@ -7,6 +14,8 @@ import { controlChannel } from '../../transport/grpc/channel-options.ts';
 export const defaultJoinPort = 6441;
 /** A join waits for a change of the store's members, which needs a quorum. */
 const deadlineMs = 30_000;
+/** A kept connection may lead to a host that is gone. */
+const keptDeadlineMs = 5000;
 
 export interface JoinAddress {
   readonly host: string;
@@ -57,27 +66,62 @@ export type Caller = <Out>(
   ) => ClientUnaryCall,
 ) => Promise<Out>;
 
+const connectTo = ({ host, port }: JoinAddress, ca: string): JoinClient =>
+  new JoinClient(hostPort(host, port), credentials.createSsl(Buffer.from(ca)), controlChannel);
+
+const callerOf =
+  (client: JoinClient, timeoutMs: number): Caller =>
+  (send) =>
+    new Promise((resolve, reject) => {
+      send(client, { deadline: Date.now() + timeoutMs }, (error, reply) =>
+        error === null ? resolve(reply) : reject(new JoinError(error)),
+      );
+    });
+
 /** Connects to a server's join API, whose CA is `ca`, for as long as `use` takes. */
 export async function callJoinServer<Result>(
   address: JoinAddress,
   ca: string,
   use: (call: Caller) => Promise<Result>,
 ): Promise<Result> {
-  const client = new JoinClient(
-    hostPort(address.host, address.port),
-    credentials.createSsl(Buffer.from(ca)),
-    controlChannel,
-  );
+  const client = connectTo(address, ca);
   try {
-    return await use(
-      (send) =>
-        new Promise((resolve, reject) => {
-          send(client, { deadline: Date.now() + deadlineMs }, (error, reply) =>
-            error === null ? resolve(reply) : reject(new JoinError(error)),
-          );
-        }),
-    );
+    return await use(callerOf(client, deadlineMs));
   } finally {
     client.close();
+  }
+}
+
+/** Keeps the connection of the last call that succeeded: a handshake costs a server more than a membership check. */
+export class KeptJoinConnection {
+  #kept: { readonly key: string; readonly client: JoinClient } | undefined;
+
+  /** As `callJoinServer`, for one call at a time that may be repeated. */
+  readonly call: typeof callJoinServer = async (address, ca, use) => {
+    const key = `${address.host} ${address.port} ${ca}`;
+    const kept = this.#kept?.key === key ? this.#kept.client : undefined;
+    if (kept?.getChannel().getConnectivityState(false) === connectivityState.READY) {
+      try {
+        return await use(callerOf(kept, keptDeadlineMs));
+      } catch {
+        // The call on a new connection reports what is wrong, unless it was this connection.
+        this.close();
+      }
+    }
+    const client = connectTo(address, ca);
+    try {
+      const result = await use(callerOf(client, deadlineMs));
+      this.close();
+      this.#kept = { key, client };
+      return result;
+    } catch (error) {
+      client.close();
+      throw error;
+    }
+  };
+
+  close(): void {
+    this.#kept?.client.close();
+    this.#kept = undefined;
   }
 }

@@ -76,7 +76,8 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
     belong: unary((request: BelongRequest) => checkMembership(context, request)),
     confirmStep: unary((request: ConfirmStepRequest) => confirmRotationStep(context, request)),
   };
-  const server = new Server({ 'grpc.max_receive_message_length': 256 * 1024 });
+  // Agents keep their connections, and a host that is gone does not close its own.
+  const server = new Server({ 'grpc.max_receive_message_length': 256 * 1024, 'grpc.max_connection_idle_ms': 60_000 });
   server.addService(JoinService, handlers);
   const credentials = serverCredentials(
     live<GrpcServerTls>({

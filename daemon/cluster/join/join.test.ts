@@ -1,4 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -196,6 +197,9 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   t.equal(renewed.checkIP('10.9.8.2'), '10.9.8.2');
   t.ok(renewed.checkPrivateKey(createPrivateKey(kubelet.key)));
   let isRevoked = false;
+  let [answers, connections] = [0, 0];
+  const onConnection = (): void => void connections++;
+  subscribe('net.server.socket', onConnection);
   const removal = new Promise<boolean>((resolve) => {
     const checkMembership = startMembershipCheck({
       pair: kubelet,
@@ -203,11 +207,15 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
       servers: async () => ['https://127.0.0.1:1'],
       joinPort: server.port,
       everyMs: 10,
+      onRanges: () => answers++,
       onRemoved: () => resolve(isRevoked),
       logger,
     });
     t.teardown(() => checkMembership.stop());
   });
+  await until(() => answers >= 5);
+  unsubscribe('net.server.socket', onConnection);
+  t.ok(connections > 0 && connections < 5, 'membership checks reuse their connection');
   // Removed later than its certificate was issued, which counts whole seconds.
   isRevoked = true;
   await revokeCertificatesOf(client, 'n2', new Date(Date.now() + 2000));

@@ -5,7 +5,7 @@ import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers, UnknownCaError } from './ask-servers.ts';
-import { type JoinAddress, JoinError } from './join-call.ts';
+import { type JoinAddress, JoinError, KeptJoinConnection } from './join-call.ts';
 import { reachableServers } from './reachable-servers.ts';
 
 export interface MembershipCheckOptions {
@@ -46,6 +46,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
   stop(): Promise<void>;
 } {
   const { pair, clusterId = 0n, logger } = options;
+  const connection = clusterId === 0n ? new KeptJoinConnection() : undefined;
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   let wasAnswered = false;
@@ -53,8 +54,12 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     const request = { certificate: pair.cert, signature: proveHolder(pair.cert, pair.key), clusterId };
     const known = { servers, joinPort: options.joinPort, join: wasAnswered ? undefined : options.join };
     wasAnswered = false;
-    const { removed, reason, settings } = await askServers(known, options.ca(), (call) =>
-      call<BelongResponse>((client, callOptions, done) => client.belong(request, new Metadata(), callOptions, done)),
+    const { removed, reason, settings } = await askServers(
+      known,
+      options.ca(),
+      (call) =>
+        call<BelongResponse>((client, callOptions, done) => client.belong(request, new Metadata(), callOptions, done)),
+      connection?.call,
     );
     wasAnswered = true;
     if (stopped) return;
@@ -83,7 +88,8 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     await ask().catch((error: Error) => {
       if (!stopped) logger.warn(`the membership check failed: ${error.message}`);
     });
-    if (!stopped)
+    if (stopped) connection?.close();
+    else
       timer = setTimeout(
         guarded(logger, () => poll()),
         options.everyMs ?? defaultEveryMs,
@@ -94,6 +100,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     async stop() {
       stopped = true;
       clearTimeout(timer);
+      connection?.close();
     },
   };
 }

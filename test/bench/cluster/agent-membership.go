@@ -58,8 +58,7 @@ func (a *agent) followServers() {
 			every(traffic.ReadinessMs, readinessCheck(server, certificates))
 		}
 	}
-	message := belongRequest(certificates[0])
-	every(traffic.MembershipMs, func() { checkMembership(message) })
+	every(traffic.MembershipMs, membershipCheck(belongRequest(certificates[0])))
 }
 
 func keepTunnel(server serverProcess, certificates []tls.Certificate) {
@@ -104,20 +103,23 @@ func belongRequest(certificate tls.Certificate) string {
 	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + string(message)
 }
 
-// checkMembership asks one server after the other, each time on a new connection.
-func checkMembership(message string) {
-	for _, server := range cluster.Servers {
-		c, err := connect(server.Host+":6441", "h2", nil, 30*time.Second)
-		if err != nil {
-			continue
+// membershipCheck returns a function that asks one server after the other, and keeps the connection that answers.
+func membershipCheck(message string) func() {
+	connections := make([]*connection, len(cluster.Servers))
+	return func() {
+		for i, server := range cluster.Servers {
+			if connections[i] == nil || !connections[i].isOpen() {
+				if connections[i], _ = connect(server.Host+":6441", "h2", nil, 30*time.Second); connections[i] == nil {
+					continue
+				}
+			}
+			// An error has no message.
+			received := 0
+			connections[i].request("POST", "/balsa.join.v1.Join/Belong", "application/grpc", message, func(data []byte) { received += len(data) })
+			if received > 0 {
+				return
+			}
 		}
-		// An error has no message.
-		received := 0
-		c.request("POST", "/balsa.join.v1.Join/Belong", "application/grpc", message, func(data []byte) { received += len(data) })
-		c.socket.Close()
-		if received > 0 {
-			return
-		}
+		failures.Add(1)
 	}
-	failures.Add(1)
 }

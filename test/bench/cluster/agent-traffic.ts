@@ -29,7 +29,7 @@ const podNamespace = `${namespaces}/{namespace}`;
 const podStatus = `${podNamespace}/pods/{pod}/status`;
 const getRootCa = get('kubelet', `${podNamespace}/configmaps/kube-root-ca.crt`);
 
-/** Each has a connection of its own. There is also a tunnel to each server. */
+/** Each has a connection of its own. There is also a tunnel to each server, and a connection for membership checks. */
 export const identities = agentLeafRows.map(({ name, commonName, organizations }) => ({
   name,
   user: commonName('{node}'),

@@ -87,8 +87,8 @@ export async function checkAgent(scope: Scope): Promise<string[]> {
   await Promise.all([observed, delay(500)]);
   found.push(...differences(newRequests(), [...periodic, ...podStart, ...podPeriodic], performance.now() - began));
 
-  const sockets = await agent.namespace.exec(['ss', '-Htn', 'state', 'established', 'dport', ':6443']);
-  const [connections, expected] = [sockets.trim().split('\n').length, identities.length + 1];
+  const sockets = await agent.namespace.exec(['ss', '-Htn', 'state', 'established', 'dst', server.namespace.address]);
+  const [connections, expected] = [sockets.trim().split('\n').length, identities.length + 2];
   if (connections !== expected) found.push(`${connections} connections, and ${expected} in the table`);
 
   await server.apply({

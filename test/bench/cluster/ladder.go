@@ -81,8 +81,10 @@ func counters() map[string]float64 {
 	pid := cluster.Servers[0].Pid
 	store := readStat(fmt.Sprint("/proc/", cluster.EtcdPid)).cpuSeconds
 	for _, thread := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))) {
-		// The Raft thread's native threads inherit its name.
-		if stat := readStat(thread); strings.HasPrefix(stat.name, "rocksdb") || stat.name == "WorkerThread" {
+		// By Node 24's names. The addon's threads inherit that of the main thread.
+		stat := readStat(thread)
+		isNative := stat.name == "MainThread" && filepath.Base(thread) != fmt.Sprint(pid)
+		if isNative || strings.HasPrefix(stat.name, "rocksdb") || stat.name == "WorkerThread" {
 			store += stat.cpuSeconds
 		}
 	}
