@@ -13,6 +13,7 @@ import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
 import { catchUncaught } from './lib/uncaught-errors.ts';
 import { buildVersion } from './lib/version.ts';
+import { loadNetlink } from './netlink/netlink.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
 import { releaseIdleMemory, releaseScarceMemory } from './node/idle-memory.ts';
@@ -20,6 +21,7 @@ import { startNode } from './node/node.ts';
 import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
+import { enableAcceptors } from './transport/acceptors.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;
@@ -140,6 +142,7 @@ async function run(): Promise<void> {
     release();
     return;
   }
+  enableAcceptors(loadNetlink().duplicateDescriptor);
   if (finishReplacement(config.dataDir)) {
     logger.warn('finished a restore or reset that was interrupted');
     config = resolveConfig(given);

@@ -37,6 +37,8 @@ export interface Netlink {
   xtablesOutline(family: 'ip' | 'ip6', table: string): Promise<string>;
   /** Returns the C library's free memory to the kernel. */
   trimMalloc(): Promise<void>;
+  /** dup(2), with close-on-exec. Returns -1 on failure. */
+  duplicateDescriptor(fd: number): number;
   /**
    * Reports changes by other programs until the returned function is called; changes of links are reported whoever made
    * them. Throws when the kernel refuses the subscription.

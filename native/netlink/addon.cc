@@ -11,6 +11,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   balsa::netlink::RegisterMonitor(env, exports);
   balsa::netlink::RegisterXtables(env, exports);
   balsa::netlink::RegisterMalloc(env, exports);
+  balsa::netlink::RegisterDescriptor(env, exports);
   return exports;
 }
 

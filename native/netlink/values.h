@@ -81,6 +81,7 @@ void RegisterIpvs(Napi::Env env, Napi::Object exports);
 void RegisterAnnounce(Napi::Env env, Napi::Object exports);
 void RegisterMonitor(Napi::Env env, Napi::Object exports);
 void RegisterMalloc(Napi::Env env, Napi::Object exports);
+void RegisterDescriptor(Napi::Env env, Napi::Object exports);
 void RegisterXtables(Napi::Env env, Napi::Object exports);
 
 }  // namespace balsa::netlink

@@ -8,6 +8,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { every } from '../../lib/periodic.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
+import { addAcceptors } from '../../transport/acceptors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
@@ -61,6 +62,7 @@ const idleCheckMs = 20;
  * come at once, and of those who find no room here many fail.
  */
 const backlog = 0xffff;
+const socketOptions = { noDelay: true, keepAlive: true };
 
 /** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
@@ -130,8 +132,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       requestCert: true,
       rejectUnauthorized: false,
       ALPNProtocols: [...(options.onTunnel ? [tunnelAlpn] : []), 'h2', 'http/1.1'],
-      noDelay: true,
-      keepAlive: true,
+      ...socketOptions,
     }),
   );
   keepPeerChains(tls);
@@ -139,7 +140,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   /** Those too that have not said yet who they are: their host may never be heard of again. */
   const connections = new Set<Socket>();
   tls.on('connection', (socket: Socket) => {
-    // Node accepts one connection in each turn of the event loop, and thousands may be waiting.
+    // Only a few connections are accepted in each turn of the event loop, and thousands may be waiting.
     backgroundWork.skipSlice();
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
@@ -166,6 +167,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       resolve();
     });
   });
+  const servers = [tls, ...addAcceptors(tls, socketOptions, backlog)];
 
   return {
     address: tls.address() as AddressInfo,
@@ -174,7 +176,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
         if (socket.localAddress?.replace(/^::ffff:/, '') === localAddress) socket.destroy();
     },
     async close(graceMs) {
-      const closed = new Promise<void>((resolve) => tls.close(() => resolve()));
+      const closed = Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
       for (const connection of http2) connection.drain();
       // A client that asked a moment ago keeps its connection for the next question.
       const idle = every(idleCheckMs, { logger }, () => {

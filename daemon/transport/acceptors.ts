@@ -1,0 +1,25 @@
+// Node accepts one connection for each listening descriptor in a turn of the event loop. A busy server has few turns a second,
+// and after a failover thousands of connections wait, so it listens on several descriptors of the same socket.
+import { createServer, type Server, type ServerOpts } from 'node:net';
+
+/** More handshakes in one turn would delay the requests of those who are connected. */
+export const acceptsPerTurn = 8;
+
+let duplicate: ((fd: number) => number) | undefined;
+
+/** Takes dup(2), which needs an addon. Test clusters have none, and do without further acceptors. */
+export function enableAcceptors(duplicateDescriptor: (fd: number) => number): void {
+  duplicate = duplicateDescriptor;
+}
+
+/** Returns further servers that hand their connections to `server`, which must be listening. Its port is open until all are closed. */
+export function addAcceptors(server: Server, options: ServerOpts, backlog: number): Server[] {
+  const { fd: own } = (server as unknown as { _handle: { fd: number } })._handle;
+  return Array.from({ length: acceptsPerTurn - 1 }, () => duplicate?.(own) ?? -1)
+    .filter((fd) => fd >= 0)
+    .map((fd) =>
+      createServer(options, (socket) => server.emit('connection', socket))
+        .on('error', (error) => server.emit('error', error))
+        .listen({ fd }, backlog),
+    );
+}
