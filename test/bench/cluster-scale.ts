@@ -59,6 +59,7 @@ const ladderColumns: Readonly<Record<string, Cell>> = {
 const failoverRows: Readonly<Record<string, Cell>> = {
   'up, s': upSeconds,
   'longest gap in writes, ms': ({ idle }) => idle?.outcome?.writeGapMs,
+  'slowest write, ms': ({ idle }) => idle?.outcome?.slowestWriteMs,
   'longest gap in pods reaching nodes, ms': ({ idle }) => idle?.outcome?.bindingGapMs,
   'watches cut': ({ idle }) => idle?.outcome?.cutWatches,
   'until all are open again, ms': ({ idle }) => idle?.outcome?.watchesBackMs,

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 )
 
 const writtenPath = "/api/v1/namespaces/default/configmaps"
+const writeInterval = 50 * time.Millisecond
 
 var killedPid atomic.Int64
 
@@ -57,22 +59,43 @@ func killLeader() {
 	panic("no server is the leader " + holder)
 }
 
-// runWriter creates one ConfigMap after the other, and keeps the UIDs of those that were acknowledged.
-func runWriter(writes *gaps, acknowledged *sync.Map) {
-	for client := newClient(); ; time.Sleep(bystanderInterval) {
-		response, err := send(client, "POST", writtenPath, fmt.Sprintf(`{"metadata":{"name":"w%d"}}`, lastID.Add(1)))
-		var text []byte
-		if err == nil {
-			text, err = io.ReadAll(response.Body)
-			response.Body.Close()
-		}
-		if err != nil || response.StatusCode != 201 {
-			failures.Add(1)
-			continue
-		}
-		writes.note()
-		acknowledged.Store(firstValue(text, "uid"), true)
+// writer creates ConfigMaps at a fixed rate, whether or not the previous one is done, and retries none.
+type writer struct {
+	gaps
+	slowest time.Duration
+	// The UIDs.
+	acknowledged sync.Map
+}
+
+func (w *writer) run() {
+	for client := newClient(); ; time.Sleep(writeInterval) {
+		go w.create(client)
 	}
+}
+
+func (w *writer) create(client *http.Client) {
+	began := time.Now()
+	response, err := send(client, "POST", writtenPath, fmt.Sprintf(`{"metadata":{"name":"w%d"}}`, lastID.Add(1)))
+	var text []byte
+	if err == nil {
+		text, err = io.ReadAll(response.Body)
+		response.Body.Close()
+	}
+	if err != nil || response.StatusCode != 201 {
+		failures.Add(1)
+	} else {
+		w.note()
+		w.acknowledged.Store(firstValue(text, "uid"), true)
+	}
+	w.lock.Lock()
+	defer w.lock.Unlock()
+	w.slowest = max(w.slowest, time.Since(began))
+}
+
+func (w *writer) slowestMs() int64 {
+	w.lock.Lock()
+	defer w.lock.Unlock()
+	return w.slowest.Milliseconds()
 }
 
 // missing returns how many of the UIDs are not in a collection.
@@ -87,14 +110,13 @@ func missing(uids *sync.Map, path string) int {
 
 // withFailover returns up with the leader killed when a third of the pods are bound, and a rest until -idle after that.
 func withFailover(up phase) (phase, phase) {
-	var writes gaps
-	var acknowledged sync.Map
+	var writes writer
 	var killedAt time.Time
 	var watchesBack time.Duration
 	var cutWatches int64
 	wanted := int64(*deployments * *replicas)
 	start := func() {
-		go runWriter(&writes, &acknowledged)
+		go writes.run()
 		go up.start()
 		waitUntil(func() bool { return startedPods.Load() >= wanted/3 })
 		killLeader()
@@ -109,8 +131,8 @@ func withFailover(up phase) (phase, phase) {
 	}
 	outcome := func() any {
 		return map[string]any{
-			"writeGapMs": writes.longestMs(), "bindingGapMs": podStarts.longestMs(), "cutWatches": cutWatches, "watchesBackMs": watchesBack.Milliseconds(),
-			"lostWrites": missing(&acknowledged, writtenPath), "lostPods": missing(&podNodes, "/api/v1/pods"), "duplicatePods": startedPods.Load() - wanted + podsOnTwoNodes.Load(),
+			"writeGapMs": writes.longestMs(), "slowestWriteMs": writes.slowestMs(), "bindingGapMs": podStarts.longestMs(), "cutWatches": cutWatches, "watchesBackMs": watchesBack.Milliseconds(),
+			"lostWrites": missing(&writes.acknowledged, writtenPath), "lostPods": missing(&podNodes, "/api/v1/pods"), "duplicatePods": startedPods.Load() - wanted + podsOnTwoNodes.Load(),
 		}
 	}
 	rest := func() { time.Sleep(*idle - time.Since(killedAt)) }

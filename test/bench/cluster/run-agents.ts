@@ -27,7 +27,14 @@ export type AgentPhase = Phase &
   Figures<'apiCpuSeconds' | 'storeCpuSeconds' | 'loadCpuSeconds'> & {
     /** Of a failover, with its last phase. */
     readonly outcome?: Figures<
-      'writeGapMs' | 'bindingGapMs' | 'cutWatches' | 'watchesBackMs' | 'lostWrites' | 'lostPods' | 'duplicatePods'
+      | 'writeGapMs'
+      | 'slowestWriteMs'
+      | 'bindingGapMs'
+      | 'cutWatches'
+      | 'watchesBackMs'
+      | 'lostWrites'
+      | 'lostPods'
+      | 'duplicatePods'
     >;
   };
 
