@@ -32,18 +32,20 @@ export class Deletion {
     this.#admission = admission;
   }
 
+  /** `isCacheFresh`: the cache has caught up with the store since the request began, so the store need not be read. */
   async delete(
     row: ResourceDescriptor,
     namespace: string,
     name: string,
     options: DeleteRequest,
     write: WriteRequest,
+    isCacheFresh = false,
   ): Promise<Deleted> {
     const problems = deleteProblems(options);
     if (problems.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'DeleteOptions' }, '', problems);
     const contender = this.#contention.enter(row, cacheKey(namespace, name));
     try {
-      return await this.#untilDeleted(row, namespace, name, options, write, contender);
+      return await this.#untilDeleted(row, namespace, name, options, write, contender, isCacheFresh);
     } finally {
       contender.leave();
     }
@@ -56,11 +58,12 @@ export class Deletion {
     options: DeleteRequest,
     write: WriteRequest,
     contender: Contender,
+    isCacheFresh: boolean,
   ): Promise<Deleted> {
     const key = cacheKey(namespace, name);
     const afterLosing = async (newer: StoredObject | undefined) =>
       (await contender.turn()) ? this.#objects.current(row, key) : newer;
-    let current = await this.#objects.find(row, key);
+    let current = (isCacheFresh ? this.#objects.cached(row, key) : undefined) ?? (await this.#objects.find(row, key));
     if (current instanceof UnreadableObject) return this.#deleteUnreadable(row, current, options, write);
     /** As this deletion has marked it: who else removes it then does what was asked. */
     let marked: StoredObject | undefined;

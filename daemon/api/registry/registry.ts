@@ -121,13 +121,14 @@ export class Registry {
   ): Promise<ListPage> {
     const page = await this.reads.list(query);
     const { items } = page;
+    const isCacheFresh = !query.resourceVersion && !query.continue;
     let next = 0;
     const worker = async (): Promise<void> => {
       while (next < items.length) {
         const item = items[next++]!;
         await turn();
         await this.deletion
-          .delete(query.selection.row, item.namespace, item.name, options, write)
+          .delete(query.selection.row, item.namespace, item.name, options, write, isCacheFresh)
           .catch((error: unknown) => {
             if (!isApiError(error, 'NotFound')) throw error;
           });
