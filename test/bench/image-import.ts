@@ -54,11 +54,15 @@ await withCleanUp(async (scope) => {
     await ctr('remove', '--sync', ...added);
     return used;
   };
-  const [ours, theirs]: Map<string, number>[][] = [[], []];
+  const [ours, theirs, local]: Map<string, number>[][] = [[], [], []];
+  // Balsa's own way, without containerd's transfer service.
+  const hasLocal = (await ctr('import', '--help')).includes('--local');
   for (let round = 0; round < rounds; round++) {
     ours.push(await measure(() => node.balsactl('image', 'import', archive)));
     theirs.push(await measure(() => ctr('import', archive)));
+    if (hasLocal) local.push(await measure(() => ctr('import', '--local', archive)));
   }
   printNote(`containerd ${versionOf('containerd')}; medians of ${rounds} imports.`);
   printComparison([`an image of ${mebibytes} MiB`, 'balsactl', 'ctr'], medians(ours), medians(theirs));
+  if (hasLocal) printComparison(['the same', 'balsactl', 'ctr --local'], medians(ours), medians(local));
 });
