@@ -117,3 +117,16 @@ t.test('says so when the network is used up', async (t) => {
   t.equal((await cluster.get(nodes, 'b')).spec?.podCIDR, '10.244.0.0/24');
   await cluster.stop();
 });
+
+t.test("a host's network is free again once its node is gone", async (t) => {
+  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16' });
+  const node = cluster.seedNode('a');
+  const annotations = { [hostNetworksAnnotation]: '10.244.1.0/24' };
+  await cluster.client.update(nodes, { ...node, metadata: { ...node.metadata, annotations } });
+  await cluster.start();
+  await cluster.client.delete(nodes, { name: 'a' });
+  cluster.seedNode('b');
+  await cluster.settle();
+  t.equal((await cluster.get(nodes, 'b')).spec?.podCIDR, '10.244.1.0/24');
+  await cluster.stop();
+});

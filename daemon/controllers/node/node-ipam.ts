@@ -22,6 +22,8 @@ class NodeIpam {
   readonly #nodes;
   /** By the node's UID: the ranges that it has, or that were sent to it. A write that fails may have been made all the same. */
   readonly #held = new Map<string | undefined, readonly string[]>();
+  /** Those of all nodes, so that an allocation need not read every node. */
+  readonly #hostNetworks = new Set<string>();
   #hasListed = false;
 
   constructor(context: ControllerContext) {
@@ -31,11 +33,23 @@ class NodeIpam {
       (cidr) => new CidrSet(cidr, cidr.includes(':') ? nodeCidrMaskSizeIpv6 : nodeCidrMaskSizeIpv4),
     );
     this.#queue = context.reconciler('node_ipam_controller', 1, (name) => this.#reconcile(name));
-    const changed = (node: Node): void => {
+    const changed = (node: Node, old?: Node): void => {
+      for (const network of hostNetworksOf(node)) this.#hostNetworks.add(network);
+      if (old !== undefined) this.#dropUnused(hostNetworksOf(old));
       this.#observe(node);
       this.#enqueue(node);
     };
-    this.#nodes = context.watch(nodes, { onAdd: changed, onUpdate: changed, onDelete: (node) => this.#hold(node, []) });
+    this.#nodes = context.watch<Node>(nodes, {
+      onAdd: changed,
+      onUpdate: changed,
+      onDelete: (node) => this.#hold(node, []),
+    });
+    this.#nodes.addIndex('host-network', hostNetworksOf);
+  }
+
+  #dropUnused(networks: Iterable<string>): void {
+    for (const network of networks)
+      if (this.#nodes.lister.countByIndex('host-network', network) === 0) this.#hostNetworks.delete(network);
   }
 
   #enqueue(node: Node): void {
@@ -78,7 +92,8 @@ class NodeIpam {
     if (node === undefined || this.#missing(cidrsOf(node)).length === 0) return;
     const report = (reason: string): void =>
       this.#context.event(nodes, node, 'Normal', reason, `Node ${name} status is now: ${reason}`);
-    const avoided = [...new Set(this.#nodes.lister.list().flatMap(hostNetworksOf))];
+    this.#dropUnused(this.#hostNetworks);
+    const avoided = [...this.#hostNetworks];
     for (const set of this.#missing(this.#heldBy(node))) {
       const cidr = set.allocate(node.metadata.annotations?.[previousPodCidrsAnnotation]?.split(',', 2), avoided);
       if (cidr === undefined) {
