@@ -47,7 +47,7 @@ const row = (
   eventSource: string = identity,
 ): ControllerRow => ({ name, identity, workers, start, eventSource });
 
-/** For the controllers of a rollout: the writes of their workers share a batch in the API, and an fsync in the store. */
+/** For the controllers that a rollout waits for: the writes of their workers share a batch in the API, and an fsync in the store. */
 const rolloutWorkers = 32;
 
 /**
@@ -55,9 +55,9 @@ const rolloutWorkers = 32;
  * default roles are bound to these accounts.
  */
 export const controllerRows: readonly ControllerRow[] = [
-  row('serviceaccount-controller', 'service-account-controller', 1, startServiceAccountController),
+  row('serviceaccount-controller', 'service-account-controller', rolloutWorkers, startServiceAccountController),
   row('serviceaccount-token-controller', 'balsa-tokens-controller', 5, startTokensController),
-  row('root-ca-certificate-publisher-controller', 'root-ca-cert-publisher', 1, startRootCaPublisher),
+  row('root-ca-certificate-publisher-controller', 'root-ca-cert-publisher', rolloutWorkers, startRootCaPublisher),
   row('replicaset-controller', 'replicaset-controller', rolloutWorkers, startReplicaSetController),
   row('replicationcontroller-controller', 'replication-controller', 5, startReplicationController),
   row('deployment-controller', 'deployment-controller', rolloutWorkers, startDeploymentController),
