@@ -61,6 +61,8 @@ export class Connection {
       ...secure?.settings,
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,
+      // A window is all that arrives in a turn of the event loop: with the default 64 KiB, a busy server's watch falls behind.
+      'grpc-node.flow_control_window': 4 << 20,
       'grpc.keepalive_time_ms': 10_000,
       'grpc.keepalive_timeout_ms': 5_000,
       // `Endpoints` decides when to connect again and what may be repeated.

@@ -50,3 +50,21 @@ t.test('watches do not stay with a member that has lost its leader', async (t) =
   await Promise.all([...stores, writer].map((store) => store.stop()));
   await Promise.all([cutOff!.stop(), healthy.stop()]);
 });
+
+t.test('a busy server receives much from etcd in each turn of its event loop', async (t) => {
+  const etcd = await startDebianEtcd();
+  const store = new ExternalStore({ endpoints: [etcd.endpoint], logger: createLogger('test', 'error') });
+  t.teardown(() => store.stop().finally(() => etcd.stop()));
+  await store.connect();
+  for (const key of 'abcdefgh') await store.put({ key: Buffer.from(key), value: Buffer.alloc(1 << 20) });
+  let turns = 0;
+  const busy = setInterval(() => {
+    turns++;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  });
+  const { kvs } = await store
+    .range({ key: Buffer.from('a'), rangeEnd: Buffer.from('z') })
+    .finally(() => clearInterval(busy));
+  t.equal(kvs.length, 8);
+  t.ok(turns < 100, `${turns} turns; with the default window of HTTP/2 it takes at least 128`);
+});
