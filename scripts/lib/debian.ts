@@ -55,11 +55,13 @@ function privateApt(suite: string, architecture: string): (args: readonly string
   const directory = aptDirectory(suite, architecture);
   mkdirSync(join(directory, 'lists/partial'), { recursive: true });
   writeFileSync(join(directory, 'sources.list'), `deb [signed-by=${keyring}] ${debianMirror()} ${suite} main\n`);
+  // apt puts a lock beside this file, so each suite needs its own.
+  writeFileSync(join(directory, 'status'), '');
   const options = Object.entries({
     'Dir::Etc::SourceList': join(directory, 'sources.list'),
     'Dir::Etc::SourceParts': '/dev/null',
     'Dir::State::Lists': join(directory, 'lists'),
-    'Dir::State::Status': '/dev/null',
+    'Dir::State::Status': join(directory, 'status'),
     'Dir::Cache': directory,
     'APT::Architecture': architecture,
     'APT::Architectures': architecture,
