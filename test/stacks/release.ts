@@ -45,6 +45,8 @@ export function programsOf(commit: string, node: string): Programs {
       ...process.env,
       PATH: `${join(node, '..')}:${process.env['PATH']}`.replace('/usr/lib/ccache:', ''),
       CCACHE_BASEDIR: tree,
+      // conda-forge's Node.js has libuv's headers there, instead of among its own.
+      CPATH: join(node, '../../include'),
     };
     const build = "(await import('./scripts/setup.mjs')).setup(['build'])";
     execFileSync(node, ['--input-type=module', '-e', build], { cwd: tree, env, stdio: ['ignore', 2, 2] });
