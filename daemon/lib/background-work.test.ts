@@ -35,7 +35,7 @@ t.test('the slice grows with the rest of the turn, up to a limit', async (t) => 
   const { time, started, add } = setUp();
   const all = add('busy', 800, 0.125);
   for (const [restMs, tasks] of [
-    [30, 80],
+    [60, 80],
     [1000, 192],
   ] as const) {
     const before = started.length;

@@ -1,11 +1,11 @@
 import { afterMicrotasks } from './after-microtasks.ts';
 
 /** How long background work runs in one turn of the event loop: longer when the rest of the turn was, so that it is not starved. */
-const sliceMs = { least: 4, most: 24, shareOfTheRest: 1 / 3 };
+const sliceMs = { least: 4, most: 24, shareOfTheRest: 1 / 6 };
 /** How long slices may be skipped in a row. */
 const maxSkippedMs = 100;
 /** Tasks that start together run the same code in step, which suits the CPU's caches. */
-const batchSize = 16;
+const batchSize = 8;
 /** The thread is saturated when it was this busy for this long. */
 const saturation = { utilization: 0.9, windowMs: 250 };
 

@@ -1,4 +1,5 @@
-import { nextTurn } from '../../lib/time-slices.ts';
+import { afterMicrotasks } from '../../lib/after-microtasks.ts';
+import { backgroundWork } from '../../lib/background-work.ts';
 
 /**
  * The code of one write is larger than a processor's caches: a request that runs through it alone finds nothing where the one before left it.
@@ -8,18 +9,26 @@ import { nextTurn } from '../../lib/time-slices.ts';
 
 /** More make several request batches, so that the store works on one while this thread works on the next. */
 const largest = 16;
+/** How many of the waiting requests begin in a turn while controllers are busy too. A get waits for a turn, so turns must stay short. */
+const perBusyTurn = { least: 8, share: 1 / 6 };
 
-let gathering: Promise<void> | undefined;
-let size = 0;
+const waiting: (() => void)[] = [];
 
 /** Resolves when the caller may begin; callers do so in their order. */
 export function joinRequestBatch(): Promise<void> {
-  if (gathering === undefined || size === largest) {
-    size = 0;
-    gathering = nextTurn().then(() => {
-      gathering = undefined;
-    });
-  }
-  size++;
-  return gathering;
+  if (waiting.length === 0) setImmediate(beginTurn);
+  return new Promise((begin) => waiting.push(begin));
+}
+
+function beginTurn(): void {
+  const { least, share } = perBusyTurn;
+  const due = waiting.splice(0, backgroundWork.isRunning ? Math.max(least, waiting.length * share) : waiting.length);
+  if (waiting.length > 0) setImmediate(beginTurn);
+  beginBatches(due);
+}
+
+function beginBatches(due: (() => void)[]): void {
+  for (const begin of due.splice(0, largest)) begin();
+  // Twice, so that this batch's writes and responses are flushed first.
+  if (due.length > 0) afterMicrotasks(() => afterMicrotasks(() => beginBatches(due)));
 }
