@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { createSecureServer, createServer, type Http2Server } from 'node:http2';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
-import { text as readText } from 'node:stream/consumers';
 import { mock } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
@@ -111,22 +110,4 @@ t.test('it begins with `firstServer`, and waits for a handshake that is queued t
   mock.timers.tick(5000);
   secure.emit('connection', socket);
   t.equal((await response.finally(() => mock.timers.reset())).status, 204);
-});
-
-t.test('a server may send a megabyte before it hears from the client again', async (t) => {
-  const server = createServer((request, response) => {
-    const { session } = request.stream;
-    // The acknowledgement comes after all that the client sent at the start.
-    session!.ping(() =>
-      response.end(`${Math.min(session!.remoteSettings.initialWindowSize!, session!.state.remoteWindowSize!)}`),
-    );
-  });
-  await listening(server);
-  const pool = new Http2Pool({ servers: [`http://127.0.0.1:${portOf(server)}`], tls: {} });
-  t.teardown(() => {
-    pool.close();
-    server.close();
-  });
-  const { stream } = await pool.request({ method: 'GET', path: '/', headers: {} });
-  t.equal(Number(await readText(stream)), 1 << 20);
 });

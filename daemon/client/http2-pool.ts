@@ -61,8 +61,6 @@ const handshakeTimeoutMs = 10_000;
  * has another one well before its lease runs out.
  */
 const defaultPing = { every: 5000, timeout: 10_000 };
-/** A window is all that arrives in a round trip. With the default 64 KiB, watches of a busy or distant server fall behind. */
-const windowBytes = 1 << 20;
 
 /**
  * One connection to one of several servers, for all requests at once; a new one, to the next server, when it is lost.
@@ -194,7 +192,7 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     // Destroys the socket. `session.destroy` waits for it to connect, which takes two minutes to fail where packets are dropped.
     const connecting = new AbortController();
     const socketOptions = { ...tls, ALPNProtocols: ['h2'], signal: connecting.signal };
-    const session = connect(server, { ...socketOptions, settings: { initialWindowSize: windowBytes } });
+    const session = connect(server, socketOptions);
     const timeOut = (): void => failed(new Error(`no connection to ${server} in time`));
     let timer = setTimeout(() => {
       if (session.destroyed || session.socket.connecting) timeOut();
@@ -215,7 +213,6 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     session.once('connect', () => {
       settle();
       session.removeListener('error', failed);
-      session.setLocalWindowSize(windowBytes);
       resolve(session);
     });
   });

@@ -15,10 +15,9 @@ import (
 )
 
 const (
-	// As in an agent, which refills its windows when half is used.
-	windowBytes        = 1 << 20
-	defaultWindowBytes = 1<<16 - 1
-	tunnelAlpn         = "balsa-tunnel/1"
+	// As in an agent: the default windows, which are refilled when half is used.
+	refillBytes = 32 * 1024
+	tunnelAlpn  = "balsa-tunnel/1"
 )
 
 // connection is a minimal HTTP/2 client. Unlike net/http, it hands response data over without a copy or another goroutine,
@@ -65,10 +64,7 @@ func connect(address, alpn string, certificates []tls.Certificate, timeout time.
 	} else {
 		c.output.WriteString(http2.ClientPreface)
 	}
-	c.write(func() {
-		c.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowBytes})
-		c.framer.WriteWindowUpdate(0, windowBytes-defaultWindowBytes)
-	})
+	c.write(func() { c.framer.WriteSettings() })
 	go c.read()
 	return c, nil
 }
@@ -180,7 +176,7 @@ func (c *connection) onStreamFrame(frame http2.Frame) {
 }
 
 func (c *connection) refill(id uint32, unrefilled *uint32, received uint32) {
-	if *unrefilled += received; *unrefilled >= windowBytes/2 {
+	if *unrefilled += received; *unrefilled >= refillBytes {
 		c.framer.WriteWindowUpdate(id, *unrefilled)
 		*unrefilled = 0
 	}
