@@ -1,3 +1,4 @@
+import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { afterMicrotasks } from '../../lib/after-microtasks.ts';
@@ -20,7 +21,10 @@ t.test('all requests begin in one turn, and a batch is flushed before the next b
   await Promise.all(requests);
 });
 
-t.test('beside busy controllers, a burst is spread over turns and keeps its order', async (t) => {
+t.test('beside busy controllers, a burst is spread over 100 ms and keeps its order', async (t) => {
+  let now = 0;
+  mock.method(performance, 'now', () => now);
+  t.teardown(() => mock.restoreAll());
   const begun: number[] = [];
   const requests = upTo(72).map((index) => joinRequestBatch().then(() => begun.push(index)));
   const totals = [];
@@ -28,7 +32,8 @@ t.test('beside busy controllers, a burst is spread over turns and keeps its orde
     void backgroundWork.turn('controller');
     await nextTurn();
     totals.push(begun.length);
+    now += 25;
   }
-  t.same(totals, [12, 22, 30, 38, 46, 54, 62, 70, 72]);
+  t.same(totals, [8, 16, 24, 32, 72]);
   t.same(begun, upTo(72));
 });

@@ -9,26 +9,34 @@ import { backgroundWork } from '../../lib/background-work.ts';
 
 /** More make several request batches, so that the store works on one while this thread works on the next. */
 const largest = 16;
-/** How many of the waiting requests begin in a turn while controllers are busy too. A get waits for a turn, so turns must stay short. */
-const perBusyTurn = { least: 8, share: 1 / 6 };
+/** How many begin in a turn while controllers are busy too. A get waits for a turn, so turns must stay short. */
+const perBusyTurn = 8;
+/** After this a request begins anyway: a backlog belongs in the queues of priority and fairness. */
+const maxWaitMs = 100;
 
-const waiting: (() => void)[] = [];
+interface Waiting {
+  readonly since: number;
+  readonly begin: () => void;
+}
+
+const waiting: Waiting[] = [];
 
 /** Resolves when the caller may begin; callers do so in their order. */
 export function joinRequestBatch(): Promise<void> {
   if (waiting.length === 0) setImmediate(beginTurn);
-  return new Promise((begin) => waiting.push(begin));
+  return new Promise((begin) => waiting.push({ since: performance.now(), begin }));
 }
 
 function beginTurn(): void {
-  const { least, share } = perBusyTurn;
-  const due = waiting.splice(0, backgroundWork.isRunning ? Math.max(least, waiting.length * share) : waiting.length);
+  const now = performance.now();
+  const overdue = waiting.findLastIndex(({ since }) => now - since >= maxWaitMs) + 1;
+  const due = waiting.splice(0, backgroundWork.isRunning ? Math.max(perBusyTurn, overdue) : waiting.length);
   if (waiting.length > 0) setImmediate(beginTurn);
   beginBatches(due);
 }
 
-function beginBatches(due: (() => void)[]): void {
-  for (const begin of due.splice(0, largest)) begin();
+function beginBatches(due: Waiting[]): void {
+  for (const { begin } of due.splice(0, largest)) begin();
   // Twice, so that this batch's writes and responses are flushed first.
   if (due.length > 0) afterMicrotasks(() => afterMicrotasks(() => beginBatches(due)));
 }
