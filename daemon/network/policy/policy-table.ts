@@ -26,6 +26,7 @@ import {
   verdictType,
 } from '../../netlink/nftables/expressions.ts';
 import { PacketFields } from '../../netlink/nftables/packet-fields.ts';
+import { withSecondPass } from '../../netlink/nftables/second-pass.ts';
 import type { Protocol } from '../../netlink/protocols.ts';
 import { protocolNumbers } from '../../netlink/protocols.ts';
 import { type AddressRange, intervalElements, subtractRanges } from '../intervals.ts';
@@ -34,6 +35,9 @@ import type { Direction, DirectionRules, IpBlock, PolicyRule, PolicyRules, PortR
 export const tableName = 'balsa-policy';
 const icmpv6 = 58;
 const self = 'self';
+const baseChains = (['forward', 'output'] as const).flatMap((hook) =>
+  withSecondPass(hook, priorities.filter).map((chain) => ({ ...chain, hook })),
+);
 
 /** A set as it should be: how it is made, and how it is filled. */
 interface WantedSet {
@@ -151,8 +155,9 @@ export class PolicyTable {
   }
 
   #newChain(chain: string): NftablesOperation {
-    if (chain !== 'forward' && chain !== 'output') return { operation: 'addChain', ...this.#table, chain };
-    const hook = { type: 'filter', hook: hooks[chain], priority: priorities.filter } as const;
+    const base = baseChains.find(({ name }) => name === chain);
+    if (base === undefined) return { operation: 'addChain', ...this.#table, chain };
+    const hook = { type: 'filter', hook: hooks[base.hook], priority: base.priority } as const;
     return { operation: 'addChain', ...this.#table, chain, ...hook };
   }
 
@@ -169,11 +174,12 @@ export class PolicyTable {
       [this.#fields.source(r), lookUpVerdict('egress', r)],
       [this.#fields.destination(r), lookUpVerdict('ingress', r)],
     ];
-    wanted.chains.set('forward', [established, ...checks]);
-    if (this.#withoutIpvs) return wanted;
     // IPVS sends its clients' packets on through `output`. The node's own pass, with neighbour discovery from link-local addresses.
     const own = [isLocal('source', r), isProtocol(icmpv6)].map((match) => [...match, verdict(accept)]);
-    wanted.chains.set('output', [established, ...own, ...checks]);
+    for (const { name, hook } of baseChains) {
+      if (hook === 'forward') wanted.chains.set(name, [established, ...checks]);
+      else if (!this.#withoutIpvs) wanted.chains.set(name, [established, ...own, ...checks]);
+    }
     return wanted;
   }
 

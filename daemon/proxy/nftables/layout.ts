@@ -30,6 +30,7 @@ import {
   verdictType,
 } from '../../netlink/nftables/expressions.ts';
 import { masqueradeMark, PacketFields } from '../../netlink/nftables/packet-fields.ts';
+import { withSecondPass } from '../../netlink/nftables/second-pass.ts';
 import { ServiceChains } from './service-chains.ts';
 import { type SetName, tableName } from './table.ts';
 
@@ -159,6 +160,11 @@ export class Layout {
     const routable = family === 'ip6' ? this.#fields.destinationWithin('notEqual', parsePrefix('::1')!) : [];
     const nodePort = [...routable, ...isLocal('destination', r), ...this.#fields.nodePort(r)];
     const jump = (to: string) => verdict(jumpTo(to));
+    // The kernel skips the second pass for a connection that the first has translated.
+    const translate = (hook: keyof typeof hooks): NftablesOperation[] =>
+      withSecondPass(`nat-${hook}`, priorities.destinationNat).flatMap(({ name, priority }) =>
+        base(name, 'nat', hook, priority, [jump('services')]),
+      );
     return [
       { operation: 'addTable', family, table: tableName },
       ...this.#definitions,
@@ -186,8 +192,8 @@ export class Layout {
         [...this.#fields.originalService(r), lookUpVerdict('sticky-services', r)],
         [...this.#fields.originalNodePort(r), lookUpVerdict('sticky-nodeports', r)],
       ),
-      ...base('nat-prerouting', 'nat', 'prerouting', priorities.destinationNat, [jump('services')]),
-      ...base('nat-output', 'nat', 'output', priorities.destinationNat, [jump('services')]),
+      ...translate('prerouting'),
+      ...translate('output'),
       ...base(
         'nat-postrouting',
         'nat',

@@ -26,9 +26,9 @@ export interface NftablesOptions {
 }
 
 /**
- * Keeps one nf_tables table for each IP family. Every `sync` is one netlink transaction in which packets see the old table
- * or the new, and which carries only the elements that changed. The first `sync`, and the first after an error, replaces
- * the whole table in one transaction too, with the clients' affinity carried over.
+ * Keeps one nf_tables table for each IP family. Every `sync` is one netlink transaction, which carries only the elements
+ * that changed. The first `sync`, and the first after an error, replaces the whole table in one transaction too, with the
+ * clients' affinity carried over.
  */
 export class NftablesBackend implements RuleBackend {
   readonly name = 'nftables';

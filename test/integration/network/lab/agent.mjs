@@ -114,7 +114,31 @@ async function rate({ host, port, seconds, concurrency = 8 }) {
   return { perSecond: times.length / seconds, failed, median: at(0.5), high: at(0.99) };
 }
 
-const commands = { listen, request, askAgain, rate };
+let sending = false;
+
+/** Sends datagrams without a pause until `stopSending`, for a minute at most. */
+async function keepSending({ host, port }) {
+  sending = true;
+  const until = performance.now() + 60_000;
+  const socket = createSocket('udp4');
+  // Refusals are among what the test counts, in the kernel.
+  socket.on('error', () => {});
+  await new Promise((resolve) => socket.connect(port, host, resolve));
+  const datagram = Buffer.from('?');
+  while (sending && performance.now() < until) {
+    for (let count = 0; count < 100; count++) socket.send(datagram);
+    await new Promise(setImmediate);
+  }
+  socket.close();
+  return {};
+}
+
+function stopSending() {
+  sending = false;
+  return {};
+}
+
+const commands = { listen, request, askAgain, rate, keepSending, stopSending };
 
 process.on('message', async ({ id, command, argument }) => {
   try {

@@ -102,6 +102,16 @@ export class Agent {
     return (await this.#send('rate', { host, port, seconds })) as unknown as Rate;
   }
 
+  /** Sends datagrams without a pause while `work` runs. */
+  async sendDuring(host: string, port: number, work: () => Promise<void>): Promise<void> {
+    const sent = this.#send('keepSending', { host, port });
+    try {
+      await work();
+    } finally {
+      await Promise.all([this.#send('stopSending', {}), sent]);
+    }
+  }
+
   async stop(): Promise<void> {
     const exit = once(this.#process, 'exit');
     this.#process.kill('SIGKILL');
