@@ -39,6 +39,7 @@ import { addUndo } from './commands/undo.ts';
 import { addUpgrade } from './commands/upgrade.ts';
 import { addVolume } from './commands/volume.ts';
 import { addWhy } from './commands/why.ts';
+import { implyNamespace } from './objects/namespace.ts';
 
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')
@@ -48,8 +49,10 @@ export const program = new Command('balsactl')
     '--kubeconfig <file>',
     "kubeconfig with the client certificate to use (default: $KUBECONFIG, ~/.kube/config, the server's own)",
   )
+  .option('--context <name>', 'context of the kubeconfig to use (default: the current one)')
   .option('--server <host:port>', 'control API to call (default: the host of the kubeconfig, port 6440)')
   .showHelpAfterError('hint: balsactl help <command>')
+  .hook('preAction', implyNamespace)
   .exitOverride();
 
 for (const add of [

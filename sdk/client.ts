@@ -1,7 +1,7 @@
 import type { ApiClient } from '../daemon/client/api-client.ts';
 import { createHttpsClient } from '../daemon/client/https-client.ts';
 import type { SharedInformers } from '../daemon/client/informer.ts';
-import { defaultKubeconfigPath, readKubeconfig } from '../daemon/client/kubeconfig.ts';
+import { homeKubeconfigPath, listedKubeconfigs, readKubeconfig } from '../daemon/client/kubeconfig.ts';
 import { createSharedInformers } from '../daemon/client/shared-informers.ts';
 import { createWorkQueue as createQueue, type WorkQueue } from '../daemon/client/work-queue.ts';
 import { createLogger, type Logger } from '../daemon/lib/logger.ts';
@@ -16,11 +16,12 @@ export interface Client extends ApiClient {
 }
 
 /** Returns a client for the current context of a kubeconfig; by default of `$KUBECONFIG`, or else `~/.kube/config`. */
-export function connect(kubeconfigPath: string = defaultKubeconfigPath()): Client {
-  const { server, servers = [], ca, cert, key, token } = readKubeconfig(kubeconfigPath);
+export function connect(kubeconfigPath?: string): Client {
+  const paths = kubeconfigPath === undefined ? (listedKubeconfigs() ?? [homeKubeconfigPath()]) : [kubeconfigPath];
+  const { server, servers = [], ca, cert, key, token } = readKubeconfig(paths);
   if (token === undefined && (cert === undefined || key === undefined))
     throw new Error(
-      `${kubeconfigPath}: the user needs a token or a client certificate; exec and auth-provider are not supported`,
+      `${paths.join(':')}: the user needs a token or a client certificate; exec and auth-provider are not supported`,
     );
   return createHttpsClient({ servers: [...new Set([server, ...servers])], tls: { ca, cert, key }, token });
 }

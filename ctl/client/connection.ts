@@ -1,23 +1,33 @@
 import { isIP } from 'node:net';
 import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
-import { type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { hostOf, hostPort } from '../../daemon/lib/host-port.ts';
 import { controlChannel } from '../../daemon/transport/grpc/channel-options.ts';
 import { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { findKubeconfig } from './find-kubeconfig.ts';
+import { type FoundKubeconfig, findKubeconfig, type KubeconfigFlags } from './find-kubeconfig.ts';
 import { proxyRoute, type Route } from './proxy-route.ts';
 
-export interface ConnectionFlags {
-  readonly kubeconfig?: string;
+export interface ConnectionFlags extends KubeconfigFlags {
   readonly server?: string;
 }
 
 const defaultControlPort = 6440;
 
+const kubeconfigs = new WeakMap<ConnectionFlags, FoundKubeconfig>();
+
+/** Read once for a command line: the file may be a pipe, and its current context may be switched meanwhile. */
+export function kubeconfigOf(flags: ConnectionFlags): FoundKubeconfig {
+  const found = kubeconfigs.get(flags) ?? findKubeconfig(flags);
+  kubeconfigs.set(flags, found);
+  return found;
+}
+
 /** The same server's port at another host: every server of a cluster takes the same certificate. */
 export function atHost(flags: ConnectionFlags, host: string): ConnectionFlags {
   const port = /:(\d+)$/.exec(flags.server ?? '')?.[1] ?? defaultControlPort;
-  return { ...flags, server: `${host}:${port}` };
+  const moved = { ...flags, server: `${host}:${port}` };
+  kubeconfigs.set(moved, kubeconfigOf(flags));
+  return moved;
 }
 
 const at = (server: string): string => (server.includes(':') ? server : `${server}:${defaultControlPort}`);
@@ -48,7 +58,7 @@ export function directApiServers(flags: ConnectionFlags): {
   urls: string[];
   tls: Pick<KubeconfigContext, 'ca' | 'cert' | 'key'>;
 } {
-  const context = readKubeconfig(flags.kubeconfig ?? findKubeconfig());
+  const { context } = kubeconfigOf(flags);
   const { server, servers = [] } = context;
   if (flags.server !== undefined || routeOf(context) !== undefined) return { urls: [], tls: context };
   return { urls: isIP(hostOf(server)) === 0 ? [server] : [...new Set([...servers, server])], tls: context };
@@ -64,8 +74,7 @@ type ClientClass<C> = new (target: string, credentials: ChannelCredentials, opti
 export function connect<C>(flags: ConnectionFlags, client: ClientClass<C>): C;
 export function connect(flags: ConnectionFlags): ControlClient;
 export function connect(flags: ConnectionFlags, client: ClientClass<unknown> = ControlClient): unknown {
-  const path = flags.kubeconfig ?? findKubeconfig();
-  const context = readKubeconfig(path);
+  const { path, context } = kubeconfigOf(flags);
   if (context.cert === undefined || context.key === undefined)
     throw new Error(`${path}: the user has no client certificate, which the control API asks for`);
   const channel = credentials.createSsl(Buffer.from(context.ca), Buffer.from(context.key), Buffer.from(context.cert));

@@ -22,7 +22,8 @@ function makeServer(t: Test) {
   };
   const admin = write('my data/admin.kubeconfig', kubeconfig('balsa', {}));
   const options = write('options', `# BALSA_DATA_DIR=/example\nBALSA_DATA_DIR="${root}/my data"\n`);
-  return { root, write, admin, find: (environment = {}) => findKubeconfig(environment, options) };
+  const read = (environment = {}, flags = {}) => findKubeconfig(flags, environment, options);
+  return { root, write, admin, read, find: (environment = {}) => read(environment).path };
 }
 
 t.test("the server's own is found in the service's data directory", async (t) => {
@@ -56,6 +57,18 @@ t.test('KUBECONFIG is obeyed', async (t) => {
   const { write, find } = makeServer(t);
   const named = write('named', kubeconfig('kubernetes', elsewhere));
   t.equal(find({ KUBECONFIG: named }), named);
+  t.equal(find({ KUBECONFIG: `${named}.absent::${named}` }), named, 'a missing file of a list is skipped');
+  t.throws(() => find({ KUBECONFIG: `${named}.absent` }), /KUBECONFIG names .*absent, which does not exist/);
+});
+
+t.test("on a server, the user's choice of context and namespace holds", async (t) => {
+  const { write, read } = makeServer(t);
+  write('.kube/config', kubeconfig('mine', { token: 'token', namespace: 'shop' }));
+  t.match(read().context, { cert: 'cert', namespace: 'shop' }, 'with a token for this cluster');
+  write('.kube/config', kubeconfig('other', { ...elsewhere, namespace: 'shop' }));
+  t.equal(read().context.namespace, undefined, "not another cluster's namespace");
+  t.equal(read({}, { context: 'admin@other' }).context.server, elsewhere.server);
+  t.throws(() => read({}, { context: 'typo' }), /no context named "typo"/);
 });
 
 t.test('without a server there is only ~/.kube/config', async (t) => {

@@ -2,7 +2,12 @@ import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
-import { defaultKubeconfigPath, type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import {
+  homeKubeconfigPath,
+  type KubeconfigContext,
+  listedKubeconfigs,
+  readKubeconfig,
+} from '../../daemon/client/kubeconfig.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
 
 const defaultDataDir = '/var/lib/balsa';
@@ -20,10 +25,7 @@ function localDataDir(environment: NodeJS.ProcessEnv, optionsFile: string): stri
 }
 
 /** The administrator's kubeconfig of the server on this host, or why there is none to use. */
-function localKubeconfig(
-  environment: NodeJS.ProcessEnv,
-  optionsFile: string,
-): { path: string; context: KubeconfigContext } | { problem: string } {
+function localKubeconfig(environment: NodeJS.ProcessEnv, optionsFile: string): FoundKubeconfig | { problem: string } {
   try {
     const path = join(localDataDir(environment, optionsFile), 'admin.kubeconfig');
     return { path, context: readKubeconfig(path) };
@@ -47,40 +49,63 @@ const certificatesIn = (pem: string): readonly string[] => pem.replace(/\s/g, ''
 export const shareCertificate = (pem: string, other: string): boolean =>
   certificatesIn(pem).some((certificate) => certificatesIn(other).includes(certificate));
 
-/** Whether `path` has a client certificate for this host's cluster, or for a Balsa cluster elsewhere. */
-function isForBalsa(path: string, local: KubeconfigContext): boolean {
+export interface KubeconfigFlags {
+  readonly kubeconfig?: string;
+  readonly context?: string;
+}
+
+export interface FoundKubeconfig {
+  /** For messages: the file, or several as in `$KUBECONFIG`. */
+  readonly path: string;
+  readonly context: KubeconfigContext;
+}
+
+/** On a server: the user's own context if it has a client certificate for this cluster, or for a Balsa cluster elsewhere. */
+function ownOrLocal(path: string, local: FoundKubeconfig): FoundKubeconfig {
   let context: KubeconfigContext;
   try {
     context = readKubeconfig(path);
   } catch {
-    return false; // Of a kind that Balsa does not write, such as one without a CA.
+    return local; // Absent, or of a kind that Balsa does not write, such as one without a CA.
   }
-  if (context.cert === undefined) return false;
-  if (shareCertificate(context.ca, local.ca)) return true;
+  const { cert, ca, server, namespace } = context;
+  if (shareCertificate(ca, local.context.ca)) {
+    if (cert !== undefined) return { path, context };
+    // kubectl works on this cluster too, so both must mean the same objects.
+    return namespace === undefined ? local : { ...local, context: { ...local.context, namespace } };
+  }
   // With another CA at this cluster's address, it is left from an earlier cluster.
-  const isStale = [local.server, ...(local.servers ?? [])].includes(context.server);
-  return !isStale && /^balsa(-|$)/.test(currentClusterName(path) ?? '');
+  const isStale = [local.context.server, ...(local.context.servers ?? [])].includes(server);
+  const isBalsa = cert !== undefined && !isStale && /^balsa(-|$)/.test(currentClusterName(path) ?? '');
+  return isBalsa ? { path, context } : local;
 }
 
 /**
- * Returns the kubeconfig to use without `--kubeconfig`: that of `$KUBECONFIG`, else `~/.kube/config`, else the server's own.
- * On a server, a `~/.kube/config` that is not Balsa's is passed over. Throws when there is none.
+ * Reads the context to use: of `--kubeconfig`, else the files of `$KUBECONFIG`, else `~/.kube/config`, else the server's own.
+ * On a server, a current context in `~/.kube/config` that is not Balsa's is passed over. Throws when there is none.
  */
 export function findKubeconfig(
+  flags: KubeconfigFlags,
   environment: NodeJS.ProcessEnv = process.env,
   optionsFile: string = serviceOptionsFile,
-): string {
-  const own = defaultKubeconfigPath(environment);
-  if (environment['KUBECONFIG'] && existsSync(own)) return own;
+): FoundKubeconfig {
+  const read = (paths: readonly string[]): FoundKubeconfig => ({
+    path: paths.join(':'),
+    context: readKubeconfig(paths, flags.context),
+  });
+  const named = flags.kubeconfig === undefined ? listedKubeconfigs(environment) : [flags.kubeconfig];
+  if (named !== undefined) return read(named);
+  const own = homeKubeconfigPath();
   const local = localKubeconfig(environment, optionsFile);
-  if ('path' in local) return existsSync(own) && isForBalsa(own, local.context) ? own : local.path;
-  if (existsSync(own)) return own;
+  if ('path' in local && !flags.context) return ownOrLocal(own, local);
+  if (existsSync(own)) return read([own]);
+  if ('path' in local) return read([local.path]);
   throw new Error(`no kubeconfig: set KUBECONFIG, or name one with --kubeconfig <file>; ${local.problem}`);
 }
 
 /** Returns a server's `admin.kubeconfig`: the one that `$KUBECONFIG` names, else this host's. Throws when there is none. */
 export function findAdminKubeconfig(): string {
-  const named = defaultKubeconfigPath();
+  const named = process.env['KUBECONFIG']?.split(':').find((path) => path !== '') ?? '';
   if (basename(named) === 'admin.kubeconfig' && existsSync(named)) return named;
   const local = localKubeconfig(process.env, serviceOptionsFile);
   if ('path' in local) return local.path;

@@ -1,17 +1,23 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { readManifests } from '../../daemon/apimachinery/manifests.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { decodeText } from '../../daemon/apimachinery/text-file.ts';
+import type { CustomResourceDefinition } from '../../daemon/apimachinery/types/apiextensions-v1.ts';
+import { type JsonReader, lookupKind } from '../../daemon/cluster/control/resource-lookup.ts';
 import { type ApplyResponse, ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { withServer } from '../client/call.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
+import { isNotFound } from '../history/pages.ts';
+import { discoveryOf, impliedPlace, inNamespace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
+import { typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
-interface ApplyFlags extends OutputFlags {
+interface ApplyFlags extends OutputFlags, NamespaceFlags {
   readonly filename: readonly string[];
-  readonly namespace?: string;
   readonly dryRun?: boolean;
   readonly force?: boolean;
 }
@@ -33,14 +39,57 @@ function filesOf(path: string): string[] {
 }
 
 /** Reads every file before anything is sent: an error in one leaves the cluster as it was. */
-function readDocuments(paths: readonly string[]): string {
+function readObjects(paths: readonly string[]): readonly KubernetesObject[] {
   const objects = paths.flatMap(filesOf).flatMap((path) => {
     const name = path === '-' ? 'standard input' : path;
     const text = decodeText(readFileSync(path === '-' ? 0 : path), name);
     return readManifests(text, name, (warning) => process.stderr.write(`Warning: ${warning}\n`));
   });
   if (objects.length === 0) throw new Error(`no objects in ${paths.join(', ')}`);
-  return objects.map((object) => stringifyExact(object)).join('\n---\n');
+  return objects;
+}
+
+/** The kind may be that of a CRD among the same manifests. An unknown one counts as namespaced: the server refuses it. */
+async function isNamespaced(
+  discovery: JsonReader,
+  { apiVersion = '', kind = '' }: KubernetesObject,
+  objects: readonly KubernetesObject[],
+): Promise<boolean> {
+  const crd = (objects as readonly Partial<CustomResourceDefinition>[]).find(
+    ({ spec }) => spec?.names?.kind === kind && apiVersion.startsWith(`${spec.group}/`),
+  );
+  if (crd !== undefined) return crd.spec?.scope !== 'Cluster';
+  try {
+    return (await lookupKind(discovery, apiVersion, kind)).namespaced;
+  } catch (error) {
+    if (isNotFound(error) || isApiError(error, 'BadRequest')) return true;
+    throw error;
+  }
+}
+
+/** Returns the words that name each object's namespace in the output. Throws if a manifest contradicts `-n`. */
+async function placesOf(
+  discovery: JsonReader,
+  objects: readonly KubernetesObject[],
+  flags: ApplyFlags,
+): Promise<string[]> {
+  const places: string[] = [];
+  for (const object of objects) {
+    const own = object.metadata?.namespace;
+    if (
+      own &&
+      flags.namespace &&
+      !flags.isNamespaceImplied &&
+      own !== flags.namespace &&
+      (await isNamespaced(discovery, object, objects))
+    )
+      throw new Error(
+        `${typedName(object)} names the namespace ${own}, and -n names ${flags.namespace}: leave out one of them; nothing was applied`,
+      );
+    const place = flags.dryRun ? inNamespace(own || flags.namespace || 'default') : own ? '' : impliedPlace(flags);
+    places.push(place !== '' && (await isNamespaced(discovery, object, objects)) ? place : '');
+  }
+  return places;
 }
 
 /** `balsactl apply -f <file|directory|->`: server-side apply; exit code 1 when a document was refused. */
@@ -49,27 +98,30 @@ export function addApply(program: Command): void {
     .command('apply')
     .description('create or update objects from manifests (server-side apply)')
     .requiredOption('-f, --filename <path...>', 'YAML or JSON files, directories, or - for standard input')
-    .option('-n, --namespace <name>', 'namespace for manifests that name none (default: default)')
+    .addOption(new NamespaceOption('namespace of the objects'))
     .option('--dry-run', 'validate only; change nothing')
     .option('--force', 'force conflicts: take over fields that other managers own')
     .addOption(jsonOption())
-    .action(async (flags: ApplyFlags) => {
-      const documents = readDocuments(flags.filename);
-      const client = connect(program.opts<ConnectionFlags>());
-      const request = {
-        documents,
-        namespace: flags.namespace ?? '',
-        dryRun: flags.dryRun ?? false,
-        force: flags.force ?? false,
-      };
-      for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {
-        const { object, error } = reply;
-        const outcome = outcomes[reply.outcome];
-        const isRefused = reply.outcome === ApplyResponse_Outcome.REFUSED;
-        if (isRefused) process.exitCode = exitCodes.refused;
-        if (isRefused && flags.output !== 'json') process.stderr.write(`${object} refused: ${error}\n`);
-        else tell(flags, `${object} ${outcome}${flags.dryRun ? ' (dry run)' : ''}`, { object, outcome, error });
-      }
-      client.close();
+    .action((flags: ApplyFlags) => {
+      const objects = readObjects(flags.filename);
+      return withServer(program, async (client) => {
+        const places = await placesOf(discoveryOf(client), objects, flags);
+        const request = {
+          documents: objects.map((object) => stringifyExact(object)).join('\n---\n'),
+          namespace: flags.namespace ?? '',
+          dryRun: flags.dryRun ?? false,
+          force: flags.force ?? false,
+        };
+        // The server answers once for each object, in order.
+        for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {
+          const { object, error } = reply;
+          const outcome = outcomes[reply.outcome];
+          const text = `${object} ${outcome}${flags.dryRun ? ' (dry run)' : ''}${places.shift() ?? ''}`;
+          const isRefused = reply.outcome === ApplyResponse_Outcome.REFUSED;
+          if (isRefused) process.exitCode = exitCodes.refused;
+          if (isRefused && flags.output !== 'json') process.stderr.write(`${object} refused: ${error}\n`);
+          else tell(flags, text, { object, outcome, error });
+        }
+      });
     });
 }

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import type { DeleteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { discoveryOf, impliedPlaceOf, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { parseTargets } from '../objects/targets.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
-interface DeleteFlags extends OutputFlags {
-  readonly namespace?: string;
+interface DeleteFlags extends OutputFlags, NamespaceFlags {
   readonly selector?: string;
   readonly gracePeriod?: string;
 }
@@ -16,7 +16,7 @@ export function addDelete(program: Command): void {
   program
     .command('delete <resource> [names...]')
     .description('delete objects by name, or those that a selector matches')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('-l, --selector <labels>', 'delete all objects with these labels')
     .option('--grace-period <seconds>', 'seconds that a pod gets to terminate gracefully')
     .addOption(jsonOption())
@@ -28,7 +28,9 @@ export function addDelete(program: Command): void {
         throw new UsageError(`--grace-period ${flags.gracePeriod}: expected a number of seconds`);
       return withServer(program, async (client) => {
         let deleted = 0;
+        const discovery = discoveryOf(client);
         for (const target of targets) {
+          const place = await impliedPlaceOf(discovery, target.resource, flags);
           const request = {
             ...target,
             namespace: flags.namespace ?? '',
@@ -36,7 +38,7 @@ export function addDelete(program: Command): void {
             ...(flags.gracePeriod === undefined ? {} : { gracePeriodSeconds: BigInt(flags.gracePeriod) }),
           };
           const { objects } = await call<DeleteResponse>((done) => client.delete(request, done));
-          for (const object of objects) tell(flags, `${object} deleted`, { object, outcome: 'deleted' });
+          for (const object of objects) tell(flags, `${object} deleted${place}`, { object, outcome: 'deleted' });
           deleted += objects.length;
         }
         if (deleted === 0) process.stderr.write('No resources found\n');

@@ -5,6 +5,7 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { withServer } from '../client/call.ts';
 import { describeObject, withoutSecrets } from '../objects/describe.ts';
 import { inOrder } from '../objects/event-rows.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { get, list } from '../objects/objects.ts';
 import { parseTargets } from '../objects/targets.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
@@ -31,7 +32,7 @@ export function addDescribe(program: Command): void {
   program
     .command('describe <resource> [names...]')
     .description('show the details of objects, with their events')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('-A, --all-namespaces', 'objects in all namespaces')
     .option('-l, --selector <labels>', 'only objects with these labels')
     .addOption(jsonOption())

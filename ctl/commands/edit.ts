@@ -11,6 +11,7 @@ import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { mergePatchBetween } from '../objects/merge-patch.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference, patch, typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
@@ -43,9 +44,9 @@ export function addEdit(program: Command): void {
   program
     .command('edit <resource> [name]')
     .description('change an object in your editor ($KUBE_EDITOR, $EDITOR, vi)')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .addOption(jsonOption())
-    .action((resource: string, name: string | undefined, flags: OutputFlags & { namespace?: string }) =>
+    .action((resource: string, name: string | undefined, flags: OutputFlags & NamespaceFlags) =>
       withServer(program, async (client) => {
         const reference = parseReference(resource, name, flags.namespace);
         const before = await get<KubernetesObject>(client, reference, parseExact);
@@ -64,7 +65,10 @@ export function addEdit(program: Command): void {
           const resourceVersion = metadata.resourceVersion;
           const changed = { ...change, metadata: { ...(change['metadata'] as object | undefined), resourceVersion } };
           const { object } = await patch(client, reference, { type: PatchRequest_Type.MERGE, patch: changed });
-          tell(flags, `${object} edited`, { object, outcome: 'edited' });
+          tell(flags, `${object} edited${metadata.namespace ? impliedPlace(flags) : ''}`, {
+            object,
+            outcome: 'edited',
+          });
         });
       }),
     );

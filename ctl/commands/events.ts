@@ -9,6 +9,7 @@ import {
 import { call } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { eventHeadings, eventRow, inOrder } from '../objects/event-rows.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { list, parseReference, watch, wholeRequest } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption } from '../output/output.ts';
@@ -34,7 +35,7 @@ export function addEvents(program: Command): void {
   program
     .command('events')
     .description('list recent events, oldest first')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('-A, --all-namespaces', 'events in all namespaces')
     .option('--for <kind/name>', 'only events of this object, such as pod/web-0')
     .addOption(new ListOption('--types <types>', 'only these types, comma-separated: Normal, Warning'))

@@ -2,6 +2,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { ControlClient, ExecRequest, ExecResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 
 export interface Session {
   readonly namespace: string;
@@ -69,7 +70,7 @@ const podName = (text: string): string => text.replace(/^pods?\//, '');
 export function addExec(program: Command): void {
   const withTerminal = (command: Command): Command =>
     command
-      .option('-n, --namespace <name>', 'namespace (default: default)')
+      .addOption(new NamespaceOption())
       .option('-c, --container <name>', 'container (default: the only one)')
       .option('-i, --stdin', 'pass standard input to the container')
       .option('-t, --tty', 'allocate a TTY');

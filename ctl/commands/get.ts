@@ -12,6 +12,7 @@ import {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { parseTargets } from '../objects/targets.ts';
 import { fillTemplate } from '../output/json-path-template.ts';
 import { printTable } from '../output/tables.ts';
@@ -71,7 +72,7 @@ export function addGet(program: Command): void {
   program
     .command('get <resource> [names...]')
     .description('show objects: as a table, or whole with -o json|yaml; as in get pods, get deploy,svc, get pod/web-0')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('-A, --all-namespaces', 'objects in all namespaces')
     .option('-l, --selector <labels>', 'only objects with these labels')
     .option('--field-selector <fields>', 'only objects with these fields')

@@ -3,6 +3,7 @@ import { withServer } from '../client/call.ts';
 import { rawText } from '../client/raw.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { parseMoment } from '../history/times.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags } from '../output/output.ts';
 
@@ -20,7 +21,7 @@ export function addHistory(program: Command): void {
   program
     .command('history <resource> [name]')
     .description('show the changes of an object, also of a deleted one, as in history deployment/web')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('--at <when>', 'print the object as it was: at a revision, a duration ago (8h) or a time (22:30)')
     .addOption(new Option('--limit <count>', 'number of recent changes to show').default('50').conflicts('at'))
     .option('--no-status', 'leave out changes of the status alone')

@@ -17,13 +17,13 @@ export function addKubeconfig(program: Command): void {
     .option('--to <file>', 'the file to merge into (default: ~/.kube/config)')
     .addOption(jsonOption())
     .action((flags: OutputFlags & { to?: string }) => {
-      const { server, kubeconfig } = program.opts<ConnectionFlags>();
+      const { server, kubeconfig, context: sourceContext } = program.opts<ConnectionFlags>();
       if (server !== undefined)
         throw new UsageError(
           '--server: this command calls no server; change the address with kubectl config set-cluster',
         );
       const from = kubeconfig ?? findAdminKubeconfig();
-      const source = readKubeconfig(from);
+      const source = readKubeconfig(from, sourceContext);
       if (source.token === undefined && (source.cert === undefined || source.key === undefined))
         throw new Error(`${from}: the user has neither a client certificate with its key nor a token`);
       const usual = join(becomeInvokingUser(), '.kube/config');

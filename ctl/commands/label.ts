@@ -3,6 +3,7 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference, patch } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
@@ -17,8 +18,7 @@ export function parseChanges(texts: readonly string[]): Readonly<Record<string, 
   );
 }
 
-interface LabelFlags extends OutputFlags {
-  readonly namespace?: string;
+interface LabelFlags extends OutputFlags, NamespaceFlags {
   readonly overwrite?: boolean;
 }
 
@@ -33,7 +33,7 @@ export function addLabel(program: Command): void {
     program
       .command(`${verb} <object> <changes...>`)
       .description(`set ${field} (key=value) or remove them (key-), as in ${verb} node/n1 disk=ssd`)
-      .option('-n, --namespace <name>', 'namespace (default: default)')
+      .addOption(new NamespaceOption())
       .option('--overwrite', 'overwrite existing values')
       .addOption(jsonOption())
       .action((object: string, texts: readonly string[], flags: LabelFlags) =>
@@ -43,13 +43,15 @@ export function addLabel(program: Command): void {
           const apart = !object.includes('/');
           const reference = parseReference(object, apart ? first : undefined, flags.namespace);
           const changes = parseChanges(apart ? others : texts);
-          const present = (await get<KubernetesObject>(client, reference)).metadata?.[field] ?? {};
+          const { metadata } = await get<KubernetesObject>(client, reference);
+          const present = metadata?.[field] ?? {};
           for (const [key, value] of Object.entries(changes))
             if (flags.overwrite !== true && value !== null && present[key] !== undefined && present[key] !== value)
               throw new Error(`'${key}' already has a value (${present[key]}), and --overwrite is false`);
           const type = PatchRequest_Type.MERGE;
           const reply = await patch(client, reference, { type, patch: { metadata: { [field]: changes } } });
-          tell(flags, `${reply.object} ${done}`, { object: reply.object, outcome: done });
+          const place = metadata?.namespace ? impliedPlace(flags) : '';
+          tell(flags, `${reply.object} ${done}${place}`, { object: reply.object, outcome: done });
         }),
       );
 }

@@ -5,6 +5,7 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { withServer } from '../client/call.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../objects/pod-logs.ts';
 import { coloured } from '../output/colours.ts';
@@ -45,7 +46,7 @@ export function addLogs(program: Command): void {
   program
     .command('logs [object]')
     .description('print the logs of a pod, or of all pods of a deployment/name, service/name or -l labels')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('-l, --selector <labels>', 'all pods with these labels')
     .option('-c, --container <name>', 'container (default: the only one; with several pods: all)')
     .option('-f, --follow', 'stream new lines, also from pods that start later')

@@ -12,6 +12,7 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { get, list, parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
@@ -70,7 +71,9 @@ async function targetOf(client: ControlClient, reference: string, namespace: str
     const pod = slice.endpoints?.find((each) => each.conditions?.ready !== false)?.targetRef?.name;
     if (found !== undefined && pod !== undefined) return { namespace, pod, port: found };
   }
-  throw new Error(`service ${name} has no pod that is ready: see balsactl describe service/${name}`);
+  throw new Error(
+    `service ${name} has no pod that is ready: see balsactl describe service/${name} -n ${service.metadata.namespace}`,
+  );
 }
 
 async function listen(
@@ -101,7 +104,7 @@ export function addPortForward(program: Command): void {
   program
     .command('port-forward <object> <ports...>')
     .description('forward local ports to a pod or a service/name, as in 8080:80')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('--address <address>', 'local address to listen on', '127.0.0.1')
     .addOption(jsonOption())
     .action((object: string, ports: readonly string[], flags: PortForwardFlags) =>

@@ -4,6 +4,7 @@ import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/contro
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { get, type ObjectReference, parseReference, patch, watch } from '../objects/objects.ts';
 import { rolloutProgress } from '../objects/rollout.ts';
 import { deploymentOf, historyOf, restartWorkload, rollBack } from '../objects/workload-actions.ts';
@@ -12,8 +13,7 @@ import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts'
 
 type Client = ReturnType<typeof connect>;
 
-interface RolloutFlags extends OutputFlags {
-  readonly namespace?: string;
+interface RolloutFlags extends OutputFlags, NamespaceFlags {
   readonly toRevision?: string;
   readonly watch?: boolean;
 }
@@ -53,12 +53,12 @@ async function undo(client: Client, reference: ObjectReference, flags: RolloutFl
   const result = await rollBack(client, reference, wanted);
   const { object, outcome, revision } = result;
   const skipped = `skipped rollback (current template already matches revision ${revision})`;
-  tell(flags, `${object} ${outcome === 'skipped' ? skipped : outcome}`, result);
+  tell(flags, `${object} ${outcome === 'skipped' ? skipped : outcome}${impliedPlace(flags)}`, result);
 }
 
 async function restart(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   const object = await restartWorkload(client, reference);
-  tell(flags, `${object} restarted`, { object, outcome: 'restarted' });
+  tell(flags, `${object} restarted${impliedPlace(flags)}`, { object, outcome: 'restarted' });
 }
 
 /** While it is paused, a Deployment can be changed many times, and rolls out once. */
@@ -72,7 +72,7 @@ const setPaused =
       type: PatchRequest_Type.MERGE,
       patch: { spec: { paused: paused || null } },
     });
-    tell(flags, `${object} ${done}`, { object, outcome: done });
+    tell(flags, `${object} ${done}${impliedPlace(flags)}`, { object, outcome: done });
   };
 
 /** `balsactl rollout status|history|undo|restart|pause|resume <resource>/<name>`. */
@@ -86,7 +86,7 @@ export function addRollout(program: Command): void {
     rollout
       .command(`${verb} <resource> [name]`)
       .description(description)
-      .option('-n, --namespace <name>', 'namespace (default: default)')
+      .addOption(new NamespaceOption())
       .addOption(jsonOption())
       .action(async (resource: string, name: string | undefined, flags: RolloutFlags) => {
         const reference = parseReference(resource, name, flags.namespace);

@@ -9,12 +9,12 @@ import {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { watch } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { runSession } from './exec.ts';
 
-interface RunFlags extends OutputFlags {
-  readonly namespace?: string;
+interface RunFlags extends OutputFlags, NamespaceFlags {
   readonly image: string;
   readonly env: readonly string[];
   readonly restart: string;
@@ -79,7 +79,7 @@ export function addRun(program: Command): void {
     .command('run <name> [arguments...]')
     .description('run one pod; with -it, attach to it, as in run -it --rm try --image busybox -- sh')
     .requiredOption('--image <image>', 'container image')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('--env <name=value...>', 'environment', [])
     .option('--restart <policy>', 'Always, OnFailure or Never', 'Always')
     .option('-i, --stdin', 'pass standard input to the container')
@@ -95,7 +95,8 @@ export function addRun(program: Command): void {
         const namespace = flags.namespace ?? '';
         await create(client, podOf(name, command, flags), namespace);
         const object = `pod/${name}`;
-        if (flags.stdin !== true) return tell(flags, `${object} created`, { object, outcome: 'created' });
+        if (flags.stdin !== true)
+          return tell(flags, `${object} created${impliedPlace(flags)}`, { object, outcome: 'created' });
         try {
           if ((await started(client, name, namespace)) === 'ended') {
             // Too quick to attach to: what it said is in its log.

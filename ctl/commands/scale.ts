@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { scaleWorkload } from '../objects/workload-actions.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 
-interface ScaleFlags extends OutputFlags {
+interface ScaleFlags extends OutputFlags, NamespaceFlags {
   readonly replicas: string;
-  readonly namespace?: string;
 }
 
 /** `balsactl scale <resource>/<name> --replicas n`. */
@@ -16,7 +16,7 @@ export function addScale(program: Command): void {
     .command('scale <resource> [name]')
     .description('set the number of replicas of a Deployment, ReplicaSet or StatefulSet')
     .requiredOption('--replicas <number>', 'desired number of replicas')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .addOption(jsonOption())
     .action(async (resource: string, name: string | undefined, flags: ScaleFlags) => {
       if (!/^\d+$/.test(flags.replicas)) throw new UsageError(`--replicas ${flags.replicas}: expected a whole number`);
@@ -24,6 +24,6 @@ export function addScale(program: Command): void {
       const client = connect(program.opts<ConnectionFlags>());
       const object = await scaleWorkload(client, reference, Number(flags.replicas));
       client.close();
-      tell(flags, `${object} scaled`, { object, replicas: Number(flags.replicas) });
+      tell(flags, `${object} scaled${impliedPlace(flags)}`, { object, replicas: Number(flags.replicas) });
     });
 }

@@ -4,6 +4,7 @@ import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { withServer } from '../client/call.ts';
 import { rawJson } from '../client/raw.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { list } from '../objects/objects.ts';
 import {
   type Consumption,
@@ -61,7 +62,7 @@ export function addTop(program: Command): void {
     .command('pods')
     .alias('pod')
     .description('usage of each pod, highest first')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('-A, --all-namespaces', 'pods in all namespaces')
     .addOption(jsonOption())
     .action((flags: { namespace?: string; allNamespaces?: boolean; output?: string }) => {

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { withServer } from '../client/call.ts';
 import { rawText } from '../client/raw.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 
@@ -9,7 +10,7 @@ export function addTrace(program: Command): void {
   program
     .command('trace <resource> [name]')
     .description("time each step from a Deployment's last rollout, or a pod's creation, to its endpoint")
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .addOption(jsonOption())
     .action(async (resource: string, name: string | undefined, flags: OutputFlags & { namespace?: string }) => {
       const reference = parseReference(resource, name, flags.namespace);

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { withServer } from '../client/call.ts';
 import { parseMoment } from '../history/times.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags } from '../output/output.ts';
 
@@ -16,7 +17,7 @@ export function addUndo(program: Command): void {
   program
     .command('undo <resource> [name]')
     .description('take back the last change or the deletion of an object, as in undo namespace/shop')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('--to <when>', 'restore the state at a revision, a duration ago (8h) or a time (22:30)')
     .option('--dry-run', 'only show what would change')
     .option('-y, --yes', 'do not ask')

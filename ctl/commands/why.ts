@@ -4,6 +4,7 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { withServer } from '../client/call.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
@@ -35,7 +36,7 @@ export function addWhy(program: Command): void {
   program
     .command('why <resource> [name]')
     .description('find out why an object does not work, and what to do next')
-    .option('-n, --namespace <name>', 'namespace (default: default)')
+    .addOption(new NamespaceOption())
     .option('--from <[namespace/]pod>', 'also check that this pod can connect to it')
     .option('--passive', 'only read the API: run nothing in pods, and make no connection or request')
     .addOption(jsonOption())

@@ -1,11 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { type KubeconfigContext, readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { commonNameOf } from '../../daemon/transport/tls/subject.ts';
 import { call } from '../client/call.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
-import { findKubeconfig } from '../client/find-kubeconfig.ts';
+import { type ConnectionFlags, connect, kubeconfigOf } from '../client/connection.ts';
 import { Access, tokenMinutes } from './access.ts';
 import { browserProgram, openBrowser } from './browser.ts';
 import { callsOf } from './calls.ts';
@@ -65,9 +64,8 @@ async function offerLinks(newLink: () => string, open: boolean): Promise<void> {
 }
 
 /** Serves the console as the user of the kubeconfig, until the process is told to end. */
-export async function runConsole(given: ConnectionFlags, { port, namespace, open }: ConsoleOptions): Promise<void> {
-  const flags = { ...given, kubeconfig: given.kubeconfig ?? findKubeconfig() };
-  const context = readKubeconfig(flags.kubeconfig);
+export async function runConsole(flags: ConnectionFlags, { port, namespace, open }: ConsoleOptions): Promise<void> {
+  const { context } = kubeconfigOf(flags);
   const client = connect(flags);
   const stopped = new AbortController();
   try {

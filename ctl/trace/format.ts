@@ -39,7 +39,7 @@ export function formatTrace({ object, namespace, pod, isFinished, totalMs, slowe
   const title = `${object}${began === undefined ? '' : `, from ${formatLocalTime(began)}`}: ${isFinished ? total : `unfinished after ${total}`}`;
   const stuck = steps.at(-1)!;
   const subject = pod === undefined || stuck.step === 'complete' ? object : `pod/${pod}`;
-  const why = `balsactl why ${subject}${namespace === 'default' ? '' : ` -n ${namespace}`}`;
+  const why = `balsactl why ${subject} -n ${namespace}`;
   const footer = [
     ...(slowest === undefined ? [] : [`Slowest: ${steps[slowest]!.step}, ${rows[slowest]![3]}`]),
     ...notes.map((note) => `Note: ${note}`),

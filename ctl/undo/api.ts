@@ -91,7 +91,7 @@ export async function subjectOf(
   return {
     path: `${collectionPath(served, namespace)}/${encodeURIComponent(objectName)}`,
     name,
-    command: `balsactl undo ${name}${namespaced && namespace !== 'default' ? ` -n ${namespace}` : ''}`,
+    command: `balsactl undo ${name}${namespaced ? ` -n ${namespace}` : ''}`,
     // Only a custom resource can have one, and its group has a dot.
     hasPlainStatus: group.includes('.') && !(await resourcesOf(api, `${group}/${version}`)).some(isStatus),
   };

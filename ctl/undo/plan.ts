@@ -27,6 +27,8 @@ import { writeStep } from './write-step.ts';
 export interface UndoPreview {
   /** Such as `deployment.apps/web`. */
   readonly object: string;
+  /** Absent if the resource has no namespaces. */
+  readonly namespace?: string | undefined;
   /** Of the state that comes back. */
   readonly revision: number;
   /** The change that is taken back, without its object. Absent if a moment was named. */
@@ -129,6 +131,7 @@ export async function planUndo(api: UndoApi, reference: ObjectReference, to?: Mo
     parts.push({ steps, notes: [`${subject.name} was created again, and undo deletes nothing`] });
   const preview = {
     object: subject.name,
+    namespace: earlier.object.metadata.namespace,
     revision: earlier.revision,
     undoes: earlier.undoes,
     changes: [...steps.map(changeOf), ...(late?.changes ?? [])],

@@ -4,6 +4,7 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatDiff, heading, oneLine } from '../history/format.ts';
 import type { Moment } from '../history/times.ts';
+import { inNamespace } from '../objects/namespace.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
 import { type UndoApi, undoApi } from './api.ts';
@@ -23,12 +24,15 @@ export interface UndoRequest {
 const noteLine = (note: string): string => `Note: ${oneLine(note)}`;
 
 /** The contents of a namespace or a CRD are only named: their diffs would be whole objects. */
-function formatPreview({ object, revision, undoes, changes, notes }: UndoPreview, withColour: boolean): string {
+function formatPreview(
+  { object, namespace, revision, undoes, changes, notes }: UndoPreview,
+  withColour: boolean,
+): string {
   const title =
     changes.length === 0
-      ? [`Nothing to restore from revision ${revision} of ${oneLine(object)}`]
+      ? [`Nothing to restore from revision ${revision} of ${oneLine(object + inNamespace(namespace))}`]
       : [
-          `Restoring ${oneLine(object)} to revision ${revision}`,
+          `Restoring ${oneLine(object)} to revision ${revision}${inNamespace(namespace)}`,
           ...(undoes ? [`Taking back: ${heading(undoes)}`] : []),
         ];
   const lines = changes.flatMap((change) => [
@@ -40,9 +44,9 @@ function formatPreview({ object, revision, undoes, changes, notes }: UndoPreview
 }
 
 /** Throws unless the answer on standard input is yes. */
-async function confirm(): Promise<void> {
+async function confirm({ namespace }: UndoPreview): Promise<void> {
   const prompt = createInterface({ input: process.stdin, terminal: false });
-  process.stderr.write('Restore? [y/N] ');
+  process.stderr.write(`Restore${inNamespace(namespace)}? [y/N] `);
   const { value: answer } = await prompt[Symbol.asyncIterator]().next();
   prompt.close();
   if (answer === undefined || !process.stdin.isTTY) process.stderr.write('\n');
@@ -89,7 +93,7 @@ export async function runUndo(client: ControlClient, request: UndoRequest): Prom
   let results: UndoResult[] = [];
   if (!request.isDryRun && plan.steps.length > 0) {
     output.write('\n');
-    if (!request.isConfirmed) await confirm();
+    if (!request.isConfirmed) await confirm(plan.preview);
     results = await apply(api, plan, output);
   }
   if (request.asJson) process.stdout.write(`${stringifyExact({ ...plan.preview, results }, 2)}\n`);

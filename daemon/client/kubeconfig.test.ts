@@ -28,3 +28,22 @@ clusters:
     /config:6: certificate-authority-data is not base64/,
   );
 });
+
+t.test('several files are merged as by kubectl', async (t) => {
+  const root = t.testdir({
+    first: `contexts: [{name: c, context: {cluster: k, user: u, namespace: shop}}]
+users: [{name: u, user: {token: first}}]`,
+    second: 'current-context: c',
+    sub: {
+      'ca.crt': 'CA',
+      third: `current-context: d
+contexts: [{name: c, context: {cluster: other}}, {name: d, context: {cluster: k, user: u}}]
+users: [{name: u, user: {token: third}}]
+clusters: [{name: k, cluster: {server: 'https://k', certificate-authority: ca.crt}}]`,
+    },
+  });
+  const files = ['first', 'second', 'sub/third'].map((name) => join(root, name));
+  const common = { server: 'https://k', ca: 'CA', token: 'first' };
+  t.same(readKubeconfig(files), { ...common, namespace: 'shop' });
+  t.same(readKubeconfig(files, 'd'), common);
+});

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { stringify } from 'yaml';
@@ -20,14 +21,11 @@ export interface KubeconfigContext {
   readonly namespace?: string;
 }
 
-interface Named {
-  readonly name?: string;
-}
 interface KubeconfigFile {
   readonly 'current-context'?: string;
-  readonly contexts?: readonly (Named & { context?: { cluster?: string; user?: string; namespace?: string } })[];
-  readonly clusters?: readonly (Named & { cluster?: Record<string, string | undefined> })[];
-  readonly users?: readonly (Named & { user?: Record<string, string | undefined> })[];
+  readonly contexts?: unknown;
+  readonly clusters?: unknown;
+  readonly users?: unknown;
 }
 
 /** kubectl keeps a cluster's extensions when it merges or rewrites kubeconfigs. */
@@ -78,64 +76,109 @@ export function writeKubeconfig(cluster: string, user: string, context: Kubeconf
   );
 }
 
-/** Reads the current context. Throws an Error that names the file and what is missing. */
-export function readKubeconfig(path: string): KubeconfigContext {
+interface ParsedFile {
+  readonly path: string;
+  readonly content: KubeconfigFile;
+  invalid(field: string, rule: string): Error;
+}
+
+function parseFile(path: string): ParsedFile {
   const text = readTextFile(path);
-  const invalid = (field: string, rule: string): Error => new InputError(path, lineOfField(text, field), rule);
-  const file = (readSingleMap(text, path, 'plain') ?? {}) as KubeconfigFile;
-  const find = <T extends Named>(kind: string, items: readonly T[] | undefined, name: string | undefined): T => {
-    if (!Array.isArray(items ?? [])) throw invalid(`${kind}s`, `${kind}s must be a list`);
-    const found = items?.find((item) => item !== null && item.name === name);
-    if (found === undefined)
-      throw invalid(
-        kind === 'context' ? 'current-context' : `${kind}s`,
-        `no ${kind} named ${JSON.stringify(name ?? '')}`,
-      );
+  return {
+    path,
+    content: (readSingleMap(text, path, 'plain') ?? {}) as KubeconfigFile,
+    invalid: (field, rule) => new InputError(path, lineOfField(text, field), rule),
+  };
+}
+
+type Kind = 'context' | 'cluster' | 'user';
+
+/** One context, cluster or user, and where it is written. */
+interface Entry {
+  readonly name: string | undefined;
+  readonly fields: Record<string, string | undefined>;
+  readonly file: ParsedFile;
+  /** Such as `users[2]`. */
+  readonly at: string;
+  readonly kind: Kind;
+}
+
+/** Of several entries with one name, only the first counts. */
+function entriesOf(files: readonly ParsedFile[], kind: Kind): readonly Entry[] {
+  const entries = files.flatMap((file) => {
+    const items: unknown = file.content[`${kind}s`] ?? [];
+    if (!Array.isArray(items)) throw file.invalid(`${kind}s`, `${kind}s must be a list`);
+    return items.flatMap((item, index) =>
+      item === null ? [] : [{ name: item.name, fields: item[kind] ?? {}, file, at: `${kind}s[${index}]`, kind }],
+    );
+  });
+  return entries.filter((entry) => entries.find(({ name }) => name === entry.name) === entry);
+}
+
+function pemOf({ fields, file, at, kind }: Entry, field: string): string | undefined {
+  const inline = fields[`${field}-data`];
+  if (inline) {
+    const decoded = Buffer.from(inline, 'base64').toString('utf8');
+    if (decoded.includes('-----BEGIN') || /^[a-z\d+/=\s]+$/i.test(inline)) return decoded;
+    throw file.invalid(`${at}.${kind}.${field}-data`, `${field}-data is not base64`);
+  }
+  const path = fields[field];
+  // As for kubectl, a relative path starts at the kubeconfig that has it.
+  return path ? readTextFile(resolve(dirname(file.path), path)) : undefined;
+}
+
+/**
+ * Reads a context, by default the current one. Several files are merged as by kubectl: the first to set the current context,
+ * or to have an entry of some name, wins. Throws an Error that names the file and what is missing.
+ */
+export function readKubeconfig(paths: string | readonly string[], contextName?: string): KubeconfigContext {
+  const files = [paths].flat().map(parseFile);
+  const current = files.find(({ content }) => content['current-context']) ?? files[0]!;
+  const find = (kind: Kind, name: string | undefined, file: ParsedFile, field: string): Entry => {
+    const found = entriesOf(files, kind).find((entry) => entry.name === name);
+    if (found === undefined) throw file.invalid(field, `no ${kind} named ${JSON.stringify(name ?? '')}`);
     return found;
   };
-  const context = find('context', file.contexts, file['current-context']).context ?? {};
-  const cluster = find('cluster', file.clusters, context.cluster).cluster ?? {};
-  const user = find('user', file.users, context.user).user ?? {};
-  const pem = (section: Record<string, string | undefined>, field: string): string | undefined => {
-    const inline = section[`${field}-data`];
-    if (inline) {
-      const decoded = Buffer.from(inline, 'base64').toString('utf8');
-      if (decoded.includes('-----BEGIN') || /^[a-z\d+/=\s]+$/i.test(inline)) return decoded;
-      const entry =
-        section === cluster
-          ? `clusters[${file.clusters?.findIndex((one) => one?.cluster === section)}].cluster`
-          : `users[${file.users?.findIndex((one) => one?.user === section)}].user`;
-      throw invalid(`${entry}.${field}-data`, `${field}-data is not base64`);
-    }
-    const at = section[field];
-    // As for kubectl, a relative path starts at the kubeconfig.
-    return at ? readTextFile(resolve(dirname(path), at)) : undefined;
-  };
-  const ca = pem(cluster, 'certificate-authority');
-  if (!cluster['server'] || ca === undefined)
-    throw invalid(
-      `clusters[${file.clusters?.findIndex((one) => one?.name === context.cluster)}]`,
-      `cluster ${JSON.stringify(context.cluster)} needs a server and a certificate-authority`,
+  const { fields: context, file } = contextName
+    ? find('context', contextName, current, 'contexts')
+    : find('context', current.content['current-context'], current, 'current-context');
+  const cluster = find('cluster', context['cluster'], file, 'clusters');
+  const user = find('user', context['user'], file, 'users');
+  const ca = pemOf(cluster, 'certificate-authority');
+  const { server } = cluster.fields;
+  if (!server || ca === undefined)
+    throw cluster.file.invalid(
+      cluster.at,
+      `cluster ${JSON.stringify(cluster.name)} needs a server and a certificate-authority`,
     );
-  const servers = (file.clusters ?? []).flatMap(({ name, cluster: { server } = {} }) =>
-    server !== undefined && URL.canParse(server) && name === nameOf(context.cluster ?? '', server) ? [server] : [],
+  // Another file may call another cluster by the same name.
+  const servers = entriesOf([cluster.file], 'cluster').flatMap(({ name, fields: { server: own } }) =>
+    own !== undefined && URL.canParse(own) && name === nameOf(cluster.name ?? '', own) ? [own] : [],
   );
-  const controlPort = controlPortOf(cluster);
-  const cert = pem(user, 'client-certificate');
-  const key = pem(user, 'client-key');
+  const controlPort = controlPortOf(cluster.fields);
+  const [cert, key] = [pemOf(user, 'client-certificate'), pemOf(user, 'client-key')];
+  const [{ token }, { namespace }] = [user.fields, context];
   return {
-    server: cluster['server'],
+    server,
     ca,
     ...(servers.length === 0 ? {} : { servers }),
     ...(controlPort === undefined ? {} : { controlPort }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
-    ...(!user['token'] ? {} : { token: user['token'] }),
-    ...(!context.namespace ? {} : { namespace: context.namespace }),
+    ...(!token ? {} : { token }),
+    ...(!namespace ? {} : { namespace: String(namespace) }),
   };
 }
 
-/** Where kubectl looks: the first file of `KUBECONFIG`, else `~/.kube/config`. */
-export function defaultKubeconfigPath(environment: NodeJS.ProcessEnv = process.env): string {
-  return environment['KUBECONFIG']?.split(':').find((path) => path !== '') ?? join(homedir(), '.kube/config');
+export const homeKubeconfigPath = (): string => join(homedir(), '.kube/config');
+
+/** The files of `KUBECONFIG` that exist, or undefined if it names none. Throws if all are missing: another file would be another cluster. */
+export function listedKubeconfigs(environment: NodeJS.ProcessEnv = process.env): readonly string[] | undefined {
+  const listed = environment['KUBECONFIG']?.split(':').filter((path) => path !== '') ?? [];
+  if (listed.length === 0) return undefined;
+  // A file that the user may not read is not missing.
+  const present = listed.filter((path) => statSync(path, { throwIfNoEntry: false }) !== undefined);
+  if (present.length === 0)
+    throw new Error(`no kubeconfig: KUBECONFIG names ${listed.join(':')}, which does not exist; correct or unset it`);
+  return present;
 }

@@ -87,7 +87,7 @@ async function applyOne(caller: RestCaller, object: KubernetesObject, request: A
   const name = object.metadata?.name;
   if (name === undefined) throw apiError('BadRequest', `${object.kind}: metadata.name must be set`);
   const resource = await lookupKind(caller, object.apiVersion ?? '', object.kind ?? '');
-  const path = `${collectionPath(resource, object.metadata?.namespace ?? (request.namespace || 'default'))}/${encodeURIComponent(name)}`;
+  const path = `${collectionPath(resource, object.metadata?.namespace || request.namespace || 'default')}/${encodeURIComponent(name)}`;
   const before = await caller.json<KubernetesObject>({ method: 'GET', path }).catch((error: unknown) => {
     if (error instanceof ApiError && error.code === 404) return undefined;
     throw error;

@@ -171,7 +171,7 @@ t.test('an unfinished way says where it stands', async (t) => {
     ),
   );
   await hasStarted('prep', 1);
-  t.match((await sh('balsactl trace pod/nowhere')).out, /stands at schedule.*balsactl why pod\/nowhere\n$/);
+  t.match((await sh('balsactl trace pod/nowhere')).out, /stands at schedule.*balsactl why pod\/nowhere -n default\n$/);
   const trace = await json('balsactl trace pod/preparing');
   t.equal(names(trace), 'create schedule admit sandbox pull start init');
   t.match([trace.isFinished, trace.steps.at(-1).state], [false, 'waiting']);

@@ -130,7 +130,7 @@ t.test('content and field managers come back, and no value of a Secret is shown'
   t.match(await undo('secret/key'), 'undo deletes nothing');
   await t.rejects(plan('secret/key', { revision: at(old).revision - 1 }), /did not exist then/);
   await patch('secrets', 'key', { immutable: true });
-  await t.rejects(plan('secret/key'), /immutable.*delete it and run: balsactl undo secret\/key --to \d+/);
+  await t.rejects(plan('secret/key'), /immutable.*delete it and run: balsactl undo secret\/key -n default --to \d+/);
 });
 
 t.test("a user's change after the diff stops the undo, and a controller's does not", async (t) => {

@@ -1,0 +1,55 @@
+import { type Command, Option } from 'commander';
+import { type JsonReader, lookupResource } from '../../daemon/cluster/control/resource-lookup.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { type ConnectionFlags, kubeconfigOf } from '../client/connection.ts';
+import { rawText } from '../client/raw.ts';
+
+export interface NamespaceFlags {
+  /** Of `-n`, else of the kubeconfig's context. Undefined: `default`. */
+  readonly namespace?: string;
+  /** The namespace is the context's. */
+  readonly isNamespaceImplied?: boolean;
+}
+
+/** `-n`. Without it, `implyNamespace` gives the command the namespace of the kubeconfig's context. */
+export class NamespaceOption extends Option {
+  constructor(description = 'namespace') {
+    super('-n, --namespace <name>', `${description} (default: that of the kubeconfig's context)`);
+  }
+}
+
+/** Runs before every command. */
+export function implyNamespace(program: Command, command: Command): void {
+  if (!command.options.some((option) => option instanceof NamespaceOption) || command.opts()['namespace']) return;
+  let namespace: string | undefined;
+  try {
+    ({ namespace } = kubeconfigOf(program.opts<ConnectionFlags>()).context);
+  } catch {
+    return; // Connecting reports it, after the command has checked its arguments.
+  }
+  command.setOptionValue('namespace', namespace).setOptionValue('isNamespaceImplied', true);
+}
+
+export const inNamespace = (namespace: string | undefined): string => (namespace ? ` in namespace ${namespace}` : '');
+
+/** Ends the report of a change with ` in namespace shop`, if the user did not type that namespace and it is not `default`. */
+export const impliedPlace = ({ namespace, isNamespaceImplied }: NamespaceFlags): string =>
+  isNamespaceImplied === true && namespace !== 'default' ? inNamespace(namespace) : '';
+
+/** Reads each path once. */
+export function discoveryOf(client: ControlClient): JsonReader {
+  const answers = new Map<string, Promise<string>>();
+  return {
+    async json({ path }) {
+      const answer = answers.get(path) ?? rawText(client, path);
+      answers.set(path, answer);
+      return { status: 200, value: JSON.parse(await answer) };
+    },
+  };
+}
+
+/** `impliedPlace` for a resource that may have no namespaces. */
+export async function impliedPlaceOf(discovery: JsonReader, resource: string, flags: NamespaceFlags): Promise<string> {
+  const place = impliedPlace(flags);
+  return place !== '' && (await lookupResource(discovery, resource)).namespaced ? place : '';
+}
