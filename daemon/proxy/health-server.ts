@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Logger } from '../lib/logger.ts';
+import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
 import type { HealthCheck } from './service-rules.ts';
 
@@ -93,7 +94,7 @@ export class HealthCheckServers {
       check,
       server: guardListeners(
         this.#logger,
-        createServer((request, response) => this.#answer(entry.check, request, response)),
+        createServer(tcpKeepalive, (request, response) => this.#answer(entry.check, request, response)),
       ),
     };
     entry.server.on('error', (error) => {

@@ -11,6 +11,7 @@ import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
 import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
+import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
 import { watchKernel } from '../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
@@ -332,7 +333,7 @@ async function listen(
 ): Promise<Server | undefined> {
   if (options.health === null) return undefined;
   const { host, port } = options.health ?? { host: '0.0.0.0', port: 10256 };
-  const server = guardListeners(options.logger, createServer(healthzListener(health, isEligible)));
+  const server = guardListeners(options.logger, createServer(tcpKeepalive, healthzListener(health, isEligible)));
   await new Promise<void>((resolve) => {
     server.once('listening', resolve);
     server.once('error', (error) => {

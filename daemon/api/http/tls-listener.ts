@@ -7,6 +7,7 @@ import { backgroundWork } from '../../lib/background-work.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { every } from '../../lib/periodic.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { addAcceptors } from '../../transport/acceptors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
@@ -62,7 +63,7 @@ const idleCheckMs = 20;
  * come at once, and of those who find no room here many fail.
  */
 const backlog = 0xffff;
-const socketOptions = { noDelay: true, keepAlive: true };
+const socketOptions = { noDelay: true, ...tcpKeepalive };
 
 /** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {

@@ -43,9 +43,9 @@ import {
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
-import { hostPort } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
+import { listenForGrpcJs } from '../../transport/grpc/grpc-js-listener.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { rotateCas } from '../ca-rotation/rotate.ts';
@@ -319,15 +319,12 @@ export async function startControlServer(
   server.addService(SettingsService, settingsHandlers(options, adapters));
   addAdministrationServices(server, options, adapters);
   server.addService(UpgradesService, upgradeHandlers(options, adapters));
-  const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync(hostPort(listen.host, listen.port), serverCredentials(tls), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    ),
-  );
+  const { port, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
   logger.info({ port }, 'control API serving');
   return {
     port,
     async stop() {
+      close();
       await new Promise<void>((resolve) => {
         const force = setTimeout(() => server.forceShutdown(), 1000);
         server.tryShutdown(() => {

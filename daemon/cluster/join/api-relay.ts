@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { connect, createServer, type Socket } from 'node:net';
 import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { Readiness, type ReadinessOptions } from './server-readiness.ts';
 
@@ -21,7 +22,12 @@ const connectWithinMs = 2000;
 function reach(server: string): Promise<Socket> {
   const { hostname, port } = new URL(server);
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: unbracketHost(hostname), port: Number(port || 443), noDelay: true });
+    const socket = connect({
+      host: unbracketHost(hostname),
+      port: Number(port || 443),
+      noDelay: true,
+      ...tcpKeepalive,
+    });
     socket.setTimeout(connectWithinMs, () => socket.destroy(new Error('no connection in time')));
     socket.once('error', reject);
     socket.once('connect', () => {

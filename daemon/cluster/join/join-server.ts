@@ -13,8 +13,9 @@ import {
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { hostPort, unbracketHost } from '../../lib/host-port.ts';
+import { unbracketHost } from '../../lib/host-port.ts';
 import { StoreError } from '../../store/store.ts';
+import { listenForGrpcJs } from '../../transport/grpc/grpc-js-listener.ts';
 import { live } from '../../transport/tls/live.ts';
 import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { confirmRotationStep, joinAgent, renewAgent } from './add-agent.ts';
@@ -86,15 +87,12 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
       renewals: () => pki.renewals,
     }),
   );
-  const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync(hostPort(listen.host, listen.port), credentials, (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    ),
-  );
+  const { port, close } = await listenForGrpcJs(server, credentials, listen, logger);
   logger.info({ port }, 'join server listening');
   return {
     port,
     async stop() {
+      close();
       server.forceShutdown();
     },
   };

@@ -7,6 +7,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
@@ -228,7 +229,13 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
     logger,
     createServer(
       // Those without a certificate may still show a token; `AccessControl` decides.
-      { ...tlsContext(), requestCert: true, rejectUnauthorized: false, maxHeaderSize: maxHttp1HeaderBytes },
+      {
+        ...tlsContext(),
+        ...tcpKeepalive,
+        requestCert: true,
+        rejectUnauthorized: false,
+        maxHeaderSize: maxHttp1HeaderBytes,
+      },
       (request, response) => inBackground(logger, handle(request, response)),
     ),
   );

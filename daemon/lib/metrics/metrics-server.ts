@@ -1,6 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
 import type { Logger } from '../logger.ts';
+import { tcpKeepalive } from '../tcp-keepalive.ts';
 import { guardListeners } from '../uncaught-errors.ts';
 import { processMetricsText } from './metrics.ts';
 
@@ -19,7 +20,7 @@ export async function serveMetrics(options: MetricsServerOptions): Promise<{ clo
   const { host, port, registry, pages = {}, logger } = options;
   const server: Server = guardListeners(
     logger,
-    createServer((request, response) => {
+    createServer(tcpKeepalive, (request, response) => {
       const path = request.url?.split('?')[0] ?? '';
       const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
       if (page !== undefined) {

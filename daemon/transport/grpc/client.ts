@@ -4,6 +4,7 @@ import { connect as tlsConnect } from 'node:tls';
 import { errorMessage } from '../../lib/errors.ts';
 import { every } from '../../lib/periodic.ts';
 import { runningTimeout } from '../../lib/running-timeout.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { originOf } from '../http/proxy-environment.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { errorCode, Http2Error } from '../http2/frames.ts';
@@ -198,7 +199,7 @@ export class GrpcSession {
     if (this.#options.socket !== undefined) return this.#options.socket;
     const { tls, url, socketPath } = this.#options;
     if (socketPath !== undefined) return netConnect(socketPath);
-    const address = { ...this.#address, noDelay: true, keepAlive: true };
+    const address = { ...this.#address, noDelay: true, ...tcpKeepalive };
     if (!url.startsWith('https:')) return netConnect(address);
     // An address is not a server name; the certificate is held to the address all the same.
     const servername = isIP(address.host) === 0 ? address.host : '';

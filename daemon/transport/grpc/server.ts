@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { Readable, Writable } from 'node:stream';
 import { createServer as createTlsServer, type SecureContextOptions, TLSSocket } from 'node:tls';
 import type { Logger } from '../../lib/logger.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { serverKeepAliveMs } from '../http/stale-connection.ts';
 import { Http2Connection } from '../http2/connection.ts';
@@ -133,7 +134,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   };
   const server: Server =
     tls === undefined
-      ? createServer({ noDelay: true, keepAlive: true }, (socket) => distinguish(socket, serveHttp2, serveHttp1))
+      ? createServer({ noDelay: true, ...tcpKeepalive }, (socket) => distinguish(socket, serveHttp2, serveHttp1))
       : secureServer(tls, logger, (socket) => (socket.alpnProtocol === 'h2' ? serveHttp2(socket) : serveHttp1(socket)));
   // Also those that have not said yet which protocol they speak.
   const sockets = new Set<Socket>();
@@ -184,7 +185,7 @@ function secureServer(
       rejectUnauthorized: true,
       ALPNProtocols: ['h2', 'http/1.1'],
       noDelay: true,
-      keepAlive: true,
+      ...tcpKeepalive,
     },
     (client) => {
       if (isRefused(client)) return;

@@ -1,4 +1,5 @@
 // The one client of HTTP/1.1.
+
 import {
   type ClientRequest,
   type Agent as HttpAgent,
@@ -7,8 +8,10 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http';
 import { type Agent, request as httpsRequest } from 'node:https';
+import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { hostPort } from '../../lib/host-port.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { type Dialer, DialingAgent, type DialOptions, PlainDialingAgent } from './dialer.ts';
 import { connectToProxy, ProxyAgent, proxyError, proxyHeaders } from './proxy-agent.ts';
 import { credentialsOf, type HttpProxy, type Origin, originOf, proxyFor } from './proxy-environment.ts';
@@ -65,7 +68,11 @@ function directAgent(protocol: Origin['protocol']): HttpAgent {
 /** Opens a request without limits, for callers that handle its socket or its events themselves: upgrades and probes. */
 export function openRequest(protocol: Origin['protocol'], options: DialOptions): ClientRequest {
   const agent = options.agent ?? (options.createConnection === undefined ? directAgent(protocol) : undefined);
-  return (protocol === 'http' ? httpRequest : httpsRequest)({ ...options, protocol: `${protocol}:`, agent });
+  const request = (protocol === 'http' ? httpRequest : httpsRequest)({ ...options, protocol: `${protocol}:`, agent });
+  // An agent does this only for a connection that it uses again.
+  return request.once('socket', (socket) => {
+    if (socket instanceof Socket) socket.setKeepAlive(true, tcpKeepalive.keepAliveInitialDelay);
+  });
 }
 
 /** `proxy`: the one that forwards plain HTTP. HTTPS is tunnelled by the agent. */
