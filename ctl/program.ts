@@ -22,6 +22,7 @@ import { addKubeconfig } from './commands/kubeconfig.ts';
 import { addLabel } from './commands/label.ts';
 import { addLogs } from './commands/logs.ts';
 import { addMember } from './commands/member.ts';
+import { implyNamespace } from './commands/namespace-flag.ts';
 import { addNode } from './commands/node.ts';
 import { addPlugin } from './commands/plugin.ts';
 import { addPortForward } from './commands/port-forward.ts';
@@ -39,7 +40,6 @@ import { addUndo } from './commands/undo.ts';
 import { addUpgrade } from './commands/upgrade.ts';
 import { addVolume } from './commands/volume.ts';
 import { addWhy } from './commands/why.ts';
-import { implyNamespace } from './objects/namespace.ts';
 
 /** Every command there is; nothing runs until it parses. */
 export const program = new Command('balsactl')

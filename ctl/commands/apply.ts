@@ -12,9 +12,9 @@ import { type ApplyResponse, ApplyResponse_Outcome } from '../../proto/generated
 import { withServer } from '../client/call.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { isNotFound } from '../history/pages.ts';
-import { discoveryOf, impliedPlace, inNamespace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
-import { typedName } from '../objects/objects.ts';
+import { inNamespace, typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { discoveryOf, impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 interface ApplyFlags extends OutputFlags, NamespaceFlags {
   readonly filename: readonly string[];

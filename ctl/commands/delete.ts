@@ -2,9 +2,9 @@ import type { Command } from 'commander';
 import type { DeleteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { discoveryOf, impliedPlaceOf, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { parseTargets } from '../objects/targets.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { discoveryOf, impliedPlaceOf, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 interface DeleteFlags extends OutputFlags, NamespaceFlags {
   readonly selector?: string;

@@ -5,10 +5,10 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { withServer } from '../client/call.ts';
 import { describeObject, withoutSecrets } from '../objects/describe.ts';
 import { inOrder } from '../objects/event-rows.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { get, list } from '../objects/objects.ts';
 import { parseTargets } from '../objects/targets.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface DescribeFlags extends OutputFlags {
   readonly namespace?: string;

@@ -11,9 +11,9 @@ import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { mergePatchBetween } from '../objects/merge-patch.ts';
-import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference, patch, typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 /**
  * Lets the user's editor change `text`, then calls `submit` with the file. When that throws, the file stays, so that the

@@ -9,10 +9,10 @@ import {
 import { call } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { eventHeadings, eventRow, inOrder } from '../objects/event-rows.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { list, parseReference, watch, wholeRequest } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface EventsFlags {
   readonly namespace?: string;

@@ -2,7 +2,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { ControlClient, ExecRequest, ExecResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 export interface Session {
   readonly namespace: string;

@@ -12,10 +12,10 @@ import {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { parseTargets } from '../objects/targets.ts';
 import { fillTemplate } from '../output/json-path-template.ts';
 import { printTable } from '../output/tables.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface GetFlags {
   readonly namespace?: string;

@@ -3,9 +3,9 @@ import { withServer } from '../client/call.ts';
 import { rawText } from '../client/raw.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { parseMoment } from '../history/times.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface HistoryFlags extends OutputFlags {
   readonly namespace?: string;

@@ -3,9 +3,9 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference, patch } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 /** `key=value` sets, `key-` takes away (null). Throws an Error that says so. */
 export function parseChanges(texts: readonly string[]): Readonly<Record<string, string | null>> {

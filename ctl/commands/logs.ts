@@ -5,11 +5,11 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { withServer } from '../client/call.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../objects/pod-logs.ts';
 import { coloured } from '../output/colours.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface LogsFlags extends OutputFlags {
   readonly namespace?: string;

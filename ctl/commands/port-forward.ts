@@ -12,9 +12,9 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { get, list, parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface Target {
   readonly namespace: string;

@@ -4,12 +4,12 @@ import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/contro
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { get, type ObjectReference, parseReference, patch, watch } from '../objects/objects.ts';
 import { rolloutProgress } from '../objects/rollout.ts';
 import { deploymentOf, historyOf, restartWorkload, rollBack } from '../objects/workload-actions.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 type Client = ReturnType<typeof connect>;
 

@@ -9,10 +9,10 @@ import {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { watch } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { runSession } from './exec.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 interface RunFlags extends OutputFlags, NamespaceFlags {
   readonly image: string;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { impliedPlace, type NamespaceFlags, NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { scaleWorkload } from '../objects/workload-actions.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 interface ScaleFlags extends OutputFlags, NamespaceFlags {
   readonly replicas: string;

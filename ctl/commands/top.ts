@@ -4,7 +4,6 @@ import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { withServer } from '../client/call.ts';
 import { rawJson } from '../client/raw.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { list } from '../objects/objects.ts';
 import {
   type Consumption,
@@ -15,6 +14,7 @@ import {
 } from '../objects/resource-metrics.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption, toJson } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 1024 ** 2)}Mi`;
 const percent = (part: number, whole: number): string =>

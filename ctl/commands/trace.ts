@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { withServer } from '../client/call.ts';
 import { rawText } from '../client/raw.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 /** `balsactl trace <deployment or pod>`: where the time went. */
 export function addTrace(program: Command): void {

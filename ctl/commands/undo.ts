@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { withServer } from '../client/call.ts';
 import { parseMoment } from '../history/times.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { parseReference } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags } from '../output/output.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface UndoFlags extends OutputFlags {
   readonly namespace?: string;

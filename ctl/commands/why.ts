@@ -4,11 +4,11 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { withServer } from '../client/call.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { NamespaceOption } from '../objects/namespace.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
 import { jsonOption, type OutputFlags, toJson } from '../output/output.ts';
 import type { Explanation } from '../why/explanation.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 interface WhyFlags extends OutputFlags {
   readonly namespace?: string;

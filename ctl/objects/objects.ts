@@ -37,6 +37,8 @@ export function typedName({ apiVersion = '', kind = '', metadata }: KubernetesOb
   return `${kind.toLowerCase()}${group === undefined ? '' : `.${group}`}/${metadata?.name}`;
 }
 
+export const inNamespace = (namespace: string | undefined): string => (namespace ? ` in namespace ${namespace}` : '');
+
 /** A request for everything of a resource; `change` narrows it down. */
 export const wholeRequest = (change: Partial<GetRequest> & Pick<GetRequest, 'resource'>): GetRequest => ({
   namespace: '',

@@ -4,8 +4,7 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatDiff, heading, oneLine } from '../history/format.ts';
 import type { Moment } from '../history/times.ts';
-import { inNamespace } from '../objects/namespace.ts';
-import type { ObjectReference } from '../objects/objects.ts';
+import { inNamespace, type ObjectReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
 import { type UndoApi, undoApi } from './api.ts';
 import { applyUndo, type UndoResult } from './apply.ts';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
-import { NamespaceOption } from '../../../ctl/objects/namespace.ts';
+import { NamespaceOption } from '../../../ctl/commands/namespace-flag.ts';
 import { program } from '../../../ctl/program.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import { startCluster } from '../../../sdk/test-cluster/index.ts';

@@ -3,6 +3,7 @@ import { type JsonReader, lookupResource } from '../../daemon/cluster/control/re
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, kubeconfigOf } from '../client/connection.ts';
 import { rawText } from '../client/raw.ts';
+import { inNamespace } from '../objects/objects.ts';
 
 export interface NamespaceFlags {
   /** Of `-n`, else of the kubeconfig's context. Undefined: `default`. */
@@ -29,8 +30,6 @@ export function implyNamespace(program: Command, command: Command): void {
   }
   command.setOptionValue('namespace', namespace).setOptionValue('isNamespaceImplied', true);
 }
-
-export const inNamespace = (namespace: string | undefined): string => (namespace ? ` in namespace ${namespace}` : '');
 
 /** Ends the report of a change with ` in namespace shop`, if the user did not type that namespace and it is not `default`. */
 export const impliedPlace = ({ namespace, isNamespaceImplied }: NamespaceFlags): string =>
