@@ -97,7 +97,12 @@ export class ResourceApi {
     this.scale = new ScaleApi(registry);
   }
 
-  serves({ group, version, resource, subresource }: ResourceRequest): boolean {
+  serves({
+    group,
+    version,
+    resource,
+    subresource,
+  }: Pick<ResourceRequest, 'group' | 'version' | 'resource' | 'subresource'>): boolean {
     const row = this.registry.row(group, version, resource);
     if (row === undefined) return subresource === '' && this.virtual.has(`${group}/${version}/${resource}`);
     return subresource === '' || row.handle.subresources.includes(subresource);

@@ -2,6 +2,7 @@ import { Counter, Histogram } from 'prom-client';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
+import { removeSeries } from '../../lib/metrics/remove-series.ts';
 
 /** Changing objects, or looking at the final ones. */
 export type AdmissionStep = 'admit' | 'validate';
@@ -119,4 +120,16 @@ export function countPolicyCheck(policy: string, binding: string, action: string
     enforcement_action: action,
     error_type: isError ? 'invalid_error' : 'no_error',
   });
+}
+
+/** Removes the series of all webhooks, policies and bindings but those named. */
+export async function removeAdmissionSeries(
+  kept: Readonly<Record<'webhooks' | 'policies' | 'bindings', ReadonlySet<unknown>>>,
+): Promise<void> {
+  for (const metric of [webhooks, requests, rejections, failOpens])
+    await removeSeries(metric, ({ name }) => !kept.webhooks.has(name));
+  await removeSeries(
+    checks,
+    ({ policy, policy_binding }) => !kept.policies.has(policy) || !kept.bindings.has(policy_binding),
+  );
 }

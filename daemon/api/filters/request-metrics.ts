@@ -2,6 +2,7 @@ import { Counter, Gauge } from 'prom-client';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
+import { type Labels as AnyLabels, removeEntries, removeSeries } from '../../lib/metrics/remove-series.ts';
 import { own } from '../../lib/own-keys.ts';
 import { mediaTypeOf } from '../http/body.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -211,4 +212,11 @@ export function watchStarted(info: RequestInfo): () => void {
   });
   gauge.inc();
   return () => gauge.dec();
+}
+
+export async function removeRequestSeries(isGone: (labels: AnyLabels) => boolean): Promise<void> {
+  removeEntries(series, isGone);
+  for (const metric of [terminations, deprecatedUses]) await removeSeries(metric, isGone);
+  // A watch that is still open has yet to count itself out.
+  await removeSeries(longRunning, (labels, open) => open === 0 && isGone(labels));
 }

@@ -27,6 +27,7 @@ for (const [name, help, value] of byFlow) {
     labelNames: ['priority_level', 'flow_schema'],
     registers: [metrics],
     collect() {
+      this.reset();
       for (const source of flowControlMetrics) {
         for (const counts of source.counts) {
           this.set({ priority_level: counts.levelName, flow_schema: counts.schemaName }, value(counts));
@@ -53,6 +54,7 @@ for (const [name, help, value] of byLevel) {
     labelNames: ['priority_level'],
     registers: [metrics],
     collect() {
+      this.reset();
       for (const { levels } of flowControlMetrics) {
         for (const level of levels) this.set({ priority_level: level.name }, value(level));
       }

@@ -90,6 +90,8 @@ export class PriorityAndFairness {
         // One that names no level there is does not count.
         return level === undefined ? [] : [{ schema, flow: this.#flowOf(schema, level) }];
       });
+    const inUse = new Set(this.#schemas.map(({ flow }) => flow.counts));
+    for (const [key, counts] of this.#counts) if (!inUse.has(counts)) this.#counts.delete(key);
     this.#memo = new WeakMap();
   }
 

@@ -3,6 +3,7 @@ import type { Resource } from '../../apimachinery/resource.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
+import { type Labels, removeEntries, removeSeries } from '../../lib/metrics/remove-series.ts';
 
 const events = new Counter({
   name: 'apiserver_watch_events_total',
@@ -39,4 +40,9 @@ export function watchEvents({ group, version, resource }: Resource): (sizes: rea
     count(sizes.length);
     for (const size of sizes) buckets.observe(size);
   };
+}
+
+export function removeWatchSeries(isGone: (labels: Labels) => boolean): Promise<void> {
+  removeEntries(series, isGone);
+  return removeSeries(events, isGone);
 }

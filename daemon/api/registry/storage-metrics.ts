@@ -3,6 +3,7 @@ import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts'
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
+import { type Labels, removeEntries } from '../../lib/metrics/remove-series.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
@@ -95,6 +96,8 @@ new Counter({
     for (const { labels, buckets } of series.values()) this.inc(labels, buckets.samples('', labels).at(-1)!.value);
   },
 });
+
+export const removeStoreSeries = (isGone: (labels: Labels) => boolean): void => removeEntries(series, isGone);
 
 const slash = 0x2f;
 

@@ -16,6 +16,7 @@ import type { Registry } from '../registry/registry.ts';
 import { measureStorage } from '../registry/storage-metrics.ts';
 import { type Admission, createAdmission } from './admission.ts';
 import { type Auth, createAuth } from './auth.ts';
+import { sweepDeletedSeries } from './deleted-series.ts';
 import { type History, startHistory } from './history.ts';
 import { type Listener, openAudit, startFairness, startListener } from './listener.ts';
 import { bypassProxyForNodes } from './proxy-bypass.ts';
@@ -147,6 +148,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
     needs: ['registry', 'encryption'],
     start: ({ registry, encryption }, { onStop }) => onStop(measureStorage(registry, encryption.store)),
   }),
+  'deleted-series': row({ needs: ['resources'], onUncaught: 'restart', start: sweepDeletedSeries }),
   compaction: row({
     needs: ['encryption'],
     onUncaught: 'restart',

@@ -29,8 +29,18 @@ function collectIncluded(collect: () => Promise<string>): Promise<string> {
   });
 }
 
-export const apiMetricsText = async (): Promise<string> =>
-  (await Promise.all([metrics.metrics(), ...[...included].map(collectIncluded)])).join('');
+const preparations = new Set<() => Promise<void>>();
+
+/** Runs `prepare` before each scrape of the API's `/metrics`, until the returned function is called. */
+export function beforeApiScrape(prepare: () => Promise<void>): () => void {
+  preparations.add(prepare);
+  return () => void preparations.delete(prepare);
+}
+
+export async function apiMetricsText(): Promise<string> {
+  for (const prepare of preparations) await prepare();
+  return (await Promise.all([metrics.metrics(), ...[...included].map(collectIncluded)])).join('');
+}
 
 const processMetricNames = [
   'process_cpu_seconds_total',
