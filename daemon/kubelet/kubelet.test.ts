@@ -448,7 +448,7 @@ t.test('a shorter grace period hurries the end of a pod', async (t) => {
   while (graces.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
   await node.client.delete(pods, { namespace: 'default', name: 'p' }, { gracePeriodSeconds: 1 });
   await node.untilGone('p');
-  t.strictSame(graces, [600, 1]);
+  t.strictSame(graces, [600, 2]);
 });
 
 t.test('a resize that the node has no room for waits, and says so', async (t) => {

@@ -10,18 +10,30 @@ const linksDirectory = (paths: KubeletPaths): string => join(dirname(paths.podLo
 const suffix = '.log';
 const maxNameLength = 255 - suffix.length;
 
-/** Links `<pod>_<namespace>_<container>-<container id>.log`, the name that collectors read these four from, to the log. */
+/** `<pod>_<namespace>_<container>-<container id>.log`: collectors read these four from the name. */
+function linkPath(paths: KubeletPaths, { metadata }: Pod, container: string, id: string): string {
+  const name = `${metadata?.name}_${metadata?.namespace}_${container}-${id}`.slice(0, maxNameLength);
+  return join(linksDirectory(paths), `${name}${suffix}`);
+}
+
 export async function linkContainerLog(
   paths: KubeletPaths,
-  { metadata }: Pod,
+  pod: Pod,
   container: string,
   id: string,
   log: string,
 ): Promise<void> {
-  const directory = linksDirectory(paths);
-  await mkdir(directory, { recursive: true });
-  const name = `${metadata?.name}_${metadata?.namespace}_${container}-${id}`.slice(0, maxNameLength);
-  await symlink(log, join(directory, `${name}${suffix}`));
+  await mkdir(linksDirectory(paths), { recursive: true });
+  await symlink(log, linkPath(paths, pod, container, id));
+}
+
+export const unlinkContainerLog = (paths: KubeletPaths, pod: Pod, container: string, id: string): Promise<void> =>
+  rm(linkPath(paths, pod, container, id), { force: true });
+
+/** The restart count in the name of a log, rotated or not; undefined for another file. */
+export function runOfLog(name: string): number | undefined {
+  const digits = /^(\d+)\.log/.exec(name)?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** Takes away the links whose logs have gone. */

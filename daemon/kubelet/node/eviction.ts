@@ -6,8 +6,9 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { ImageGarbageCollector } from '../images/image-garbage-collection.ts';
 import { removeContainers } from '../pods/clean-up.ts';
-import { gracePeriod } from '../pods/kill.ts';
+import { graceSecondsOf } from '../pods/grace-period.ts';
 import { isRunning } from '../pods/pod-runtime.ts';
+import type { Verdict } from '../pods/pod-state.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
@@ -20,9 +21,10 @@ import type { PodStorage } from './pod-storage.ts';
 
 /** Measuring costs; while the disk is short, limits are checked every time. */
 const limitsIntervalMs = 10_000;
+const reason = 'Evicted';
 const hardGraceSeconds = 1;
-/** This long after its grace period a victim's containers are killed, whatever its worker is busy with. */
-const killAfterMs = 1000;
+/** This long after its grace period a victim's containers are killed, whatever its worker is busy with. The worker gives them 2 s. */
+const killAfterMs = 3000;
 /** How long after a victim's grace period nobody else is evicted while it is being cleaned up. */
 const cleanUpTimeoutMs = 30_000;
 const cleanUpPollMs = 250;
@@ -107,7 +109,9 @@ export class EvictionManager {
     const { context, workers, storage } = this.#options;
     const over = await podsOverStorageLimits(context, workers, storage);
     this.#limitsDueAt = performance.now() + limitsIntervalMs;
-    await Promise.all(over.map(({ worker, message }) => this.#evict(worker, 'ephemeralpodfs.limit', message)));
+    await Promise.all(
+      over.map(({ worker, message }) => this.#evict(worker, 'ephemeralpodfs.limit', { reason, message })),
+    );
     return over.length > 0;
   }
 
@@ -139,37 +143,41 @@ export class EvictionManager {
     const worker = victim && workers.get(uidOf(victim));
     if (worker === undefined) return;
     const allowed = shortage.isHard ? 0 : context.settings.eviction.maxPodGraceSeconds;
-    const graceSeconds = Math.max(hardGraceSeconds, Math.min(allowed, gracePeriod(worker.state.pod)));
-    await this.#evict(worker, shortage.signal, evictionMessage(shortage), graceSeconds);
+    const graceSeconds = Math.max(hardGraceSeconds, Math.min(allowed, graceSecondsOf(worker.state.pod)));
+    const verdict = { reason, message: evictionMessage(shortage), isDisruption: true };
+    await this.#evict(worker, shortage.signal, verdict, graceSeconds);
   }
 
   /** Resolves when what the pod had is free again, or after a timeout. */
   async #evict(
     worker: PodWorker,
     signal: string,
-    message: string,
+    verdict: Verdict,
     graceSeconds: number = hardGraceSeconds,
   ): Promise<void> {
     const { context } = this.#options;
     const { pod } = worker.state;
+    const { message } = verdict;
     this.#victims.add(worker);
-    context.events.pod(pod, 'Warning', 'Evicted', message);
+    context.events.pod(pod, 'Warning', reason, message);
     context.metrics.evictions.inc({ eviction_signal: signal });
     context.logger.warn({ namespace: pod.metadata.namespace, pod: pod.metadata.name, message }, 'evicting a pod');
-    worker.condemn({ reason: 'Evicted', message, graceSeconds });
-    await this.#waitForCleanUp(worker, graceSeconds);
+    worker.condemn(verdict, graceSeconds);
+    await this.#waitForCleanUp(worker, verdict, graceSeconds);
     this.#settledAt = performance.now() + settleMs;
   }
 
-  async #waitForCleanUp(worker: PodWorker, graceSeconds: number): Promise<void> {
+  async #waitForCleanUp(worker: PodWorker, verdict: Verdict, graceSeconds: number): Promise<void> {
     const { context, storage, signal } = this.#options;
     let graceEndsAt = performance.now() + graceSeconds * 1000;
     let isKilled = false;
     while (isLive(worker) && !signal.aborted && performance.now() < graceEndsAt + cleanUpTimeoutMs) {
       await sleep(cleanUpPollMs);
       // A hard threshold cuts a long grace period short.
-      if (graceSeconds > hardGraceSeconds && (await this.#shortages()).some(({ isHard }) => isHard))
-        graceEndsAt = Math.min(graceEndsAt, performance.now());
+      if (graceSeconds > hardGraceSeconds && (await this.#shortages()).some(({ isHard }) => isHard)) {
+        graceEndsAt = Math.min(graceEndsAt, performance.now() + hardGraceSeconds * 1000);
+        worker.condemn(verdict, hardGraceSeconds);
+      }
       if (performance.now() < graceEndsAt + killAfterMs) continue;
       if (!isKilled) {
         isKilled = true;

@@ -4,13 +4,16 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { Logind } from '../../lib/systemd/logind.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
 import type { KubeletContext } from '../context.ts';
-import { gracePeriod } from '../pods/kill.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
 import type { NodeHealth } from './node-health.ts';
 
-const verdict = { reason: 'Terminated', message: 'Pod was terminated in response to imminent node shutdown.' };
+const verdict = {
+  reason: 'Terminated',
+  message: 'Pod was terminated in response to imminent node shutdown.',
+  isDisruption: true,
+};
 /** Beyond the grace period: for the Node's status before it, and for those of the last pods after it. */
 const nodeStatusMs = 2000;
 const podStatusMs = 5000;
@@ -108,8 +111,7 @@ export class GracefulShutdown {
 
   async #stopGroup(group: readonly PodWorker[], periodMs: number): Promise<void> {
     const seconds = Math.max(1, Math.floor(periodMs / 1000));
-    for (const worker of group)
-      worker.condemn({ ...verdict, graceSeconds: Math.min(seconds, gracePeriod(worker.state.pod)) });
+    for (const worker of group) worker.condemn(verdict, seconds);
     await this.#waitUntil(() => !group.some(isLive), performance.now() + periodMs);
   }
 

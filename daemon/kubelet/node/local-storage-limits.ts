@@ -1,17 +1,25 @@
 import { join } from 'node:path';
 
 import { parseQuantity, unitsOf, zeroQuantity } from '../../apimachinery/quantity.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletContext } from '../context.ts';
 import { type KubeletPaths, podLogDirectory } from '../paths.ts';
 import { newestContainer } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
+import { isCritical } from '../pods/preemption.ts';
+import { isSidecar } from '../pods/restart-policy.ts';
 import { usageOf } from './disk-usage.ts';
 import { type PodStorage, scratchVolumes } from './pod-storage.ts';
 
 const resource = 'ephemeral-storage';
+
+/** The containers whose limits add up to the pod's. */
+const countedContainers = ({ spec }: Pod): Container[] => [
+  ...spec.containers,
+  ...(spec.initContainers ?? []).filter((one) => isSidecar(one) && one.resources?.limits?.[resource] !== undefined),
+];
 
 /**
  * Which limit of its own a pod exceeds with what it keeps on the node's disk, in the words of its event; undefined: none.
@@ -22,7 +30,7 @@ export async function exceededStorageLimit(
   paths: KubeletPaths,
   layers: ReadonlyMap<string, number>,
 ): Promise<string | undefined> {
-  const containers = pod.spec?.containers ?? [];
+  const containers = countedContainers(pod);
   const limits = containers.map(({ resources }) => unitsOf(resources?.limits?.[resource]));
   const volumes = scratchVolumes(pod, paths);
   let inVolumes = 0;
@@ -50,18 +58,18 @@ export async function exceededStorageLimit(
   return `Pod ephemeral local storage usage exceeds the total limit of containers ${total}. `;
 }
 
-/** The pods that keep more on the node's disk than they may. One that cannot be measured is reported, and hides no other. */
+/** The pods that keep more on the node's disk than they may, except critical ones. One that cannot be measured is reported, and hides no other. */
 export async function podsOverStorageLimits(
   context: KubeletContext,
   workers: PodWorkers,
   storage: PodStorage,
 ): Promise<{ worker: PodWorker; message: string }[]> {
   const over: { worker: PodWorker; message: string }[] = [];
-  for (const worker of workers.all.filter(({ active }) => active)) {
+  for (const worker of workers.all.filter(({ active, state }) => active && !isCritical(state.pod))) {
     const { pod, runtime } = worker.state;
     try {
       const layers = new Map<string, number>();
-      for (const { name, resources } of pod.spec.containers) {
+      for (const { name, resources } of countedContainers(pod)) {
         const id = newestContainer(runtime, name)?.status.id;
         if (id !== undefined && resources?.limits?.[resource] !== undefined)
           layers.set(name, await storage.layerUsage(id, 'bytes'));

@@ -3,7 +3,8 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { removeTree } from '../files.ts';
 import { podDirectory, podLogDirectory } from '../paths.ts';
-import type { PodRuntime } from './pod-runtime.ts';
+import { unlinkContainerLog } from '../pod-logs.ts';
+import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 
 /** After a pod's last container: what only running containers need. Its logs and last states stay. */
@@ -22,10 +23,18 @@ export async function releaseClaims(context: KubeletContext, pod: Pod): Promise<
   });
 }
 
+/** Removes one run of a container from the runtime, and the link to its log. */
+export async function removeContainer(context: KubeletContext, pod: Pod, { name, status }: RuntimeContainer) {
+  await unlinkContainerLog(context.paths, pod, name, status.id).catch((err: unknown) =>
+    context.logger.warn({ err, uid: uidOf(pod), container: name }, 'cannot remove the link to a container log'),
+  );
+  await context.runtime.removeContainer(status.id);
+}
+
 /** Removes a finished pod's containers, with their layers and logs. Its status keeps how they ended. */
 export async function removeContainers(context: KubeletContext, state: PodState): Promise<void> {
   await removeTree(podLogDirectory(context.paths, state.pod));
-  for (const { status } of state.runtime.containers) await context.runtime.removeContainer(status.id);
+  for (const container of state.runtime.containers) await removeContainer(context, state.pod, container);
   state.runtime = { ...state.runtime, containers: [] };
 }
 
@@ -33,7 +42,7 @@ export async function removeContainers(context: KubeletContext, state: PodState)
 export async function removePod(context: KubeletContext, pod: Pod, runtime: PodRuntime): Promise<void> {
   const uid = uidOf(pod);
   await releasePod(context, pod);
-  for (const { status } of runtime.containers) await context.runtime.removeContainer(status.id);
+  for (const container of runtime.containers) await removeContainer(context, pod, container);
   for (const { id } of runtime.sandboxes) await context.runtime.removePodSandbox(id);
   await context.cgroups.removePod(uid);
   // The pod's directory goes last: it is what shows that the logs are this node's.

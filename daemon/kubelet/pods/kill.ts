@@ -3,13 +3,13 @@ import type { Logger } from '../../lib/logger.ts';
 import { annotations } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { runHook } from './lifecycle-hooks.ts';
 import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from './pod-runtime.ts';
 import { findContainer, isSidecar } from './restart-policy.ts';
 
 /** However long its hook took, a container has this long to end by itself. */
 const MINIMUM_GRACE_SECONDS = 2;
-const DEFAULT_GRACE_SECONDS = 30;
 
 export interface KillContext {
   readonly runtime: ContainerRuntime;
@@ -21,22 +21,12 @@ export interface KillOptions {
   /** Text of the Killing event; default: `Stopping container <name>`. */
   readonly message?: string;
   /** Instead of the pod's own grace period. */
-  readonly graceSeconds?: number;
-  /** Aborted when there is no more time for hooks. */
-  readonly signal?: AbortSignal;
+  readonly grace?: GracePeriod;
+  /** Resolves when the container may get its signal. Its hook does not wait for that. */
+  readonly turn?: Promise<unknown>;
 }
 
-/** How long containers of a pod may take to end, in seconds. */
-export function gracePeriod(pod: Pod): number {
-  const { metadata, spec } = pod;
-  // Even a forced deletion leaves a moment, so that the runtime can tell a clean end from a kill.
-  return Math.max(
-    1,
-    metadata?.deletionGracePeriodSeconds ?? spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS,
-  );
-}
-
-async function preStop(context: KillContext, pod: Pod, running: RuntimeContainer, podIp: string, options: KillOptions) {
+async function preStop(context: KillContext, pod: Pod, running: RuntimeContainer, podIp: string, signal: AbortSignal) {
   const container = findContainer(pod, running.name) ?? restoredContainer(running);
   const handler = container.lifecycle?.preStop;
   if (handler === undefined) return;
@@ -50,7 +40,7 @@ async function preStop(context: KillContext, pod: Pod, running: RuntimeContainer
       podIp,
       handler,
       warn: (reason, message) => events.pod(pod, 'Warning', reason, message),
-      ...(options.signal === undefined ? {} : { signal: options.signal }),
+      signal,
     });
   } catch (error) {
     context.logger.warn({ err: error, pod: pod.metadata?.name, container: running.name }, 'preStop hook failed');
@@ -69,7 +59,7 @@ function restoredContainer(running: RuntimeContainer): Container {
   };
 }
 
-/** Ends one container: its preStop hook, then SIGTERM, and SIGKILL once the grace period, which counts from now, is over. */
+/** Ends one container: its preStop hook, then SIGTERM, and SIGKILL once the grace period is over. */
 export async function killContainer(
   context: KillContext,
   pod: Pod,
@@ -79,55 +69,44 @@ export async function killContainer(
 ): Promise<void> {
   if (!isRunning(running)) return;
   const [podIp = ''] = sandboxIps(runtime);
-  const grace = options.graceSeconds ?? gracePeriod(pod);
-  const message = options.message ?? `Stopping container ${running.name}`;
+  const { grace = new GracePeriod(graceSecondsOf(pod)), message = `Stopping container ${running.name}` } = options;
   context.events.container(pod, { name: running.name }, 'Normal', 'Killing', message);
-  const began = performance.now();
-  if (grace > 0) {
-    const hook = preStop(context, pod, running, podIp, options);
-    let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, grace * 1000);
-    });
-    await Promise.race([hook, limit]);
-    clearTimeout(timer);
-  }
-  const left = grace - (performance.now() - began) / 1000;
-  const seconds =
-    options.signal?.aborted === true || grace === 0 ? 0 : Math.max(MINIMUM_GRACE_SECONDS, Math.ceil(left));
-  await context.runtime.stopContainer(running.status.id, grace === 1 ? 1 : seconds);
+  const hook = new AbortController();
+  await grace
+    .within(Promise.all([preStop(context, pod, running, podIp, hook.signal), options.turn]))
+    .finally(() => hook.abort());
+  const stop = (): Promise<void> =>
+    context.runtime.stopContainer(running.status.id, Math.max(MINIMUM_GRACE_SECONDS, Math.ceil(grace.leftMs / 1000)));
+  await grace.during(stop(), () => {
+    stop().catch((err: unknown) =>
+      context.logger.warn({ err, pod: pod.metadata?.name }, 'cannot shorten the grace period of a container'),
+    );
+  });
 }
 
-/** Ends all running containers of a pod: all at once, but sidecars after the others and in reverse order. */
+/** Ends all running containers of a pod. All hooks begin at once; sidecars get their signal after the main containers, the last one first. */
 export async function killContainers(
   context: KillContext,
   pod: Pod,
   runtime: PodRuntime,
-  options: KillOptions = {},
+  grace: GracePeriod = new GracePeriod(graceSecondsOf(pod)),
 ): Promise<void> {
-  const sidecars = (pod.spec?.initContainers ?? []).filter(isSidecar).map(({ name }) => name);
-  const total = options.graceSeconds ?? gracePeriod(pod);
-  const began = performance.now();
-  const running = runtime.containers.filter(isRunning);
-  await Promise.all(
-    running
-      .filter(({ name }) => !sidecars.includes(name))
-      .map((container) => killContainer(context, pod, container, runtime, options)),
-  );
-  for (const name of sidecars.reverse()) {
-    const left = Math.max(0, Math.ceil(total - (performance.now() - began) / 1000));
-    for (const container of running.filter((one) => one.name === name))
-      await killContainer(context, pod, container, runtime, { ...options, graceSeconds: left });
-  }
+  const kill = (names: readonly string[], options?: KillOptions): Promise<unknown> =>
+    Promise.all(
+      runtime.containers
+        .filter(({ name }) => names.includes(name))
+        .map((container) => killContainer(context, pod, container, runtime, { grace, ...options })),
+    );
+  const mains = pod.spec.containers.map(({ name }) => name);
+  const sidecars = (pod.spec.initContainers ?? []).filter(isSidecar).map(({ name }) => name);
+  const others = runtime.containers.map(({ name }) => name).filter((name) => ![...mains, ...sidecars].includes(name));
+  let turn = kill(mains);
+  for (const name of sidecars.reverse()) turn = Promise.all([turn, kill([name], { turn })]);
+  await Promise.all([turn, kill(others)]);
 }
 
 /** Ends a pod: its containers, then all of its sandboxes, which takes its network down. */
-export async function killPod(
-  context: KillContext,
-  pod: Pod,
-  runtime: PodRuntime,
-  options: KillOptions = {},
-): Promise<void> {
-  await killContainers(context, pod, runtime, options);
+export async function killPod(context: KillContext, pod: Pod, runtime: PodRuntime, grace?: GracePeriod): Promise<void> {
+  await killContainers(context, pod, runtime, grace);
   for (const { id } of runtime.sandboxes) await context.runtime.stopPodSandbox(id);
 }

@@ -1,5 +1,5 @@
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { labels } from '../container/labels.ts';
+import { annotations, labels } from '../container/labels.ts';
 import { type ContainerRuntime, type ContainerStatus, isRuntimeError, type PodSandboxStatus } from '../runtime.ts';
 
 /** A container as the runtime has it, with the sandbox it is in. */
@@ -21,6 +21,8 @@ export const emptyPodRuntime: PodRuntime = { sandboxes: [], containers: [] };
 
 export const isRunning = ({ status }: RuntimeContainer): boolean => status.state === ContainerState.CONTAINER_RUNNING;
 export const isExited = ({ status }: RuntimeContainer): boolean => status.state === ContainerState.CONTAINER_EXITED;
+export const restartCountOf = ({ status }: RuntimeContainer): number =>
+  Number(status.annotations[annotations.restartCount] ?? 0);
 
 /** The newest container of that name, in any sandbox. */
 export function newestContainer(pod: PodRuntime, name: string): RuntimeContainer | undefined {

@@ -9,6 +9,8 @@ import { readTerminationMessage } from './termination-message.ts';
 export interface Verdict {
   readonly reason: string;
   readonly message: string;
+  /** The pod is not to blame. It gets the condition DisruptionTarget, which a Job's failure policy can ignore. */
+  readonly isDisruption?: boolean;
   /** The pod was never let in. */
   readonly refused?: boolean;
 }

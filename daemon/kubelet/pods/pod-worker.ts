@@ -9,11 +9,12 @@ import type { KubeletContext } from '../context.ts';
 import { type Refusal, shortagesFor } from './admission.ts';
 import { isResized, resizeProblem, withResourcesOf } from './allocation.ts';
 import { releaseClaims, releasePod, removeContainers, removePod } from './clean-up.ts';
+import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { unsupportedByHost } from './host-support.ts';
-import { gracePeriod, killPod } from './kill.ts';
+import { killPod } from './kill.ts';
 import { lacksPort, misfit } from './node-fit.ts';
 import { hasStates, isRunning, readPodRuntime } from './pod-runtime.ts';
-import { newPodState, type PodState, podVersion } from './pod-state.ts';
+import { newPodState, type PodState, podVersion, type Verdict } from './pod-state.ts';
 import { isCritical, podsToPreempt } from './preemption.ts';
 import { pressureRefusal } from './pressure-admission.ts';
 import { reportStatus } from './report.ts';
@@ -27,12 +28,6 @@ const RESYNC_MS = 60_000;
 /** A resize that has to wait is tried again this often. */
 const RESIZE_MS = 5000;
 const RETRY_MS = { initial: 500, max: 10_000 };
-
-export interface PodVerdict {
-  readonly reason: string;
-  readonly message: string;
-  readonly graceSeconds?: number;
-}
 
 /**
  * The life of one pod on this node, one step at a time: *syncing* until it has ended or shall end, *terminating* until no
@@ -53,11 +48,11 @@ export class PodWorker {
   #dirty = true;
   #stopped = false;
   #wakeUp: () => void = () => {};
-  #hurry = new AbortController();
   readonly #seenAt = performance.now();
   #starting: boolean;
-  #killGrace: number | undefined;
-  #verdictGrace: number | undefined;
+  /** Of the latest attempt to stop the containers. */
+  #grace: GracePeriod | undefined;
+  #maxGraceSeconds = Number.POSITIVE_INFINITY;
   #deadlineTimer: NodeJS.Timeout | undefined;
   readonly #running: Promise<void>;
 
@@ -111,11 +106,11 @@ export class PodWorker {
     this.wake();
   }
 
-  /** Ends the pod by the kubelet's own decision (eviction); its phase becomes Failed. */
-  condemn({ reason, message, graceSeconds }: PodVerdict): void {
-    if (this.#phase !== 'syncing' || this.state.verdict !== undefined) return;
-    this.state.verdict = { reason, message };
-    this.#verdictGrace = graceSeconds;
+  /** Ends the pod by the kubelet's own decision; its phase becomes Failed. A pod that is ending already only gets less time. */
+  condemn(verdict: Verdict, maxGraceSeconds: number = Number.POSITIVE_INFINITY): void {
+    if (this.#phase === 'syncing') this.state.verdict ??= verdict;
+    this.#maxGraceSeconds = Math.min(this.#maxGraceSeconds, maxGraceSeconds);
+    this.#shorten();
     this.wake();
   }
 
@@ -138,17 +133,12 @@ export class PodWorker {
     return this.#running;
   }
 
-  /** The grace period became shorter while containers are being ended: hooks end, and the runtime is told again. */
+  #graceSeconds(): number {
+    return Math.min(this.#maxGraceSeconds, graceSecondsOf(this.state.pod));
+  }
+
   #shorten(): void {
-    if (this.#phase !== 'terminating' || this.#killGrace === undefined) return;
-    const grace = gracePeriod(this.state.pod);
-    if (grace >= this.#killGrace) return;
-    this.#killGrace = grace;
-    this.#hurry.abort();
-    for (const container of this.state.runtime.containers.filter(isRunning))
-      this.#context.runtime.stopContainer(container.status.id, grace).catch((err: unknown) => {
-        this.#context.logger.warn({ err, uid: this.uid }, 'cannot shorten the grace period of a container');
-      });
+    this.#grace?.shorten(this.#graceSeconds());
   }
 
   async #loop(): Promise<void> {
@@ -276,7 +266,7 @@ export class PodWorker {
 
   async #admit(): Promise<void> {
     const { state } = this;
-    const runs = state.pod.status?.containerStatuses !== undefined;
+    const runs = state.pod.status?.containerStatuses !== undefined || isPodTerminal(state.pod);
     const unsupported = runs ? undefined : await unsupportedGroupsPolicy(this.#context, state.pod);
     const others = this.#others();
     const shortages = runs ? [] : shortagesFor(state.pod, others, this.#context.allocatable());
@@ -284,9 +274,9 @@ export class PodWorker {
     state.admitted = true;
     if (runs) return;
     if (unsupported !== undefined) return this.#refuse(unsupported);
-    if (this.#context.isShuttingDown() && !isPodTerminal(state.pod))
+    if (this.#context.isShuttingDown())
       return this.#refuse({ reason: 'NodeShutdown', message: 'the node is shutting down.' });
-    const pressed = isPodTerminal(state.pod) ? undefined : pressureRefusal(state.pod, this.#context.pressures());
+    const pressed = pressureRefusal(state.pod, this.#context.pressures());
     if (pressed !== undefined) return this.#refuse(pressed);
     const forbidden = forbiddenSysctl(state.pod, this.#context.allowedSysctls);
     if (forbidden !== undefined) return this.#refuse(forbidden);
@@ -337,7 +327,7 @@ export class PodWorker {
   }
 
   #checkDeadline(): void {
-    if (this.#untilDeadline() !== 0) return;
+    if (this.#untilDeadline() !== 0 || isPodTerminal(this.state.pod)) return;
     const message = 'Pod was active on the node longer than the specified deadline';
     this.#context.events.pod(this.state.pod, 'Normal', 'DeadlineExceeded', message);
     this.state.verdict = { reason: 'DeadlineExceeded', message };
@@ -349,10 +339,7 @@ export class PodWorker {
     context.probes.stopLiveness(this.uid);
     state.runtime = await readPodRuntime(context.runtime, this.uid, state.runtime);
     if (!this.#removed) await reportStatus(context, state, false);
-    if (this.#hurry.signal.aborted) this.#hurry = new AbortController();
-    const graceSeconds = this.#verdictGrace ?? gracePeriod(state.pod);
-    this.#killGrace = graceSeconds;
-    await killPod(context, state.pod, state.runtime, { graceSeconds, signal: this.#hurry.signal });
+    await this.#kill();
     state.runtime = await readPodRuntime(context.runtime, this.uid, state.runtime);
     if (state.runtime.containers.some(isRunning)) throw new SyncError('a container is still running');
     context.probes.forget(this.uid);
@@ -365,6 +352,25 @@ export class PodWorker {
     for (const step of await Promise.allSettled(steps)) if (step.status === 'rejected') throw step.reason;
     this.#phase = 'terminated';
     return 0;
+  }
+
+  /** Readiness is reported meanwhile: a Service without other endpoints uses those that are ending, while they serve. */
+  async #kill(): Promise<void> {
+    const { state } = this;
+    this.#grace = new GracePeriod(this.#graceSeconds());
+    const killing = killPod(this.#context, state.pod, state.runtime, this.#grace);
+    let isKilling = true;
+    const done = (): void => {
+      isKilling = false;
+      this.#wakeUp();
+    };
+    killing.then(done, done);
+    while (isKilling) {
+      if (!this.#dirty) await this.#sleep(RESYNC_MS);
+      this.#dirty = false;
+      if (isKilling && !this.#removed) await reportStatus(this.#context, state, false);
+    }
+    await killing;
   }
 
   async #afterEnd(): Promise<number> {

@@ -82,7 +82,7 @@ export class PodWorkers {
     const message = 'Preempted in order to admit critical pod';
     for (const pod of pods) {
       this.#context.events.pod(pod, 'Warning', 'Preempting', message);
-      this.get(uidOf(pod))?.condemn({ reason: 'Preempting', message });
+      this.get(uidOf(pod))?.condemn({ reason: 'Preempting', message, isDisruption: true });
     }
     const isActive = (pod: Pod): boolean => ['syncing', 'terminating'].includes(this.get(uidOf(pod))?.phase ?? '');
     while (!this.#stopped && pods.some(isActive)) await sleep(PREEMPTION_MS);

@@ -3,7 +3,7 @@ import type { PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { uidOf } from '../container/labels.ts';
 import { qosClass } from '../container/qos.ts';
 import type { KubeletContext } from '../context.ts';
-import { podStatus } from '../status/pod-status.ts';
+import { beforeTheEnd, podStatus } from '../status/pod-status.ts';
 import { collectLastWords, lastWordsOf, type PodState } from './pod-state.ts';
 
 function resizeFindings({ pendingResize, resizing, resizeError }: PodState) {
@@ -14,7 +14,10 @@ function resizeFindings({ pendingResize, resizing, resizeError }: PodState) {
   };
 }
 
-/** Works out the pod's status from what is known now, and hands it on to be written. */
+/**
+ * Works out the pod's status from what is known now, and hands it on to be written. A terminal phase is returned at once, but written
+ * only when the pod is `terminated`.
+ */
 export async function reportStatus(
   context: KubeletContext,
   state: PodState,
@@ -22,7 +25,7 @@ export async function reportStatus(
   delayMs = 0,
 ): Promise<PodStatus> {
   const { pod, verdict } = state;
-  if (verdict?.refused === true) {
+  if (verdict?.refused === true && state.runtime.containers.length === 0) {
     // Nothing is known of the containers of a pod that was never let in.
     const { generation } = pod.metadata ?? {};
     const { reason, message } = verdict;
@@ -33,6 +36,7 @@ export async function reportStatus(
     return status;
   }
   await collectLastWords(state);
+  const old = context.status.current(uidOf(pod)) ?? pod.status ?? {};
   const status = podStatus({
     pod,
     runtime: state.runtime,
@@ -42,10 +46,10 @@ export async function reportStatus(
     terminationMessage: (container) => lastWordsOf(state, container),
     terminated,
     hostIps: context.hostIps,
-    old: context.status.current(uidOf(pod)) ?? pod.status ?? {},
+    old,
     ...(verdict === undefined ? {} : { verdict }),
     resize: resizeFindings(state),
   });
-  context.status.set(pod, status, delayMs);
+  context.status.set(pod, terminated ? status : beforeTheEnd(status, old), delayMs);
   return status;
 }

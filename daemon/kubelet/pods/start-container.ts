@@ -6,7 +6,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import { containerConfig } from '../container/container-config.ts';
 import { containerEnvironment } from '../container/environment.ts';
 import { execSizeWarning } from '../container/exec-limits.ts';
-import { annotations, uidOf } from '../container/labels.ts';
+import { uidOf } from '../container/labels.ts';
 import { reportLostMountOptions } from '../container/lost-mount-options.ts';
 import { withMountRemedy } from '../container/mount-remedies.ts';
 import { containerDevices, containerMounts, type MountOptions } from '../container/mounts.ts';
@@ -17,13 +17,13 @@ import { namesIn } from '../files.ts';
 import { architectureWarning } from '../images/image-advice.ts';
 import { type EnsuredImage, ImageError } from '../images/image-manager.ts';
 import { podLogDirectory } from '../paths.ts';
-import { linkContainerLog } from '../pod-logs.ts';
+import { linkContainerLog, runOfLog } from '../pod-logs.ts';
 import type { ContainerConfig, PodSandboxConfig } from '../runtime.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { withVolumeGroups } from '../volumes/volume-groups.ts';
 import { killContainer } from './kill.ts';
 import { runHook } from './lifecycle-hooks.ts';
-import { newestContainer, type PodRuntime, type RuntimeContainer } from './pod-runtime.ts';
+import { newestContainer, type PodRuntime, type RuntimeContainer, restartCountOf } from './pod-runtime.ts';
 
 /** Why a container did not start: the reason and message of its waiting state. */
 export class StartError extends Error {
@@ -54,14 +54,14 @@ export interface StartRequest {
 /** Where the runtime has lost a container, its log files tell how often it had been started. */
 async function restartsInLogs(directory: string): Promise<number> {
   const files = await namesIn(directory);
-  const counts = files.map((name) => Number(/^(\d+)\.log/.exec(name)?.[1] ?? Number.NaN)).filter(Number.isInteger);
+  const counts = files.flatMap((name) => runOfLog(name) ?? []);
   return counts.length === 0 ? 0 : Math.max(...counts) + 1;
 }
 
 async function nextRestartCount(context: KubeletContext, request: StartRequest, current?: RuntimeContainer) {
   if (current === undefined)
     return restartsInLogs(join(podLogDirectory(context.paths, request.pod), request.container.name));
-  const count = Number(current.status.annotations[annotations.restartCount] ?? 0);
+  const count = restartCountOf(current);
   if (current.status.state !== ContainerState.CONTAINER_CREATED) return count + 1;
   // A kubelet that was killed between creating and starting it left it behind: this is still that start.
   await context.runtime.removeContainer(current.status.id);

@@ -5,6 +5,7 @@ import { eventsToLog } from '../components/offline.ts';
 import { annotations } from '../container/labels.ts';
 import { createKubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { GracePeriod } from './grace-period.ts';
 import { killPod } from './kill.ts';
 import { readPodRuntime } from './pod-runtime.ts';
 import { retryStop } from './retry-stop.ts';
@@ -24,7 +25,7 @@ export async function stopAllPods(runtime: ContainerRuntime, nodeName: string, l
     const stop = async (): Promise<void> => {
       const state = await readPodRuntime(runtime, uid);
       const wanted = Number(state.containers[0]?.status.annotations[annotations.podGracePeriod] ?? maxGraceSeconds);
-      await killPod(context, pod, state, { graceSeconds: Math.min(wanted, maxGraceSeconds) });
+      await killPod(context, pod, state, new GracePeriod(Math.min(wanted, maxGraceSeconds)));
     };
     try {
       await retryStop(stop);

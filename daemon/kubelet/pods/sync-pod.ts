@@ -17,7 +17,10 @@ import { type MountedVolume, VolumePending } from '../volumes/plugin.ts';
 import { withVolumeGroups } from '../volumes/volume-groups.ts';
 import { computeActions, type PodActions } from './actions.ts';
 import { limitBandwidth } from './bandwidth.ts';
+import { removeContainer } from './clean-up.ts';
+import { GracePeriod } from './grace-period.ts';
 import { killContainer, killContainers, killPod } from './kill.ts';
+import { removeOldRuns } from './old-runs.ts';
 import { isExited, newestContainer, type PodRuntime, readPodRuntime, readySandbox, sandboxIps } from './pod-runtime.ts';
 import { type PodState, podVersion } from './pod-state.ts';
 import { reportStatus } from './report.ts';
@@ -45,7 +48,7 @@ export class SyncError extends Error {
 }
 
 export interface SyncResult {
-  /** Nothing of the pod runs, and nothing of it will. */
+  /** Nothing of the pod will start again, and what still runs has to be stopped. */
   readonly finished: boolean;
   /** Something was done: check again at once. */
   readonly acted: boolean;
@@ -267,21 +270,6 @@ async function startAll(
   return { started, failed, retryMs };
 }
 
-/** Old containers and sandboxes are kept for their logs and last state, one of each; the rest goes. */
-async function removeDead(context: KubeletContext, runtime: PodRuntime): Promise<void> {
-  const names = new Set(runtime.containers.map(({ name }) => name));
-  const [newestSandbox, ...oldSandboxes] = runtime.sandboxes;
-  const kept = new Set<string | undefined>([newestSandbox?.id]);
-  for (const name of names) {
-    const all = runtime.containers.filter((container) => container.name === name);
-    const dead = all.filter(isExited);
-    const spare = all[0] === dead[0] ? 2 : 1;
-    for (const { status } of dead.slice(spare)) await context.runtime.removeContainer(status.id);
-    for (const { sandboxId } of all.filter((one) => !dead.slice(spare).includes(one))) kept.add(sandboxId);
-  }
-  for (const { id } of oldSandboxes) if (!kept.has(id)) await context.runtime.removePodSandbox(id);
-}
-
 /** Ends and forgets all containers of a pod, so that the next step starts them like those of a new one, in the same sandbox. */
 async function restartAll(context: KubeletContext, state: PodState, after: Container): Promise<SyncResult> {
   await killContainers(context, state.pod, state.runtime);
@@ -289,7 +277,7 @@ async function restartAll(context: KubeletContext, state: PodState, after: Conta
   const retryMs = crashDelay(context, state, after);
   await reportStatus(context, state, false);
   if (retryMs > 0) return { finished: false, acted: false, retryMs };
-  for (const { status } of state.runtime.containers) await context.runtime.removeContainer(status.id);
+  for (const container of state.runtime.containers) await removeContainer(context, state.pod, container);
   state.failures.clear();
   return { finished: false, acted: true };
 }
@@ -311,6 +299,9 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
   state.plannedFrom = state.runtime;
   context.probes.update(pod, state.runtime);
   const status = await reportStatus(context, state, false);
+  await removeOldRuns(context, state).catch((err: unknown) =>
+    context.logger.warn({ err, uid }, 'cannot remove the old runs of a pod'),
+  );
   if (status.phase === 'Succeeded' || status.phase === 'Failed') return { finished: true, acted: false };
 
   const wasResizing = state.resizing;
@@ -329,14 +320,10 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
     return { finished: false, acted: false, retryMs: VOLUME_REFRESH_MS };
   }
   if (actions.killPod) {
-    if (actions.createSandbox && state.runtime.sandboxes.length > 0 && !neverWorked(state.runtime))
+    if (!actions.createSandbox) return { finished: true, acted: false };
+    if (state.runtime.sandboxes.length > 0 && !neverWorked(state.runtime))
       context.events.pod(pod, 'Normal', 'SandboxChanged', 'Pod sandbox changed, it will be killed and re-created.');
     await killPod(context, pod, state.runtime);
-    if (!actions.createSandbox) {
-      state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
-      await reportStatus(context, state, true);
-      return { finished: true, acted: true };
-    }
   }
   await Promise.all(
     actions.kills.map(({ running, message, reason, container }) => {
@@ -344,10 +331,12 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
       const graceSeconds = probe?.terminationGracePeriodSeconds;
       return killContainer(context, pod, running, state.runtime, {
         message,
-        ...(graceSeconds === undefined ? {} : { graceSeconds }),
+        ...(graceSeconds === undefined ? {} : { grace: new GracePeriod(graceSeconds) }),
       });
     }),
   );
+  // A pod that was deleted while a container took its time to stop starts no other.
+  state.ending.signal.throwIfAborted();
   const order = [...actions.ephemeralToStart, ...actions.initContainersToStart, ...actions.containersToStart];
   // A file that is mounted by its subPath stays what it was when the container started: one that starts again gets the new one.
   const restarts = order.some(({ name }) => newestContainer(state.runtime, name) !== undefined);
@@ -362,9 +351,6 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
   } else if (actions.kills.length > 0) state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
   await limitBandwidth(context, state);
   const { started, failed, retryMs } = await startAll(context, state, order, config, volumes);
-  const isFirstStart = state.runtime.containers.length === 0 && state.runtime.sandboxes.length === 1;
-  if (started > 0 && !isFirstStart)
-    await removeDead(context, await readPodRuntime(context.runtime, uid, state.runtime));
   if (failed) {
     state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
     context.probes.update(pod, state.runtime);

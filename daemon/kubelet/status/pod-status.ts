@@ -3,6 +3,7 @@ import { formatTime } from '../../apimachinery/time.ts';
 import type { Container, ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from '../container/qos.ts';
 import { sandboxIps } from '../pods/pod-runtime.ts';
+import type { Verdict } from '../pods/pod-state.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
 import { podConditions, type ResizeFindings, resizeCondition, resizeConditions } from './conditions.ts';
 import { containerStatus, type StatusInput } from './container-status.ts';
@@ -13,7 +14,7 @@ export interface PodStatusInput extends StatusInput {
   /** The last status written, or the one in the API. */
   readonly old: PodStatus;
   /** Why the kubelet itself ended the pod: eviction, a deadline, refusal. */
-  readonly verdict?: { readonly reason: string; readonly message: string };
+  readonly verdict?: Verdict;
   readonly resize?: ResizeFindings;
   readonly now?: Date;
 }
@@ -68,10 +69,9 @@ export function podStatus(given: PodStatusInput): PodStatus {
   });
 
   let phase: PodPhase = podPhase(pod, containerStatuses, initContainerStatuses, input.terminated);
-  if (input.verdict !== undefined) phase = 'Failed';
   // A pod that has ended never runs again.
-  else if (isFinal(old.phase)) phase = old.phase as PodPhase;
-  else if (input.endedInInit) phase = 'Failed';
+  if (isFinal(old.phase)) phase = old.phase as PodPhase;
+  else if (input.verdict !== undefined || input.endedInInit) phase = 'Failed';
 
   const ips = pod.spec?.hostNetwork === true ? input.hostIps : sandboxIps(runtime);
   const podIps = ips.length > 0 ? ips : (old.podIPs ?? []).map(({ ip }) => ip);
@@ -85,7 +85,7 @@ export function podStatus(given: PodStatusInput): PodStatus {
     const finding = input.resize?.[type];
     if (finding !== undefined) conditions.push(resizeCondition(type, finding, pod, old.conditions, now));
   }
-  if (input.verdict?.reason === 'Evicted' || input.verdict?.reason === 'Terminated')
+  if (input.verdict?.isDisruption === true)
     conditions.push({
       type: 'DisruptionTarget',
       status: 'True',
@@ -112,6 +112,17 @@ export function podStatus(given: PodStatusInput): PodStatus {
     qosClass: qosClass(pod),
     ...wholePodResources(pod),
   };
+}
+
+/**
+ * The status of a pod that is to end, while something of it may still run. Controllers delete or replace a pod in a terminal phase at
+ * once, so that phase waits, with its reason.
+ */
+export function beforeTheEnd(status: PodStatus, old: PodStatus): PodStatus {
+  if (!isFinal(status.phase) || isFinal(old.phase)) return status;
+  const { reason: _reason, message: _message, conditions = [], ...rest } = status;
+  const phase = old.phase ?? 'Pending';
+  return { ...rest, phase, conditions: conditions.filter(({ type }) => type !== 'DisruptionTarget') };
 }
 
 /** What the pod has as a whole, if its spec asks for that. */

@@ -40,7 +40,6 @@ const meant: readonly KnownDifference[] = [
     title: /deleted$/,
     line: /^status\.podIPs? is .*, not undefined$/,
   },
-  { why: 'a grace period of 1 s is not raised to 2 s', title: /^deadline/, line: /^calls\.stops\.app#0 is 1, not 2$/ },
   {
     why: 'a pod that has ended reports the generation of its deletion',
     title: /deleted$/,
