@@ -1,3 +1,5 @@
+import { BoundedCache, cacheBytes } from '../lib/bounded-cache.ts';
+
 /**
  * The order of the decimal and binary suffixes says how a quantity is written back: a quantity given as `1Gi` stays in
  * powers of 1024, one given as `1e3` stays in exponent notation.
@@ -214,8 +216,7 @@ function scale(digits: bigint, places: number, base: 2 | 10, exponent: number): 
 }
 
 /** The same few texts (`100m`, `128Mi`) come again with every pod; a bounded memo makes parsing them a map lookup. */
-const memo = new Map<string, Quantity>();
-const memoLimit = 4096;
+const memo = new BoundedCache<Quantity>(cacheBytes.small);
 const longestRemembered = 64;
 
 /** Throws a `QuantityError` with Kubernetes' message when `text` is no quantity. Numbers are read as JSON numbers are. */
@@ -225,10 +226,7 @@ export function parseQuantity(text: string | number): Quantity {
   let quantity = memo.get(key);
   if (quantity === undefined) {
     quantity = parseUncached(key);
-    if (memo.size >= memoLimit) {
-      memo.clear();
-    }
-    memo.set(key, quantity);
+    memo.set(key, quantity, 0);
   }
   return quantity;
 }

@@ -1,4 +1,5 @@
 import type { Event } from '../apimachinery/types/core-v1.ts';
+import { BoundedCache, CacheBudget, cacheBytes, jsonBytes, textBytes } from '../lib/bounded-cache.ts';
 import type { Clock } from '../lib/clock.ts';
 
 /** Distinct messages of one reason about one object, within the interval, before they are combined into one event. */
@@ -11,7 +12,9 @@ const spamRefillMs = 300_000;
 const seriesGapMs = 360_000;
 /** Repeats of a series are written at most this often. */
 const seriesWriteMs = 60_000;
-const cacheLimit = 4096;
+const emptySetBytes = 200;
+/** For all correlators of the process: each controller has one. */
+const budget = new CacheBudget(Math.min(cacheBytes.large, 32 * 2 ** 20));
 
 export interface ObservedEvent {
   readonly key: string;
@@ -42,11 +45,11 @@ interface Bucket {
  */
 export class EventCorrelator {
   readonly #clock: Clock;
-  readonly #aggregates = new Map<string, Aggregate>();
-  readonly #written = new Map<string, Written>();
+  readonly #aggregates = new BoundedCache<Aggregate>(budget);
+  readonly #written = new BoundedCache<Written>(budget);
   /** Repeats that were held back: the next write adds them to the count. */
-  readonly #pending = new Map<string, number>();
-  readonly #buckets = new Map<string, Bucket>();
+  readonly #pending = new BoundedCache<number>(budget);
+  readonly #buckets = new BoundedCache<Bucket>(budget);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -61,7 +64,7 @@ export class EventCorrelator {
     const observed = series ? this.#extendSeries(combined, key) : this.#count(combined, key);
     if (observed === undefined) return 'in-series';
     if (!this.#allowed(event)) {
-      remember(this.#pending, key, (this.#pending.get(key) ?? 0) + 1);
+      this.#pending.set(key, (this.#pending.get(key) ?? 0) + 1, 0);
       return 'rate-limited';
     }
     this.#pending.delete(key);
@@ -69,7 +72,7 @@ export class EventCorrelator {
   }
 
   written(key: string, event: Event): void {
-    remember(this.#written, key, { event, at: this.#clock.elapsed() });
+    this.#written.set(key, { event, at: this.#clock.elapsed() }, jsonBytes(event));
   }
 
   #combine(event: Event): { event: Event; key: string } {
@@ -82,7 +85,8 @@ export class EventCorrelator {
         : { messages: new Set<string>(), lastSeen: now };
     aggregate.lastSeen = now;
     aggregate.messages.add(event.message ?? '');
-    remember(this.#aggregates, similar, aggregate);
+    const bytes = [...aggregate.messages].reduce((sum, message) => sum + textBytes(message), emptySetBytes);
+    this.#aggregates.set(similar, aggregate, bytes);
     if (aggregate.messages.size < aggregateLimit) {
       return { event, key: `${similar}\n${event.involvedObject.fieldPath ?? ''}\n${event.message}` };
     }
@@ -114,7 +118,7 @@ export class EventCorrelator {
     }
     const unwritten = (this.#pending.get(key) ?? 0) + 1;
     if (last.event.series !== undefined && now - last.at < seriesWriteMs) {
-      remember(this.#pending, key, unwritten);
+      this.#pending.set(key, unwritten, 0);
       return undefined;
     }
     const patch: Partial<Event> = {
@@ -142,7 +146,7 @@ export class EventCorrelator {
     const bucket = this.#buckets.get(key) ?? { tokens: spamBurst, filledAt: now };
     bucket.tokens = Math.min(spamBurst, bucket.tokens + (now - bucket.filledAt) / spamRefillMs);
     bucket.filledAt = now;
-    remember(this.#buckets, key, bucket);
+    this.#buckets.set(key, bucket, 0);
     if (bucket.tokens < 1) {
       return false;
     }
@@ -173,13 +177,4 @@ function similarKey(event: Event): string {
     event.reportingComponent,
     event.reportingInstance,
   ].join('\n');
-}
-
-/** Keeps the map small by forgetting what was touched longest ago. */
-function remember<V>(map: Map<string, V>, key: string, value: V): void {
-  map.delete(key);
-  map.set(key, value);
-  if (map.size > cacheLimit) {
-    map.delete(map.keys().next().value ?? '');
-  }
 }

@@ -5,6 +5,7 @@ import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { formatMicroTime, formatTime } from '../apimachinery/time.ts';
 import type { Event, ObjectReference } from '../apimachinery/types/core-v1.ts';
 import { events } from '../apimachinery/types/resources.ts';
+import { cacheBytes, textBytes } from '../lib/bounded-cache.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
@@ -54,8 +55,8 @@ export interface EventRecorderOptions {
 }
 
 const flushTimeoutMs = 5000;
-/** More than this many unwritten events are dropped. */
-const queueLimit = 1000;
+/** With this many unwritten events, or bytes of their messages, new ones are dropped. */
+const queueLimit = { events: 1000, bytes: cacheBytes.medium };
 /** Events are written one by one. From a backlog of this length on, several about different objects are written at once. */
 const backlog = { length: 100, writes: 4 };
 const maxAttempts = 12;
@@ -75,6 +76,7 @@ class CorrelatingRecorder implements EventRecorder {
   readonly #correlator: EventCorrelator;
   readonly #logger: Logger | undefined;
   readonly #queue: Event[] = [];
+  #queuedBytes = 0;
   #writing: Promise<void> | undefined;
   /** From a failed write until its retry. */
   #isBackingOff = false;
@@ -101,12 +103,14 @@ class CorrelatingRecorder implements EventRecorder {
       this.#logger?.error({ reason, name: reference.name }, 'event about an object of unknown kind');
       return;
     }
-    if (this.#queue.length >= queueLimit) {
+    if (this.#queue.length >= queueLimit.events || this.#queuedBytes >= queueLimit.bytes) {
       this.#countDropped('queue_full');
       this.#logger?.warn({ reason, name: reference.name }, 'too many unwritten events; dropping new ones');
       return;
     }
-    this.#queue.push(this.#make(reference, type, reason, message, details));
+    const event = this.#make(reference, type, reason, message, details);
+    this.#queue.push(event);
+    this.#queuedBytes += messageBytes(event);
     this.#writing ??= this.#drain();
   }
 
@@ -184,6 +188,7 @@ class CorrelatingRecorder implements EventRecorder {
       if (batch.some(({ involvedObject }) => involvedObject.name === name)) index++;
       else batch.push(...queue.splice(index, 1));
     }
+    for (const event of batch) this.#queuedBytes -= messageBytes(event);
     return batch;
   }
 
@@ -249,6 +254,8 @@ class CorrelatingRecorder implements EventRecorder {
     }
   }
 }
+
+const messageBytes = ({ message = '' }: Event): number => textBytes(message);
 
 /** The API takes 1,024 bytes for the message of a series. */
 function shortened(message: string): string {

@@ -25,12 +25,18 @@ export class BackOff {
   next(key: string, at: number = this.#now()): void {
     const entry = this.#entries.get(key);
     const now = this.#now();
+    if (entry === undefined) this.#removeExpired(now);
     if (entry === undefined || at - entry.updatedAt > 2 * this.#maxMs)
       this.#entries.set(key, { delayMs: this.#initialMs, updatedAt: now });
     else {
       entry.delayMs = Math.min(entry.delayMs * 2, this.#maxMs);
       entry.updatedAt = now;
     }
+  }
+
+  /** Nobody forgets the key of a pod that was deleted while its image failed. No entry this old delays anything. */
+  #removeExpired(now: number): void {
+    for (const [key, { updatedAt }] of this.#entries) if (now - updatedAt > 3 * this.#maxMs) this.#entries.delete(key);
   }
 
   /** Milliseconds until the key may be tried again, counted from `since`; 0 when it may now. */

@@ -1,15 +1,21 @@
+import { cacheBytes, textBytes } from './bounded-cache.ts';
+
 /** Lines kept in memory for whoever asks later. */
 const kept = 2000;
+const maxBytes = cacheBytes.medium;
 
 /** The last lines this process has logged, and those to come: what `balsactl daemon logs` reads where no journal is at hand. */
 export class RecentLines {
   readonly #lines: string[] = [];
+  #bytes = 0;
   readonly #listeners = new Set<(line: string) => void>();
 
   add(line: string): void {
     this.#lines.push(line);
+    this.#bytes += textBytes(line);
     // Cut in portions: moving the whole array for each line would cost more than the line.
-    if (this.#lines.length >= 2 * kept) this.#lines.splice(0, kept);
+    while (this.#lines.length >= 2 * kept || (this.#bytes > maxBytes && this.#lines.length > 1))
+      for (const cut of this.#lines.splice(0, this.#lines.length >> 1)) this.#bytes -= textBytes(cut);
     for (const listener of this.#listeners) listener(line);
   }
 

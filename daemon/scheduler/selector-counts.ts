@@ -16,7 +16,9 @@ interface Tracked {
   readonly counts: PodCounts;
 }
 
+/** Each pod that comes or goes is matched against so many selectors. */
 const trackedPerNamespace = 64;
+const longestTracked = 2048;
 
 /**
  * Counts of pods by selector, kept up to date as pods come and go. Spreading and affinity ask the same question for each
@@ -50,6 +52,7 @@ export class SelectorCounts {
         }
       }
     }
+    if (key.length > longestTracked) return entry.counts;
     tracked.delete(key);
     tracked.set(key, entry);
     if (tracked.size > trackedPerNamespace) {

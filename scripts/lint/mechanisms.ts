@@ -97,6 +97,19 @@ const mechanisms: readonly Mechanism[] = [
     // The API is the other end of a watch.
     allowed: ['daemon/client/list-and-watch.ts', 'daemon/api/'],
   },
+  // Memory
+  {
+    copy: /\.size [>=]=* .*\.clear\(\)|\.delete\(.*\.keys\(\)\.next\(\)/,
+    use: 'BoundedCache of daemon/lib/bounded-cache.ts: a count does not bound memory',
+    allowed: [
+      // The administrator sets the count, and keys are digests.
+      'daemon/api/admission/event-rate-limit.ts',
+      // Blocks have one size, and a garbage collection drops them all.
+      'daemon/api/codec/compressed-texts.ts',
+      // The count bounds the work for each pod, and long selectors are not kept.
+      'daemon/scheduler/selector-counts.ts',
+    ],
+  },
   // Time and logs
   {
     copy: /\bsetInterval\b/,

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { Event } from '../../apimachinery/types/core-v1.ts';
 import { type ConfigKind, checkKind } from '../config-files/config-file.ts';
 import { FieldError, oneOf, required } from '../config-files/shape.ts';
@@ -45,7 +46,9 @@ export function readEventLimits(document: unknown, field: string): EventLimit[] 
 function limiterOf({ type, qps, burst, cacheSize }: EventLimit): (request: AdmissionRequest) => boolean {
   const buckets = new Map<string, { readonly tokens: number; readonly at: number }>();
   return (request) => {
-    const [key, now] = [bucketKeys[type](request), performance.now()];
+    // The client chooses the key's length.
+    const key = createHash('sha256').update(bucketKeys[type](request)).digest('base64');
+    const now = performance.now();
     const last = buckets.get(key) ?? { tokens: burst, at: now };
     const tokens = Math.min(burst, last.tokens + ((now - last.at) / 1000) * qps);
     buckets.delete(key);

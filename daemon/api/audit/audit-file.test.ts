@@ -1,7 +1,9 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { heapBytes } from '../../lib/heap-size.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { metrics } from '../../lib/metrics/metrics.ts';
 import { AuditFile, noRotation } from './audit-file.ts';
 
 const logger = createLogger('test', 'silent');
@@ -43,4 +45,16 @@ t.test('backups go by number and by age, and no other file does', async (t) => {
   writeFileSync(join(directory, 'audit-2020-01-01T00-00-00.000.log'), 'old');
   t.same(await writeAll(directory, { maxAgeMs: 86_400_000 }), names);
   t.equal(names.length, 6);
+});
+
+t.test('what waits for a stalled disk is bounded', async (t) => {
+  const file = new AuditFile('/dev/null', noRotation, logger);
+  const lost = async () => (await metrics.getSingleMetric('apiserver_audit_error_total').get()).values[0]?.value ?? 0;
+  const before = await lost();
+  // No write ends during this loop.
+  const line = 'x'.repeat(2 ** 20);
+  const fitting = Math.floor(heapBytes / 8 / line.length) + 1;
+  for (let count = 0; count < fitting + 5; count++) file.write(line);
+  t.equal((await lost()) - before, 5);
+  await file.close();
 });

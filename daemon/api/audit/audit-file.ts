@@ -1,6 +1,7 @@
 import { createWriteStream, existsSync, fstatSync, openSync, renameSync, type WriteStream } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join, parse } from 'node:path';
+import { heapBytes } from '../../lib/heap-size.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { countLostEvent } from './metrics.ts';
 
@@ -14,6 +15,8 @@ export interface AuditRotation {
 export const noRotation: AuditRotation = { maxBytes: 0, maxBackups: 0, maxAgeMs: 0 };
 
 const retryDelayMs = 5000;
+/** With more waiting for a disk or a pipe that has stalled, records are lost instead of the server. */
+const maxWaitingBytes = heapBytes / 8;
 
 /** As kube-apiserver names them: `audit-2026-01-31T12-00-00.000.log`, in UTC. */
 function backupPath(path: string, time: number): string {
@@ -40,6 +43,8 @@ export class AuditFile {
   #stream: WriteStream | undefined;
   /** NaN for a device or a pipe, which is never rotated. */
   #bytes = 0;
+  /** Of all streams: one that was rotated may still be writing. */
+  #waitingBytes = 0;
   #writeFailedAt: number | undefined;
   #renameFailedAt = Number.NEGATIVE_INFINITY;
   /** Closing of former files, and pruning. */
@@ -60,13 +65,25 @@ export class AuditFile {
       // The last line may be cut off.
       this.#stream?.write('\n');
     }
+    if (this.#waitingBytes > maxWaitingBytes) {
+      countLostEvent();
+      this.#logger.error({ path: this.#path }, 'the audit log is written too slowly: records are lost');
+      return;
+    }
     const { maxBytes } = this.#rotation;
     const length = Buffer.byteLength(line);
     const isFull = maxBytes > 0 && this.#bytes > 0 && this.#bytes + length > maxBytes;
     if (isFull && this.#writeFailedAt === undefined) this.#rotate();
     this.#bytes += length;
-    if (this.#stream === undefined) countLostEvent();
-    else this.#stream.write(line, (error) => error && countLostEvent());
+    if (this.#stream === undefined) {
+      countLostEvent();
+      return;
+    }
+    this.#waitingBytes += length;
+    this.#stream.write(line, (error) => {
+      this.#waitingBytes -= length;
+      if (error) countLostEvent();
+    });
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,6 @@
 import { decodeJwt, type JWTPayload } from 'jose';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { authenticated, credentialIdKey } from './authenticator.ts';
 import { isFrom, type TokenSource, type TokenUser } from './bearer-token.ts';
 import { type IdTokenIssuer, IdTokenVerifier } from './id-token.ts';
@@ -18,7 +19,6 @@ export interface OpenIdConnectOptions extends Omit<IdTokenIssuer, 'audiences'> {
 
 /** A client sends the same token with every request: it is not checked every time. */
 const knownMs = 10_000;
-const maxKnown = 4096;
 
 function identityOf(claims: JWTPayload, options: OpenIdConnectOptions): Identity {
   const { issuerUrl, usernameClaim, usernamePrefix, groupsClaim, groupsPrefix } = options;
@@ -51,7 +51,7 @@ export const openIdConnect = (options: OpenIdConnectOptions): TokenSource =>
 /** ID tokens of an OpenID Connect issuer. `userOf` throws for claims that it refuses. */
 export function idTokens(issuer: IdTokenIssuer, userOf: (claims: JWTPayload) => Identity): TokenSource {
   const verifier = new IdTokenVerifier(issuer);
-  const known = new Map<string, { readonly user: TokenUser; readonly until: number }>();
+  const known = new BoundedCache<{ readonly user: TokenUser; readonly until: number }>(cacheBytes.medium);
   return {
     name: 'oidc',
     async authenticate(token) {
@@ -65,8 +65,7 @@ export function idTokens(issuer: IdTokenIssuer, userOf: (claims: JWTPayload) => 
       const identity = userOf(claims);
       const extra = claims.jti && { extra: { ...identity.extra, [credentialIdKey]: [`JTI=${claims.jti}`] } };
       const user = { identity: authenticated({ ...identity, ...extra }) };
-      if (known.size >= maxKnown) known.clear();
-      known.set(token, { user, until: performance.now() + knownMs });
+      known.set(token, { user, until: performance.now() + knownMs }, jsonBytes(user));
       return user;
     },
   };

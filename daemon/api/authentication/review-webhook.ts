@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { KubeconfigContext } from '../../client/kubeconfig.ts';
+import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
 import { keepAliveOptions } from '../../transport/http/stale-connection.ts';
 import { trustWholeBundle } from '../../transport/tls/bundle.ts';
 import { NoAnswerError, requestJson } from './https-json.ts';
 
-const maxCached = 4096;
 /** As kube-apiserver waits for a webhook that has stumbled. */
 const retryAfterMs = [500, 750, 1125, 1688];
 
@@ -19,7 +19,9 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
   readonly #agent: ProxyAgent;
   readonly #ttlOf: (answer: Review) => number;
   readonly #timeoutMs: number | undefined;
-  readonly #answers = new Map<string, { readonly answer: Promise<Review>; found?: Review; until: number }>();
+  readonly #answers = new BoundedCache<{ readonly answer: Promise<Review>; found?: Review; until: number }>(
+    cacheBytes.medium,
+  );
 
   /** `ttlOf`: milliseconds. `timeoutMs`: for a review with all its retries; without it, each attempt has its own. */
   constructor(target: KubeconfigContext, ttlOf: (answer: Review) => number, timeoutMs?: number) {
@@ -45,12 +47,12 @@ export class ReviewWebhook<Review extends { status?: unknown }> {
       answer,
       until: Number.POSITIVE_INFINITY,
     };
-    if (this.#answers.size >= maxCached) this.#answers.clear();
-    this.#answers.set(question, entry);
+    this.#answers.set(question, entry, 0);
     answer.then(
       (found) => {
         entry.found = found;
         entry.until = performance.now() + this.#ttlOf(found);
+        this.#answers.set(question, entry, jsonBytes(found));
       },
       () => this.#answers.delete(question),
     );

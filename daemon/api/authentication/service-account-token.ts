@@ -11,6 +11,7 @@ import {
 } from 'jose';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
+import { BoundedCache, cacheBytes, textBytes } from '../../lib/bounded-cache.ts';
 import { publicKeysOf } from '../../transport/tls/bundle.ts';
 import { authenticated, credentialIdKey } from './authenticator.ts';
 import { isFrom, type TokenSource } from './bearer-token.ts';
@@ -61,7 +62,6 @@ const leewayMs = 60_000;
 const invalidated = 'service account token has been invalidated';
 const userPrefix = 'system:serviceaccount:';
 const groupAll = 'system:serviceaccounts';
-const maxCached = 4096;
 
 /** Identity of a service account. */
 export function serviceAccountIdentity(namespace: string, name: string, uid?: string): Identity {
@@ -88,7 +88,7 @@ interface KeyRing {
   readonly signingKey: KeyObject;
   /** The signing key's comes first. */
   readonly byId: Promise<ReadonlyMap<string, { key: KeyObject; jwk: JWK }>>;
-  readonly verified: Map<string, VerifiedToken>;
+  readonly verified: BoundedCache<VerifiedToken>;
 }
 
 function keyRingOf({ signingKey, verificationKeys }: TokenSettings): KeyRing {
@@ -102,7 +102,7 @@ function keyRingOf({ signingKey, verificationKeys }: TokenSettings): KeyRing {
     pems: [signingKey, ...verificationKeys],
     signingKey: createPrivateKey(signingKey),
     byId: Promise.all(entries).then((all) => new Map(all)),
-    verified: new Map(),
+    verified: new BoundedCache(cacheBytes.medium),
   };
 }
 
@@ -176,10 +176,8 @@ export class ServiceAccountTokens {
       const problem = result.problem();
       if (problem !== undefined) throw new Error(problem);
     }
-    if (cached === undefined) {
-      if (verified.size >= maxCached) verified.clear();
-      verified.set(token, result);
-    }
+    // The result holds the token's claims, decoded.
+    if (cached === undefined) verified.set(token, result, textBytes(token));
     return result;
   }
 

@@ -8,6 +8,7 @@ import type {
   RoleRef,
   Subject,
 } from '../../apimachinery/types/rbac-v1.ts';
+import { CachePerOwner, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 import type { Attributes, Authorizer, Decision } from './authorizer.ts';
@@ -29,7 +30,6 @@ interface Binding {
   readonly subject: Subject;
 }
 
-const maxMemo = 8192;
 const maxMemoKey = 512;
 
 /** In a review any part may hold any text: no two questions may read alike. The object's name is left out. */
@@ -47,7 +47,7 @@ export class RbacAuthorizer implements Authorizer {
   readonly #caches: RbacCaches;
   /** `namespace\nsubject` to bindings, by the binding's key. */
   readonly #index = new Map<string, Map<string, Binding>>();
-  #memo = new WeakMap<Identity, Map<string, Decision>>();
+  #memo = new CachePerOwner<Identity, Decision>(cacheBytes.medium);
 
   constructor(caches: RbacCaches) {
     this.#caches = caches;
@@ -67,20 +67,14 @@ export class RbacAuthorizer implements Authorizer {
     const key = memoKey(attributes);
     const name = ` ${attributes.resource?.name ?? ''}`;
     if (key.length + name.length > maxMemoKey) return this.#decide(attributes);
-    let memo = this.#memo.get(identity);
-    if (memo === undefined) {
-      memo = new Map();
-      this.#memo.set(identity, memo);
-    }
-
+    const memo = this.#memo.of(identity);
     let decision = memo.get(key) ?? memo.get(key + name);
     if (decision === undefined) {
       let dependsOnName = false;
       decision = this.#decide(attributes, (rule) => {
         if (rule.resourceNames?.length) dependsOnName ||= ruleAllows({ ...rule, resourceNames: [] }, attributes);
       });
-      if (memo.size >= maxMemo) memo.clear();
-      memo.set(dependsOnName ? key + name : key, decision);
+      memo.set(dependsOnName ? key + name : key, decision, jsonBytes(decision));
     }
     return decision;
   }
@@ -155,7 +149,7 @@ export class RbacAuthorizer implements Authorizer {
   }
 
   #forget(): void {
-    this.#memo = new WeakMap();
+    this.#memo = new CachePerOwner(cacheBytes.medium);
   }
 
   #rebuild(): void {

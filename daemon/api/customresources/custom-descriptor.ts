@@ -132,7 +132,7 @@ function rowOf(
   const handle = handleOf(crd, version, scope);
   const schema = schemaOf(version);
   let shape: Shape | undefined;
-  setCustomSchema(handle.definition, {
+  setCustomSchema(handle, {
     decode: customDecoder(schema),
     // Only writes need it, and most CRDs of a cluster get none.
     get shape() {

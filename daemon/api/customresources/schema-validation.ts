@@ -1,4 +1,4 @@
-import { compileGoPattern, patternProblem } from '../../apimachinery/cel/go-pattern.ts';
+import { matchesGoPattern, patternProblem } from '../../apimachinery/cel/go-pattern.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { goFloat } from '../../apimachinery/go-value.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
@@ -126,7 +126,7 @@ function checkString(value: string, schema: JsonSchema, path: string, errors: Er
     const problem = patternProblem(pattern);
     if (problem !== undefined) {
       fail(errors, path, value, `${inBody(path)} should match '${pattern}, but pattern is invalid: ${problem}'`);
-    } else if (!compileGoPattern(pattern).test(value)) {
+    } else if (!matchesGoPattern(pattern, value)) {
       fail(errors, path, value, `${inBody(path)} should match '${pattern}'`);
     }
   }

@@ -1,5 +1,6 @@
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
+import { CachePerOwner, cacheBytes } from '../../lib/bounded-cache.ts';
 import type { RequestInfo } from '../filters/request-info.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 import { mandatory } from './default-objects.ts';
@@ -7,8 +8,6 @@ import { type Asking, distinguisherOf, type Flow, type FlowCounts, newCounts, ty
 import { schemaMatches } from './flow-matching.ts';
 import { flowControlMetrics } from './metrics.ts';
 import { PriorityLevel, type SeatPool, type Serving, sharesOf, type Waiting } from './priority-level.ts';
-
-const maxMemo = 4096;
 
 /**
  * Who is served when there is more to do than the server can at once (KEP-1040): requests are sorted by FlowSchemas into priority
@@ -23,7 +22,7 @@ export class PriorityAndFairness {
   #schemas: readonly { readonly schema: FlowSchema; readonly flow: Flow }[] = [];
   #levels: readonly PriorityLevel[] = [];
   /** Callers come again and again with the same few kinds of requests. */
-  #memo = new WeakMap<Identity, Map<string, Flow>>();
+  #memo = new CachePerOwner<Identity, Flow>(cacheBytes.medium);
   /** Requests in any queue. */
   #waiting = 0;
   readonly #stops: readonly (() => void)[];
@@ -92,7 +91,7 @@ export class PriorityAndFairness {
       });
     const inUse = new Set(this.#schemas.map(({ flow }) => flow.counts));
     for (const [key, counts] of this.#counts) if (!inUse.has(counts)) this.#counts.delete(key);
-    this.#memo = new WeakMap();
+    this.#memo = new CachePerOwner(cacheBytes.medium);
   }
 
   #flowOf({ metadata, spec }: FlowSchema, level: PriorityLevel): Flow {
@@ -109,11 +108,7 @@ export class PriorityAndFairness {
 
   /** The first schema that matches decides; `catch-all` matches everyone. */
   classify(identity: Identity, info: RequestInfo): Flow {
-    let memo = this.#memo.get(identity);
-    if (memo === undefined) {
-      memo = new Map();
-      this.#memo.set(identity, memo);
-    }
+    const memo = this.#memo.of(identity);
     const { verb, resource, path } = info;
     const key =
       resource === undefined
@@ -123,8 +118,7 @@ export class PriorityAndFairness {
     if (flow === undefined) {
       const found = this.#schemas.find(({ schema }) => schemaMatches(schema, identity, info));
       flow = (found ?? this.#schemas.at(-1)!).flow;
-      if (memo.size >= maxMemo) memo.clear();
-      memo.set(key, flow);
+      memo.set(key, flow, 0);
     }
     return flow;
   }

@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { BoundedCache, CacheBudget, cacheBytes } from '../../lib/bounded-cache.ts';
 import { protobufType } from '../protobuf/envelope.ts';
 import { notAcceptable } from '../status-errors.ts';
 
@@ -53,11 +54,12 @@ export function parseAccept(header: string): AcceptClause[] {
     .sort((a, b) => b.quality - a.quality || wildcards(a.type) - wildcards(b.type) || a.index - b.index);
 }
 
-const memos: Readonly<Record<Subject, Map<string, Representation | null>>> = {
-  object: new Map(),
-  customObject: new Map(),
-  answer: new Map(),
-  status: new Map(),
+const memoBudget = new CacheBudget(cacheBytes.small);
+const memos: Readonly<Record<Subject, BoundedCache<Representation | null>>> = {
+  object: new BoundedCache(memoBudget),
+  customObject: new BoundedCache(memoBudget),
+  answer: new BoundedCache(memoBudget),
+  status: new BoundedCache(memoBudget),
 };
 
 /**
@@ -107,8 +109,7 @@ function preferred(accept: string | undefined, subject: Subject): Representation
   let found = known.get(accept);
   if (found === undefined) {
     found = choose(accept, subject);
-    if (known.size > 256) known.clear();
-    known.set(accept, found);
+    known.set(accept, found, 0);
   }
   return found;
 }

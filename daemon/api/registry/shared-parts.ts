@@ -1,5 +1,6 @@
 import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { BoundedCache, cacheBytes } from '../../lib/bounded-cache.ts';
 
 /** Returns a value that is encoded exactly as `value` is, made of the parts of `model` wherever they are equal. Changes neither. */
 export function withPartsOf<T>(value: T, model: unknown): T {
@@ -27,8 +28,7 @@ function objectWithPartsOf(value: JsonObject, model: JsonObject): JsonObject {
   return isEqual && count === modelNames.length ? model : copy;
 }
 
-const maxFamilies = 4096;
-const lastOfFamily = new Map<string, WeakRef<KubernetesObject>>();
+const lastOfFamily = new BoundedCache<WeakRef<KubernetesObject>>(cacheBytes.small);
 
 /**
  * Returns `object` in the form in which it is kept, and a weak reference to that. The pods of one controller differ in
@@ -40,7 +40,6 @@ export function shareWithSiblings<T extends KubernetesObject>(object: T): [T, We
   const family = `${object.kind}/${namespace}/${generateName}`;
   const shared = withPartsOf(object, lastOfFamily.get(family)?.deref());
   const reference = new WeakRef(shared);
-  if (lastOfFamily.size === maxFamilies) lastOfFamily.clear();
-  lastOfFamily.set(family, reference);
+  lastOfFamily.set(family, reference, 0);
   return [shared, reference];
 }

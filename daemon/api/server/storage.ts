@@ -1,7 +1,8 @@
+import { heapBytes } from '../../lib/heap-size.ts';
 import { encryptedStore, type Keyrings } from '../../store/encryption/encrypted-store.ts';
 import type { Store } from '../../store/store.ts';
 import { EncryptionKeys } from '../encryption/encryption-keys.ts';
-import { formatMebibytes, heapBytes, memoryBudget } from '../memory-budget.ts';
+import { formatMebibytes, memoryBudget } from '../memory-budget.ts';
 import { trackUpdate } from '../patch/managed-fields.ts';
 import { Registry } from '../registry/registry.ts';
 import { followServiceRanges, reserveForServices } from '../registry/service-reservations.ts';

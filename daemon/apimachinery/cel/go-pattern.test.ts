@@ -1,5 +1,5 @@
 import t from 'tap';
-import { compileGoPattern, patternProblem } from './go-pattern.ts';
+import { matchesGoPattern, patternProblem } from './go-pattern.ts';
 
 t.test('patterns are read as Go reads them', async (t) => {
   const cases: readonly (readonly [string, string, boolean])[] = [
@@ -11,7 +11,7 @@ t.test('patterns are read as Go reads them', async (t) => {
     ['^\\Qa.b\\E$', 'axb', false],
     ['^\\pL+$', 'Grün', true],
   ];
-  for (const [pattern, text, matches] of cases) t.equal(compileGoPattern(pattern).test(text), matches, pattern);
+  for (const [pattern, text, matches] of cases) t.equal(matchesGoPattern(pattern, text), matches, pattern);
 });
 
 t.test('what is no pattern of Go is told in its words', async (t) => {
@@ -19,10 +19,10 @@ t.test('what is no pattern of Go is told in its words', async (t) => {
   t.equal(patternProblem('+'), 'error parsing regexp: missing argument to repetition operator: `+`');
   t.equal(patternProblem('(a'), 'error parsing regexp: missing closing ): `(a`');
   t.equal(patternProblem('a(?=b)'), 'error parsing regexp: invalid or unsupported Perl syntax: `(?=`');
-  t.throws(() => compileGoPattern('['), /error parsing regexp: missing closing \]: `\[`/);
+  t.throws(() => matchesGoPattern('[', ''), /error parsing regexp: missing closing \]: `\[`/);
 });
 
 t.test('no text makes a pattern take for ever', async (t) => {
   // A backtracking engine would take 2^100 steps.
-  t.equal(compileGoPattern('^(a+)+$').test(`${'a'.repeat(100)}b`), false);
+  t.equal(matchesGoPattern('^(a+)+$', `${'a'.repeat(100)}b`), false);
 });

@@ -1,32 +1,68 @@
 import { RE2JS, RE2JSException } from 're2js';
+import { BoundedCache, cacheBytes, textBytes } from '../../lib/bounded-cache.ts';
 
-const mostPatterns = 10_000;
-const patterns = new Map<string, RE2JS | RE2JSException>();
+interface Compiled {
+  readonly regex: RE2JS;
+  /** What the cache has counted for the automaton. */
+  automatonBytes: number;
+}
 
-function compiled(pattern: string): RE2JS | RE2JSException {
+/** A string: why the pattern is invalid. */
+const patterns = new BoundedCache<Compiled | string>(cacheBytes.large);
+
+/** A dozen characters can compile to megabytes: a repeat is unrolled, and a one-pass program copies the class for each step. */
+function programBytes(regex: RE2JS): number {
+  const steps: readonly { runes: readonly number[] }[] = regex.re2().onepass?.inst ?? [];
+  const onePassBytes = steps.reduce((sum, { runes }) => sum + 600 + 6 * runes.length, 0);
+  const unicodeClasses = regex.pattern().match(/\\p/gi)?.length ?? 0;
+  return 8192 + 200 * regex.programSize() + onePassBytes + 16_384 * unicodeClasses;
+}
+
+/** The automaton grows with the texts that it reads, to 8 MiB. */
+function automatonBytes(regex: RE2JS): number {
+  const automaton = regex.re2().lazyDFA;
+  return automaton === null ? 0 : automaton.maxMem - automaton.memBudget;
+}
+
+function compiled(pattern: string): Compiled | string {
   let result = patterns.get(pattern);
   if (result === undefined) {
     try {
-      result = RE2JS.compile(pattern);
+      result = { regex: RE2JS.compile(pattern), automatonBytes: 0 };
     } catch (error) {
       if (!(error instanceof RE2JSException)) throw error;
-      result = error;
+      result = error.message;
     }
-    if (patterns.size >= mostPatterns) patterns.clear();
-    patterns.set(pattern, result);
+    patterns.set(pattern, result, typeof result === 'string' ? textBytes(result) : programBytes(result.regex));
   }
+  return result;
+}
+
+function valid(pattern: string): Compiled {
+  const result = compiled(pattern);
+  if (typeof result === 'string') throw new Error(result);
   return result;
 }
 
 /** What Go's parser says of a pattern that is none: "error parsing regexp: missing closing ): `(`". */
 export function patternProblem(pattern: string): string | undefined {
   const result = compiled(pattern);
-  return result instanceof RE2JSException ? result.message : undefined;
+  return typeof result === 'string' ? result : undefined;
 }
 
-/** A pattern in Go's syntax, which takes linear time whatever text it meets. Throws on one that has a `patternProblem`. */
-export function compileGoPattern(pattern: string): RE2JS {
-  const result = compiled(pattern);
-  if (result instanceof RE2JSException) throw new Error(result.message);
-  return result;
+/** Whether a pattern in Go's syntax occurs in `text`, in linear time. Throws on one that has a `patternProblem`. */
+export function matchesGoPattern(pattern: string, text: string): boolean {
+  const entry = valid(pattern);
+  const isMatch = entry.regex.test(text);
+  const bytes = automatonBytes(entry.regex);
+  if (bytes !== entry.automatonBytes) {
+    entry.automatonBytes = bytes;
+    patterns.set(pattern, entry, programBytes(entry.regex) + bytes);
+  }
+  return isMatch;
+}
+
+/** Finds the pattern's matches in `text`. Throws as `matchesGoPattern` does. */
+export function goPatternMatcher(pattern: string, text: string): ReturnType<RE2JS['matcher']> {
+  return valid(pattern).regex.matcher(text);
 }

@@ -56,6 +56,12 @@ export class Program {
     return this.#tree.type!;
   }
 
+  /** Estimates the memory that the tree and its evaluator take. */
+  get bytes(): number {
+    const count = (node: Expression): number => partsOf(node).reduce((sum, part) => sum + count(part), 1);
+    return 1000 + 400 * count(this.#tree);
+  }
+
   uses(variable: string): boolean {
     const isIn = (node: Expression): boolean =>
       node.kind === 'name' ? node.name === variable : partsOf(node).some(isIn);

@@ -16,13 +16,29 @@ export function isCustomSchema(name: string): boolean {
   return name.startsWith(customPrefix);
 }
 
-const definitions = new Map<string, CustomSchema>();
+interface Slot {
+  schema: CustomSchema;
+}
+
+/** A slot lives as long as a handle that names it: a request in flight may outlast its CRD. */
+const slotOfHandle = new WeakMap<object, Slot>();
+const slots = new Map<string, WeakRef<Slot>>();
+const unusedNames = new FinalizationRegistry<string>((name) => {
+  if (slots.get(name)?.deref() === undefined) slots.delete(name);
+});
 
 /** Publishes or replaces the schema that a handle names. */
-export function setCustomSchema(name: string, definition: CustomSchema): void {
-  definitions.set(name, definition);
+export function setCustomSchema(handle: { readonly definition: string }, schema: CustomSchema): void {
+  let slot = slots.get(handle.definition)?.deref();
+  if (slot === undefined) {
+    slot = { schema };
+    slots.set(handle.definition, new WeakRef(slot));
+    unusedNames.register(slot, handle.definition);
+  }
+  slot.schema = schema;
+  slotOfHandle.set(handle, slot);
 }
 
 export function customSchema(name: string): CustomSchema | undefined {
-  return definitions.get(name);
+  return slots.get(name)?.deref()?.schema;
 }

@@ -1,5 +1,6 @@
 import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import { BoundedCache, cacheBytes, textBytes } from '../../lib/bounded-cache.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedSemaphore } from '../../lib/semaphore.ts';
 import { BackOff } from '../back-off.ts';
@@ -89,7 +90,7 @@ export function createImageManager(
   const records = new PullRecords(recordsDirectory, runtime);
   const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
   const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
-  const lastErrors = new Map<string, string>();
+  const lastErrors = new BoundedCache<string>(cacheBytes.small);
   // Pods that want the same image take turns, and all but the first find its layers there.
   const images = new KeyedSemaphore(1);
   const registries = new KeyedSemaphore(PULLS_PER_REGISTRY);
@@ -161,7 +162,8 @@ export function createImageManager(
       } catch (error) {
         options.signal?.throwIfAborted();
         backOff.next(key);
-        lastErrors.set(key, errorMessage(error));
+        const message = errorMessage(error);
+        lastErrors.set(key, message, textBytes(message));
         throw error;
       }
     });

@@ -5,12 +5,12 @@ import type { TokenReview } from '../../apimachinery/types/authentication-v1.ts'
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import { subjectaccessreviews, tokenreviews } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { own } from '../../lib/own-keys.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { HttpError } from './http-error.ts';
 
 const REMEMBER_MS = { yes: 300_000, no: 30_000 };
-const MAX_REMEMBERED = 1000;
 const SUPERUSERS = 'system:masters';
 
 const verbs: Readonly<Record<string, string>> = {
@@ -46,7 +46,7 @@ export const urlOf = (request: IncomingMessage): URL => new URL(request.url ?? '
 export class AccessControl {
   readonly #client: ApiClient;
   readonly #nodeName: string;
-  readonly #remembered = new Map<string, { until: number; value: unknown }>();
+  readonly #remembered = new BoundedCache<{ until: number; value: unknown }>(cacheBytes.small);
 
   constructor(client: ApiClient, nodeName: string) {
     this.#client = client;
@@ -122,8 +122,11 @@ export class AccessControl {
     const known = this.#remembered.get(key);
     if (known !== undefined && performance.now() < known.until) return known.value as T;
     const value = await ask();
-    if (this.#remembered.size >= MAX_REMEMBERED) this.#remembered.clear();
-    this.#remembered.set(key, { until: performance.now() + REMEMBER_MS[isYes(value) ? 'yes' : 'no'], value });
+    this.#remembered.set(
+      key,
+      { until: performance.now() + REMEMBER_MS[isYes(value) ? 'yes' : 'no'], value },
+      jsonBytes(value),
+    );
     return value;
   }
 }

@@ -44,9 +44,17 @@ export interface PodSummary {
 const shortestWindow = 900_000_000n;
 const longestWindow = 120_000_000_000n;
 
+interface Sample {
+  readonly at: bigint;
+  readonly used: bigint;
+  readonly rate: number | undefined;
+  /** By this process's monotonic clock. */
+  readonly seenAt: bigint;
+}
+
 /** CPU use between two looks at a container, by its id, in billionths of a core. */
 export class UsageRates {
-  readonly #last = new Map<string, { readonly at: bigint; readonly used: bigint; readonly rate: number | undefined }>();
+  readonly #last = new Map<string, Sample>();
 
   /** `at`: nanoseconds; `used`: billionths of a core's seconds, since the container started. */
   rate(id: string, at: bigint, used: bigint): number | undefined {
@@ -57,8 +65,12 @@ export class UsageRates {
     const rate = isRecent ? Number(((used - before.used) * 1_000_000_000n) / window) : undefined;
     // What was looked at last stands last, and what stands first goes first.
     this.#last.delete(id);
-    this.#last.set(id, { at, used, rate });
-    if (this.#last.size > 10_000) this.#last.delete(this.#last.keys().next().value as string);
+    const now = process.hrtime.bigint();
+    this.#last.set(id, { at, used, rate, seenAt: now });
+    for (const [oldId, { seenAt }] of this.#last) {
+      if (now - seenAt <= longestWindow) break;
+      this.#last.delete(oldId);
+    }
     return rate;
   }
 }

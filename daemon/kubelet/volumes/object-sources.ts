@@ -2,6 +2,7 @@ import { apiError, isApiError } from '../../apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { configmaps, persistentvolumeclaims, persistentvolumes, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import type { VolumeSources } from './plugin.ts';
 import type { TokenManager } from './service-account-token.ts';
 
@@ -21,14 +22,13 @@ export function createObjectSources(
   client: Pick<ApiClient, 'get'>,
   tokens: TokenManager,
 ): VolumeSources & { expire(): void } {
-  const cache = new Map<string, Entry>();
+  const cache = new BoundedCache<Entry>(cacheBytes.medium);
 
   function read<T extends KubernetesObject>(resource: Resource<T>, name: string, namespace?: string): Promise<T> {
     const key = `${resource.resource}/${namespace ?? ''}/${name}`;
     const now = performance.now();
     const cached = cache.get(key);
     if (cached !== undefined && now < cached.until) return cached.object as Promise<T>;
-    if (cache.size > 1000) for (const [old, entry] of cache) if (entry.until <= now) cache.delete(old);
     const object = client
       .get(resource, namespace === undefined ? { name } : { namespace, name })
       .catch((error: unknown) => {
@@ -36,9 +36,13 @@ export function createObjectSources(
         if (!isApiError(error, 'NotFound')) throw error;
         throw apiError('NotFound', `${resource.kind.toLowerCase()} ${JSON.stringify(name)} not found`);
       });
-    cache.set(key, { until: now + TIME_TO_LIVE_MS, object });
-    // A failure is not kept: the pod is waiting for the object to appear.
-    object.catch(() => cache.delete(key));
+    const entry = { until: now + TIME_TO_LIVE_MS, object };
+    cache.set(key, entry, 0);
+    object.then(
+      (found) => cache.get(key) === entry && cache.set(key, entry, jsonBytes(found)),
+      // A failure is not kept: the pod is waiting for the object to appear.
+      () => cache.delete(key),
+    );
     return object;
   }
 

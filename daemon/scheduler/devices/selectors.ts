@@ -1,6 +1,7 @@
 import { deviceMatcher } from '../../apimachinery/cel/device-selector.ts';
 import { CelCompileError, CelRuntimeError } from '../../apimachinery/cel/errors.ts';
 import type { Device, DeviceSelector } from '../../apimachinery/types/resource-v1.ts';
+import { BoundedCache, cacheBytes } from '../../lib/bounded-cache.ts';
 import type { PoolDevice } from './pools.ts';
 import type { SearchBudget } from './search-budget.ts';
 
@@ -13,15 +14,15 @@ interface Compiled {
   readonly results: WeakMap<Device, Selection>;
 }
 
-const maxCompiled = 200;
-const compiled = new Map<string, Compiled>();
+/** The most that a program was measured to take, for each character of its source. */
+const bytesPerCharacter = 260;
+const compiled = new BoundedCache<Compiled>(cacheBytes.medium);
 
 function compile(expression: string): Compiled {
   let entry = compiled.get(expression);
   if (entry === undefined) {
     entry = { matches: deviceMatcher(expression), results: new WeakMap() };
-    if (compiled.size >= maxCompiled) compiled.delete(compiled.keys().next().value!);
-    compiled.set(expression, entry);
+    compiled.set(expression, entry, bytesPerCharacter * expression.length);
   }
   return entry;
 }

@@ -1,11 +1,12 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { type ClusterEvent, nodeOf } from '../cluster-event.ts';
 import { NodeInfo } from '../node-info.ts';
 import { type Rejection, rejection, type SchedulerPlugin } from '../plugin.ts';
 import { type PodInfo, podInfoOf } from '../pod-info.ts';
 
 const tooManyPods = rejection('Too many pods');
-const insufficient = new Map<string, Rejection>();
+const insufficient = new BoundedCache<Rejection>(cacheBytes.small);
 
 /** Each combination of lacking resources is one shared object. */
 function lacking(names: readonly string[], unresolvable: boolean): Rejection {
@@ -16,7 +17,7 @@ function lacking(names: readonly string[], unresolvable: boolean): Rejection {
       reasons: names.map((name) => (name === 'pods' ? 'Too many pods' : `Insufficient ${name}`)),
       unresolvable,
     };
-    insufficient.set(key, known);
+    insufficient.set(key, known, jsonBytes(known));
   }
   return known;
 }

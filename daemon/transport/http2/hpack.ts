@@ -1,3 +1,4 @@
+import { BoundedCache, cacheBytes } from '../../lib/bounded-cache.ts';
 import { type Field, field, type Headers, headersOf } from './headers.ts';
 import { huffmanLengths, staticTable } from './hpack-tables.ts';
 
@@ -163,9 +164,8 @@ function integer(prefix: number, value: number): string {
 
 const literal = (text: string): string => integer(7, text.length) + text;
 
-const encodedNames = new Map<string, string>();
 /** Servers whose answers are passed on choose names, too. */
-const maxEncodedNames = 256;
+const encodedNames = new BoundedCache<string>(cacheBytes.small);
 
 function encodedName(name: string): string {
   let encoded = encodedNames.get(name);
@@ -173,8 +173,7 @@ function encodedName(name: string): string {
     const lower = name.toLowerCase();
     const index = staticTable.findIndex((entry) => entry[0] === lower) + 1;
     encoded = integer(4, index) + (index === 0 ? literal(lower) : '');
-    if (encodedNames.size === maxEncodedNames) encodedNames.clear();
-    encodedNames.set(name, encoded);
+    encodedNames.set(name, encoded, encoded.length);
   }
   return encoded;
 }

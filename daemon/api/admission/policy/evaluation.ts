@@ -5,6 +5,7 @@ import { type Program, tryCompile, type Variables } from '../../../apimachinery/
 import { dyn } from '../../../apimachinery/cel/types.ts';
 import type { Value } from '../../../apimachinery/cel/values.ts';
 import type { MatchCondition, Variable } from '../../../apimachinery/types/admissionregistration-v1.ts';
+import { BoundedCache, cacheBytes, textBytes } from '../../../lib/bounded-cache.ts';
 import { admissionEnvironment } from './environment.ts';
 
 /** An expression of a webhook or policy that could not be evaluated: its failure policy says what follows. */
@@ -21,8 +22,7 @@ export class OutOfBudgetError extends PolicyEvaluationError {
   }
 }
 
-const mostPrograms = 10_000;
-const programs = new Map<string, Program | CelCompileError>();
+const programs = new BoundedCache<Program | CelCompileError>(cacheBytes.large);
 
 /** What is stored has been held against the place where it stands: here every expression may name everything. */
 function programOf(expression: string): Program | CelCompileError {
@@ -30,8 +30,8 @@ function programOf(expression: string): Program | CelCompileError {
   if (program === undefined) {
     const environment = admissionEnvironment({ params: dyn, variables: dyn, isMutation: true });
     program = tryCompile(expression, { ...environment, isStored: true });
-    if (programs.size >= mostPrograms) programs.clear();
-    programs.set(expression, program);
+    const bytes = program instanceof CelCompileError ? 1000 + textBytes(program.message) : program.bytes;
+    programs.set(expression, program, bytes);
   }
   return program;
 }

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { parseExact, stringifyExact } from '../../../apimachinery/exact-json.ts';
 import type { WebhookClientConfig } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Service } from '../../../apimachinery/types/core-v1.ts';
+import { BoundedCache, cacheBytes } from '../../../lib/bounded-cache.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
 import { sendRequest, type TextResponse, targetOf, textChunks } from '../../../transport/http/client.ts';
 import { type Dialer, DialingAgent } from '../../../transport/http/dialer.ts';
@@ -62,11 +63,15 @@ async function send(
   throw new Error(`stopped after ${maxRedirects} redirects`);
 }
 
+/** An agent with its TLS sessions. */
+const agentBytes = 8192;
+
 /** Calls webhooks over HTTPS: by URL, or by the Service in front of them. Connections are kept. */
 export class WebhookClient {
   readonly #registry: Registry;
   readonly #egress: Egress;
-  readonly #agents = new Map<string, Agent>();
+  /** By CA bundle. The connections of an evicted agent close when they have been idle for a while. */
+  readonly #agents = new BoundedCache<Agent>(cacheBytes.medium);
 
   constructor(registry: Registry, egress: Egress) {
     this.#egress = egress;
@@ -131,7 +136,7 @@ export class WebhookClient {
     if (agent === undefined) {
       const ca = caBundle === undefined ? {} : { ca: Buffer.from(caBundle, 'base64').toString() };
       agent = new (isExternal ? ProxyAgent : DialingAgent)({ ...ca, ...trustWholeBundle, ...keepAliveOptions });
-      this.#agents.set(key, agent);
+      this.#agents.set(key, agent, agentBytes + key.length);
     }
     return agent;
   }

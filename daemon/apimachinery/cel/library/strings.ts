@@ -1,7 +1,6 @@
-import type { RE2JS } from 're2js';
 import { matching, reading, spend, times } from '../cost.ts';
 import { fail } from '../errors.ts';
-import { compileGoPattern, patternProblem } from '../go-pattern.ts';
+import { goPatternMatcher, matchesGoPattern, patternProblem } from '../go-pattern.ts';
 import { longTypeName, typeOfValue, type Value } from '../values.ts';
 import { type Extent, forEach, type Library } from './library.ts';
 
@@ -94,13 +93,13 @@ const quoteEscapes: Readonly<Record<string, string>> = {
 const toBeEscaped = /[\x07-\r"\\]/g;
 const quote = (text: string): string => `"${text.replace(toBeEscaped, (sign) => `\\${quoteEscapes[sign] ?? sign}`)}"`;
 
-function patternOf(pattern: string, prefix = ''): RE2JS {
+function checked(pattern: string, prefix = ''): string {
   const problem = patternProblem(pattern);
-  return problem === undefined ? compileGoPattern(pattern) : fail(prefix + problem);
+  return problem === undefined ? pattern : fail(prefix + problem);
 }
 
 function findAll(text: string, pattern: string, most = -1n): string[] {
-  const matcher = patternOf(pattern, 'Illegal regex: ').matcher(text);
+  const matcher = goPatternMatcher(checked(pattern, 'Illegal regex: '), text);
   const found: string[] = [];
   let end = -1;
   while ((most < 0n || found.length < most) && matcher.find()) {
@@ -112,7 +111,7 @@ function findAll(text: string, pattern: string, most = -1n): string[] {
   return found;
 }
 
-const matches = (text: string, pattern: string): boolean => patternOf(pattern).test(text);
+const matches = (text: string, pattern: string): boolean => matchesGoPattern(checked(pattern), text);
 
 const once = { cost: (text: Extent) => reading(text.most), size: (text: Extent) => text.most };
 const twice = (text: Extent): number => Math.ceil(text.most * 0.2);
