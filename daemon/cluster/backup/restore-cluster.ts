@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Config, kebab } from '../../config/options.ts';
 import { optionRowOf, type RestoredOptions, restoredOptionsName } from '../../config/restored-options.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import { fenceKey } from '../../store/fence-key.ts';
 import { restoreStore } from '../../store/snapshot/restore.ts';
@@ -11,7 +12,8 @@ import { claimKey } from '../external-etcd/cluster-claim.ts';
 import { serverKeys } from '../external-etcd/server-registry.ts';
 import { markerName } from '../external-etcd/store-choice.ts';
 import { type ClusterConfig, readMembership, writeMembership } from '../join/membership-file.ts';
-import { writeSecretFile } from '../pki/pki.ts';
+import { addSuccessors, readSuccessors, replacedClusterIds, signSuccessor } from '../pki/ca-successors.ts';
+import { readOptional, writeSecretFile } from '../pki/pki.ts';
 import { holderOf } from '../run-dir.ts';
 import { addToKeyFile, keyFileOf, readKeyFile } from '../secrets-encryption/key-file.ts';
 import { rememberedSettingsName } from '../settings/node-settings.ts';
@@ -135,6 +137,23 @@ function draftKeys(draft: string, { label, config: { dataDir } }: RestoreCluster
   ].flat();
 }
 
+/** Has this server's CA name the snapshot's as its successor, for the servers that the restore leaves out. Returns a hint if it cannot. */
+function draftSuccessor(draft: string, { label, config }: RestoreClusterOptions): string[] {
+  const [own, restored] = [join(config.dataDir, 'pki'), join(draft, 'pki')];
+  const [ownKey, restoredKey] = [readOptional(own, 'ca.key'), readOptional(restored, 'ca.key')];
+  if (ownKey === '' || restoredKey === '') return [];
+  const earlier = readSuccessors(own);
+  const ids = [replacedClusterIds(earlier), label?.clusterId ?? [], replacedClusterId(config) ?? []].flat();
+  let line: string;
+  try {
+    line = signSuccessor(ownKey, restoredKey, [...new Set(ids)]);
+  } catch (error) {
+    return [`${own}/ca.key is unusable (${errorMessage(error)}), so the old servers may not exit: keep them off`];
+  }
+  addSuccessors(restored, `${earlier}\n${line}`);
+  return [];
+}
+
 /**
  * Makes the data directory of one server of a **new** cluster out of a snapshot: its store, the old cluster's keys and its settings.
  * Servers of the old cluster that are none of the new one are removed; agents stay and find their way back. All of it is there
@@ -162,7 +181,11 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
   const { result, keptIn } = await replaceState(dataDir, names, async (draft) => {
     const revision = await draftStore(draft, options);
     if (settings !== undefined) draftMembership(draft, settings, options);
-    const hints = [...draftKeys(draft, options), ...(label === undefined ? [] : draftOptions(draft, label, config))];
+    const hints = [
+      ...draftKeys(draft, options),
+      ...draftSuccessor(draft, options),
+      ...(label === undefined ? [] : draftOptions(draft, label, config)),
+    ];
     return { revision, hints };
   });
   return { ...result, keptIn };

@@ -1,5 +1,6 @@
 // The server's side of another server's join.
 
+import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import type { JoinServerRequest, JoinServerResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
@@ -7,6 +8,7 @@ import { type Member, StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
 import { isExternal } from '../cluster-store.ts';
 import type { ExternalEtcd } from '../external-etcd/external-etcd.ts';
+import { readSuccessors, successorsFile } from '../pki/ca-successors.ts';
 import { crossSignedFile } from '../pki/cross-signed.ts';
 import { caRows } from '../pki/layout.ts';
 import { retiredKeysFile } from '../pki/pki.ts';
@@ -123,5 +125,6 @@ function pkiFiles(context: JoinContext): { path: string; text: string }[] {
     { path: 'sa.pub', text: serviceAccount.publicKey },
     { path: retiredKeysFile, text: retiredPublicKeys },
     { path: crossSignedFile, text: crossSigned },
+    { path: successorsFile, text: readSuccessors(join(context.config.dataDir, 'pki')) },
   ].filter(({ text }) => text !== '');
 }

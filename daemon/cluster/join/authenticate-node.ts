@@ -17,6 +17,7 @@ import type { JoinContext } from './join-context.ts';
 import { clusterSettings } from './join-settings.ts';
 import { canonicalAddress } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
+import { replacedReason } from './replaced-store.ts';
 
 const joinAgain = (why: string, advice = rejoinAdvice): Refusal =>
   new Refusal(status.UNAUTHENTICATED, `${why}: ${advice}`);
@@ -71,9 +72,8 @@ export async function checkMembership(
   { certificate, signature, clusterId }: BelongRequest,
 ): Promise<BelongResponse> {
   const { node, held } = identifyNode(context, certificate, certificate, signature);
-  const { store, config } = context;
-  if (await succeeds(store, clusterId))
-    return { removed: true, reason: `the cluster was reset or restored on ${config.nodeName}`, settings: undefined };
+  const { store } = context;
+  if (await succeeds(store, clusterId)) return { removed: true, reason: replacedReason(context), settings: undefined };
   const removed = isRemoved(context, held);
   const settings = await clusterSettings(context);
   if (!removed && clusterId !== 0n && !isExternal(store)) await requireMember(context, store, node, clusterId);

@@ -1,18 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { status } from '@grpc/grpc-js';
-import { JoinError } from './join-call.ts';
+import { type JoinAddress, JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
 
 const timeoutMs = 10_000;
 
-/**
- * The CA, PEM, that stands at the end of the chain a server shows, if it is the one with that hash. Nothing is sent:
- * the connection serves to look at the chain, and only what the hash vouches for is trusted afterwards. Throws otherwise.
- */
-export async function caOf(address: { host: string; port: number }, hash: string): Promise<string> {
+/** The certificates that a server shows, not verified. Nothing is sent. */
+export function chainOf(address: JoinAddress): Promise<X509Certificate[]> {
   const shown = `${address.host}:${address.port}`;
-  const chain = await new Promise<X509Certificate[]>((resolve, reject) => {
+  return new Promise<X509Certificate[]>((resolve, reject) => {
     const socket = connect({ ...address, rejectUnauthorized: false, timeout: timeoutMs });
     socket.once('timeout', () => socket.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)));
     socket.once('error', (error) =>
@@ -29,6 +26,15 @@ export async function caOf(address: { host: string; port: number }, hash: string
       resolve(certificates);
     });
   });
+}
+
+/**
+ * The CA, PEM, that stands at the end of the chain a server shows, if it is the one with that hash. Nothing is sent:
+ * the connection serves to look at the chain, and only what the hash vouches for is trusted afterwards. Throws otherwise.
+ */
+export async function caOf(address: JoinAddress, hash: string): Promise<string> {
+  const shown = `${address.host}:${address.port}`;
+  const chain = await chainOf(address);
   const signingCa = chain.find((certificate) => certificate.ca && caHash(certificate) === hash);
   if (signingCa === undefined)
     throw new Error(

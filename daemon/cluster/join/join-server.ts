@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { Server, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
 import {
   type BelongRequest,
+  type CheckReplacedRequest,
   type ConfirmStepRequest,
   type JoinAgentRequest,
   type JoinServer as JoinHandlers,
@@ -25,6 +26,7 @@ import { proofKeys } from './bootstrap-tokens.ts';
 import type { JoinContext, JoinServerOptions } from './join-context.ts';
 import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
+import { checkReplaced } from './replaced-store.ts';
 import { channelBindingOfCall, isNodeProof, serverProof } from './secret-proof.ts';
 import { caHash } from './token.ts';
 import { tokenFileFlags } from './token-file.ts';
@@ -75,6 +77,7 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
     joinServer: unary((request: JoinServerRequest) => joinServer(context, request)),
     renewAgent: unary((request: RenewAgentRequest, source) => renewAgent(context, request, source)),
     belong: unary((request: BelongRequest) => checkMembership(context, request)),
+    checkReplaced: unary(({ clusterId }: CheckReplacedRequest) => checkReplaced(context, clusterId)),
     confirmStep: unary((request: ConfirmStepRequest) => confirmRotationStep(context, request)),
   };
   // Agents keep their connections, and a host that is gone does not close its own.

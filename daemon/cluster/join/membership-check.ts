@@ -1,12 +1,14 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { hostOf } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers, UnknownCaError } from './ask-servers.ts';
-import { type JoinAddress, JoinError, KeptJoinConnection } from './join-call.ts';
+import { defaultJoinPort, type JoinAddress, JoinError, KeptJoinConnection } from './join-call.ts';
 import { reachableServers } from './reachable-servers.ts';
+import { askIfReplaced } from './replaced-store.ts';
 
 export interface MembershipCheckOptions {
   /** The node's certificate `kubelet`, as it is now. */
@@ -50,6 +52,11 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   let wasAnswered = false;
+  const end = (reason: string): void => {
+    if (stopped) return;
+    stopped = true;
+    options.onRemoved(reason);
+  };
   const askAnyOf = async (servers: readonly string[]): Promise<void> => {
     const request = { certificate: pair.cert, signature: proveHolder(pair.cert, pair.key), clusterId };
     const known = { servers, joinPort: options.joinPort, join: wasAnswered ? undefined : options.join };
@@ -71,15 +78,24 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
       const [answering] = found;
       if (answering !== undefined && !servers.includes(answering)) options.onServers(found);
     }
-    if (!removed) return;
-    stopped = true;
-    options.onRemoved(reason);
+    if (removed) end(reason);
   };
+  /** A server that locks this one out may belong to the cluster that has replaced this one. */
+  const askAsServer = (server: string): Promise<void> =>
+    askAnyOf([server]).catch(async (error: unknown) => {
+      if (!isLockedOut(error)) throw error;
+      const address = { host: hostOf(server), port: options.joinPort ?? defaultJoinPort };
+      const reason = await askIfReplaced(address, options.ca(), clusterId).catch((err: unknown) => {
+        logger.debug({ err, server }, 'that server does not prove that it has replaced this store');
+        throw error;
+      });
+      end(reason);
+    });
   const ask = async (): Promise<void> => {
     const servers = await options.servers();
     if (servers.length === 0) return;
     if (clusterId === 0n) return askAnyOf(servers);
-    const answers = await Promise.allSettled(servers.map((server) => askAnyOf([server])));
+    const answers = await Promise.allSettled(servers.map(askAsServer));
     const failures = answers.filter((answer) => answer.status === 'rejected');
     const lockout = failures.find(({ reason }) => isLockedOut(reason));
     if (lockout !== undefined || failures.length === answers.length) throw (lockout ?? failures[0])?.reason;

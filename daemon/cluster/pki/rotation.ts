@@ -6,6 +6,7 @@ import { Mutex } from '../../lib/mutex.ts';
 import { certificatesOf, publicKeysOf } from '../../transport/tls/bundle.ts';
 import { createCa, createSigningKey, type KeyPair } from '../../transport/tls/certificate.ts';
 import { type Phase, phaseOf, type Step } from '../../transport/tls/rotation-step.ts';
+import { addSuccessors, signSuccessor } from './ca-successors.ts';
 import { addCrossSigned, crossSignedFile } from './cross-signed.ts';
 import { caRows } from './layout.ts';
 import type { LivePki } from './live-pki.ts';
@@ -45,6 +46,7 @@ export async function writeCas(directory: string, phase: Phase, cas: Partial<Pki
     if (name === 'ca' && wanted.key !== current.key) {
       const chain = await addCrossSigned(readOptional(directory, crossSignedFile), current, next.cert);
       writeSecretFile(join(directory, crossSignedFile), chain);
+      addSuccessors(directory, signSuccessor(current.key, next.cert));
     }
     if (wanted.cert !== current.cert) writePair(directory, name, wanted);
   }

@@ -34,6 +34,8 @@ const signed = ({ pair }: Credential, text = ''): object =>
 export const methodRows: readonly MethodRow[] = [
   // Only a proof for the caller's own TLS session: see daemon/cluster/join/join-secrets.test.ts.
   { method: 'Join/ProveSecret', admits: [], request: ({ token = '' }: Credential) => ({ proof: Buffer.from(token) }) },
+  // Only the id of a replaced store, whoever names it: see daemon/cluster/join/replaced-store.test.ts.
+  { method: 'Join/CheckReplaced', admits: [], request: { clusterId: 1n } },
   { method: 'Join/JoinAgent', admits: ['agent token', 'server token'], request: joining() },
   { method: 'Join/JoinServer', admits: ['server token'], request: joining({ usesExternalEtcd: true }) },
   { method: 'Join/RenewAgent', admits: ['agent'], request: signed },
