@@ -5,6 +5,7 @@ import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './clus
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir, holderOf } from './cluster/run-dir.ts';
 import { addConfigOptions, type Config, ConfigError, resolveConfig } from './config/config.ts';
+import { kebab } from './config/options.ts';
 import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
 import { errorMessage } from './lib/errors.ts';
@@ -76,6 +77,15 @@ addConfigOptions(command.command('leave'), warn)
     flags = { ...command.opts(), ...own, leave: true };
   });
 
+addConfigOptions(command.command('rejoin <server>'), warn)
+  .description(
+    "Replaces this node's certificates and store with new ones from <server>, then exits. With --role server,agent it makes an agent a server. Pods, volumes, images and your files stay.",
+  )
+  .exitOverride()
+  .action((server: string, own: Record<string, unknown>) => {
+    flags = { ...command.opts(), ...own, join: server, rejoin: true };
+  });
+
 function fail(message: string, code = 1): never {
   process.stderr.write(`balsad: ${withSources(message, given)}\n`);
   process.exit(code);
@@ -110,7 +120,15 @@ async function run(): Promise<void> {
   command.parse();
   given = givenOptions(flags, process.env);
   let config = resolveConfig(given);
-  requirePrivileges(config, (['leave', 'clean', 'stopAll'] as const).find((name) => flags[name] === true) ?? 'start');
+  const order = (['leave', 'rejoin', 'clean', 'stopAll'] as const).find((name) => flags[name] === true);
+  requirePrivileges(config, order ?? 'start');
+  if (order === 'rejoin') {
+    const other = ['clean', 'clusterReset', 'stopAll', 'moveToEtcd'].find((name) => flags[name] !== undefined);
+    if (other !== undefined) throw new ConfigError(`rejoin cannot be used with --${kebab(other)}`);
+    for (const warning of warnings) warnOnStderr(warning);
+    const { rejoin } = await import('./node/rejoin.ts');
+    return rejoin(config, (text) => process.stdout.write(`${text}\n`));
+  }
   if (flags['leave'] === true) {
     if (flags['clusterReset'] === true) throw new ConfigError('leave cannot be used with --cluster-reset');
     if (flags['stopAll'] === true) throw new ConfigError('leave cannot be used with --stop-all');

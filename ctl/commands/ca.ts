@@ -12,7 +12,7 @@ export function addCa(program: Command): void {
     .description(
       'replace the CAs, certificates and service account tokens while the cluster runs, and delete the join tokens',
     )
-    .option('--force', 'wait only 30 s for nodes and pods: unreachable nodes will have to join again', false)
+    .option('--force', 'wait only 30 s for nodes and pods: unreachable nodes will need balsad rejoin', false)
     .addOption(jsonOption())
     .action(async (flags: OutputFlags & { force: boolean }) => {
       const client = connect(program.opts<ConnectionFlags>(), AuthoritiesClient);

@@ -15,11 +15,10 @@ export class LeftClusterError extends Error {
 }
 
 /** The way back for a node whose identity is of no use any more. */
-export const rejoinAdvice = 'run balsad --clean --keep-volumes on the node and join again';
+export const rejoinAdvice = 'run balsad rejoin <server> --token <token> on the node';
 
-/** The same for a node that its cluster may still list. */
-export const replaceAdvice = (node = '<name>'): string =>
-  `run balsactl node remove ${node} on a server if the cluster lists it, then ${rejoinAdvice}`;
+/** Under another name it is another node, without the pods and volumes of this one. */
+export const renameAdvice = 'run balsad --clean --keep-volumes on the node and join again';
 
 /** Its first line is the time; a second one may say why. */
 const fileOf = (dataDir: string): string => join(dataDir, 'removed');
@@ -47,7 +46,5 @@ export function endRemoved(dataDir: string, why = ''): void {
 export function refuseRemoved(dataDir: string): void {
   if (!wasRemoved(dataDir)) return;
   const [since, why = ''] = readFileSync(fileOf(dataDir), 'utf8').trim().split('\n');
-  throw new LeftClusterError(
-    `this node left its cluster on ${since}${inParentheses(why)}: run balsad --clean --keep-volumes before it joins one again`,
-  );
+  throw new LeftClusterError(`this node left its cluster on ${since}${inParentheses(why)}: to use it, ${rejoinAdvice}`);
 }

@@ -24,7 +24,7 @@ function isWritable(directory: string): boolean {
 }
 
 /** Throws when this user is not root and the command needs root. Writes nothing. A server that runs no pods needs none. */
-export function requirePrivileges(config: Config, command: 'start' | 'clean' | 'leave' | 'stopAll'): void {
+export function requirePrivileges(config: Config, command: 'start' | 'clean' | 'leave' | 'rejoin' | 'stopAll'): void {
   if (isPrivileged()) return;
   const { dataDir, runDir } = config;
   const asRoot = 'run balsad as root (sudo)';

@@ -39,15 +39,20 @@ export function writeRunRecord(config: Config, logger: Logger): void {
   }
 }
 
+const read = (file: string): Promise<string> => readFile(file, 'utf8').catch(ifMissing(''));
+
+export async function readRunRecord(runDir: string): Promise<RunRecord | undefined> {
+  const text = await read(fileIn(runDir));
+  return text === '' ? undefined : JSON.parse(text);
+}
+
 /** Finds the record of the node with this data directory, in `runDir` or where its containerd has its socket. */
 export async function findRunRecord({ dataDir, runDir }: Config): Promise<RunRecord | undefined> {
-  const read = (file: string): Promise<string> => readFile(file, 'utf8').catch(ifMissing(''));
   const real = (path: string): Promise<string> => realpath(path).catch(ifMissing(path));
   const containerdConfig = await read(join(dataDir, 'containerd/config.toml'));
   const used = /["']([^"'\n]+)\/containerd-\w{8}\/containerd\.sock["']/.exec(containerdConfig)?.[1];
   for (const directory of [used ?? [], runDir].flat()) {
-    const text = await read(fileIn(directory));
-    const record: RunRecord | undefined = text === '' ? undefined : JSON.parse(text);
+    const record = await readRunRecord(directory);
     if (record !== undefined && (await real(record.options.dataDir)) === (await real(dataDir))) return record;
   }
   return undefined;

@@ -2,25 +2,16 @@ import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { wasRemoved } from '../cluster/left-cluster.ts';
-import { claimRunDir, holderOf, stopDaemon } from '../cluster/run-dir.ts';
+import { claimRunDir, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
 import { connectRuntime } from '../kubelet/cri.ts';
 import { unmountBelow } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { endShim, findShims } from '../kubelet/stray-shims.ts';
 import type { Logger } from '../lib/logger.ts';
-import { runProgram } from '../lib/run-program.ts';
 import { removeDataPlane, resumeContainerd } from './clean.ts';
 import { findRunRecord, ownNetworkNamespace } from './run-record.ts';
-
-const unit = 'balsad.service';
-
-/** systemd would restart a daemon that got only a signal. */
-async function stopUnitOf(pid: number | undefined): Promise<void> {
-  if (pid === undefined || !existsSync('/run/systemd/system')) return;
-  const { stdout } = await runProgram('systemctl', ['show', '--property=MainPID', '--value', unit]);
-  if (Number(stdout) === pid) await runProgram('systemctl', ['stop', unit], { timeoutMs: 120_000 });
-}
+import { isRunByService, stopService } from './service.ts';
 
 /** Returns what failed. */
 async function stopPods(config: Config, logger: Logger): Promise<string[]> {
@@ -48,7 +39,7 @@ export async function stopAll(given: Config, logger: Logger): Promise<void> {
       `--stop-all: the node ran in another network namespace, ${record.networkNamespace}: run this command there`,
     );
   const config = { ...given, ...record.options };
-  await stopUnitOf(holderOf(config.runDir));
+  if (await isRunByService(config)) await stopService();
   await stopDaemon(config.runDir);
   await stopWorkloads(config, logger);
 }

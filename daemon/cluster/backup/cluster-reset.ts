@@ -55,7 +55,7 @@ async function requireBestSurvivor(config: Config, others: readonly Member[], re
     const { name } = others[index]!;
     if (answer.status === 'rejected' && isUnknownCa(errorMessage(answer.reason)))
       throw new Error(
-        `${name} runs with other CAs, so this server may have missed a rotation and all writes since: join this one again, or stop ${name} to give its data up`,
+        `${name} runs with other CAs, so this server may have missed a rotation and all writes since: run balsad rejoin here, or stop ${name} to give its data up`,
       );
     // Servers that do not answer are what a reset is for.
     const store = answer.status === 'fulfilled' ? answer.value.store : undefined;

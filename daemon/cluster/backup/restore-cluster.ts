@@ -13,6 +13,7 @@ import { serverKeys } from '../external-etcd/server-registry.ts';
 import { markerName } from '../external-etcd/store-choice.ts';
 import { type ClusterConfig, readMembership, writeMembership } from '../join/membership-file.ts';
 import { addSuccessors, readSuccessors, replacedClusterIds, signSuccessor } from '../pki/ca-successors.ts';
+import { copyForeignPkiFiles } from '../pki/foreign-files.ts';
 import { readOptional, writeSecretFile } from '../pki/pki.ts';
 import { holderOf } from '../run-dir.ts';
 import { addToKeyFile, keyFileOf, readKeyFile } from '../secrets-encryption/key-file.ts';
@@ -180,6 +181,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
   const settings = label?.settings ?? readMembership(dataDir)?.settings;
   const { result, keptIn } = await replaceState(dataDir, names, async (draft) => {
     const revision = await draftStore(draft, options);
+    copyForeignPkiFiles(dataDir, draft);
     if (settings !== undefined) draftMembership(draft, settings, options);
     const hints = [
       ...draftKeys(draft, options),

@@ -120,5 +120,5 @@ export async function* rotateCas(options: RotationOptions): Progress {
   yield { text: 'the key of service account tokens is replaced' };
   if (tokens > 0) yield { text: `join tokens deleted: ${tokens}` };
   yield* forPods.reportSkipped('restart the pods that cannot reach the API');
-  yield* forNodes.reportSkipped('remove them (balsactl node remove) and join them again');
+  yield* forNodes.reportSkipped('run balsad rejoin on each');
 }

@@ -78,7 +78,7 @@ export async function claimEtcd(store: Store, claimant: Claimant): Promise<void>
     throw refusal(
       isNew
         ? 'holds another Balsa cluster. To add this server to it, start with --join, --token and --role server. A new cluster needs an etcd of its own'
-        : "holds another Balsa cluster than this server's (pki/sa.pub differs): correct the option. If this server missed a CA rotation, remove it and join it again",
+        : "holds another Balsa cluster than this server's (pki/sa.pub differs): correct the option. If this server missed a CA rotation, run balsad rejoin <server> --token <token> here",
     );
   if ((await store.range({ ...objects, limit: 1, keysOnly: true })).kvs.length > 0)
     throw refusal(

@@ -1,13 +1,13 @@
 // The server's side of an agent's join, and of the renewal of its certificates.
 
 import { status } from '@grpc/grpc-js';
-import type {
-  CertificateRequest,
-  ConfirmStepRequest,
-  ConfirmStepResponse,
-  JoinAgentRequest,
+import {
+  type CertificateRequest,
+  type ConfirmStepRequest,
+  type ConfirmStepResponse,
+  type JoinAgentRequest,
   JoinAgentResponse,
-  RenewAgentRequest,
+  type RenewAgentRequest,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -27,11 +27,9 @@ export async function joinAgent(
   source: string | undefined,
 ): Promise<JoinAgentResponse> {
   await admitNode(context, 'agent', request, source);
-  return issueCertificates(
-    context,
-    { name: request.nodeName, ip: await agentAddress(context, request.nodeIp) },
-    request.requests,
-  );
+  const ip = await agentAddress(context, request.nodeIp);
+  if (request.rejoin?.dryRun) return JoinAgentResponse.create();
+  return issueCertificates(context, { name: request.nodeName, ip }, request.requests);
 }
 
 export async function renewAgent(

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
-import type { JoinServerRequest, JoinServerResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { type JoinServerRequest, JoinServerResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { type Member, StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
@@ -39,6 +39,7 @@ export async function joinServer(context: JoinContext, request: JoinServerReques
         : 'this cluster is stored in an external etcd: join with the --store-endpoints of its servers',
     );
   const added = await (isExternal(store) ? addServer(context, store, request) : addMember(context, store, request));
+  if (added === undefined) return JoinServerResponse.create();
   return {
     ...added,
     settings: await clusterSettings(context),
@@ -47,43 +48,68 @@ export async function joinServer(context: JoinContext, request: JoinServerReques
   };
 }
 
+/** Returns undefined for a dry run. */
 async function addServer(
   context: JoinContext,
   { servers }: ExternalEtcd,
   request: JoinServerRequest,
-): Promise<AddedServer> {
-  const { nodeName, nodeIp } = request;
-  // A join that was cut off may be repeated.
-  const other = (await servers.list()).find(({ name, address, state }) =>
-    name === nodeName ? state !== 'joining' : canonicalAddress(address) === canonicalAddress(nodeIp),
-  );
+): Promise<AddedServer | undefined> {
+  const { nodeName, nodeIp, rejoin } = request;
+  const other = (await servers.list()).find(({ name, address, state }) => {
+    const isAtAddress = canonicalAddress(address) === canonicalAddress(nodeIp);
+    if (name !== nodeName) return isAtAddress;
+    // A join that was cut off may be repeated.
+    return state !== 'joining' && !(rejoin !== undefined && isAtAddress);
+  });
   if (other !== undefined) throw takenBy(other.name, `the server ${other.name} has that name or address`);
+  if (rejoin?.dryRun) return undefined;
   await servers.admit(nodeName, nodeIp);
   // Read once it is listed: a rotation either sees the new server, or has given its key to this one by now.
   return { memberId: 0n, clusterId: 0n, members: [], secretsKeys: secretsKeysFor(context, request) };
 }
 
+const serverIsDown = (): Refusal =>
+  new Refusal(
+    status.UNAVAILABLE,
+    'a server is down: start it, or take it out with `balsactl member remove`, before another joins',
+  );
+
+/** The member that gives way: that of a join that was cut off, or of a server that rejoins. Refuses before anything is changed. */
+async function replacedMember(
+  { membership, store }: RunningStore,
+  { peerUrl, nodeName, rejoin }: JoinServerRequest,
+): Promise<Member | undefined> {
+  const members = await store.members();
+  const replaced = members.find(({ peerUrls }) => peerUrls.includes(peerUrl));
+  if (replaced !== undefined && replaced.name !== '' && (rejoin === undefined || replaced.name !== nodeName))
+    throw takenBy(replaced.name, `${peerUrl} is that of the member ${replaced.name}`);
+  if (rejoin === undefined) return replaced;
+  const others = members.filter((member) => member !== replaced && !member.isLearner);
+  if (replaced?.isLearner === false && others.length < 2)
+    throw new Refusal(
+      status.FAILED_PRECONDITION,
+      `the only other server has no quorum without ${nodeName}: run \`balsactl member remove ${nodeName}\` there first or, if ${nodeName} does not start, \`balsad --cluster-reset\``,
+    );
+  if (!(await membership.areUp(others.map(({ id }) => id)))) throw serverIsDown();
+  return replaced;
+}
+
+/** Returns undefined for a dry run. */
 async function addMember(
   context: JoinContext,
-  { membership, store, clusterId }: RunningStore,
+  running: RunningStore,
   request: JoinServerRequest,
-): Promise<AddedServer> {
-  // What a join left behind that was cut off: a member that has never started.
-  for (const member of await store.members()) {
-    if (!member.peerUrls.includes(request.peerUrl)) continue;
-    if (member.name !== '') throw takenBy(member.name, `${request.peerUrl} is that of the member ${member.name}`);
-    await membership.remove(member.id);
-  }
+): Promise<AddedServer | undefined> {
+  const { membership, store, clusterId } = running;
+  const replaced = await replacedMember(running, request);
+  if (request.rejoin?.dryRun) return undefined;
+  if (replaced !== undefined) await membership.remove(replaced.id);
   let added: Member;
   try {
     added = await membership.add([request.peerUrl], true, maxLearners);
   } catch (error) {
     if (isTransientStoreError(error)) throw error;
-    if (error instanceof StoreError && error.code === 'unhealthy_cluster')
-      throw new Refusal(
-        status.UNAVAILABLE,
-        'a server is down: start it, or take it out with `balsactl member remove`, before another joins',
-      );
+    if (error instanceof StoreError && error.code === 'unhealthy_cluster') throw serverIsDown();
     if (!(error instanceof GrpcError)) throw error;
     throw new Refusal(
       status.FAILED_PRECONDITION,

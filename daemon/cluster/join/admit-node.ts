@@ -2,9 +2,10 @@
 
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
+import type { JoinAgentRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
 import { encryptionLockout } from '../../apimachinery/network-encryption.ts';
-import { podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { readEncryptionSetting } from '../../client/encryption-setting.ts';
@@ -14,13 +15,17 @@ import { cidrsContain } from '../../lib/ip.ts';
 import { version } from '../../lib/version.ts';
 import { skewProblem } from '../../lib/version-skew.ts';
 import type { Member } from '../../store/store.ts';
+import { certificatesOf } from '../../transport/tls/bundle.ts';
 import { backdateMs } from '../../transport/tls/certificate.ts';
 import { isExternal } from '../cluster-store.ts';
+import { isProof, nodeOf } from './agent-certificates.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
 import type { JoinContext } from './join-context.ts';
 import { canonicalAddress } from './node-addresses.ts';
 import { Refusal, takenBy } from './refusal.ts';
 import type { TokenRole } from './token.ts';
+
+type JoinRequest = Omit<JoinAgentRequest, 'requests'>;
 
 /** More, and certificates that one makes are not valid yet for the other. */
 const maxClockDifferenceSeconds = backdateMs / 1000;
@@ -37,7 +42,7 @@ export function clockProblem(theirSeconds: bigint, nowMs: number): string | unde
 export async function admitNode(
   context: JoinContext,
   role: TokenRole,
-  node: { token: string; nodeName: string; nodeIp: string; version: string; unixSeconds: bigint },
+  node: JoinRequest,
   source?: string,
 ): Promise<void> {
   const { client, logger } = context;
@@ -58,7 +63,7 @@ export async function admitNode(
   if (skew !== undefined) throw new Refusal(status.FAILED_PRECONDITION, skew);
   const wrongClock = clockProblem(node.unixSeconds, Date.now());
   if (wrongClock !== undefined) throw new Refusal(status.FAILED_PRECONDITION, wrongClock);
-  const { nodeName, nodeIp } = node;
+  const { nodeName, nodeIp, rejoin } = node;
   if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > 253)
     throw new Refusal(status.INVALID_ARGUMENT, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
   if (ownCertificates(context).some((certificate) => certificate.checkHost(nodeName) !== undefined))
@@ -67,17 +72,44 @@ export async function admitNode(
   const present = (await client.list(nodes)).items;
   const replaced = present.find(({ metadata }) => metadata.name === nodeName);
   // A reinstalled machine has nothing but a token to show, so the name of a NotReady agent is free.
-  if (replaced?.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True'))
-    throw takenBy(nodeName, `a node ${nodeName} is in the cluster and Ready: choose another --node-name`);
+  if (replaced?.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True')) {
+    if (rejoin === undefined)
+      throw takenBy(nodeName, `a node ${nodeName} is in the cluster and Ready: choose another --node-name`);
+    // A clone has the keys too, but another address.
+    const addresses = internalIpsOf(replaced);
+    const isAtAddress = addresses.some((each) => canonicalAddress(each) === address);
+    if (!isAtAddress || !(token.role === 'server' || holdsKeyOfNode(context, node)))
+      throw new Refusal(status.ABORTED, `the node ${nodeName} is Ready at ${addresses[0]}, and may be another machine`);
+  }
   await checkPodRanges(context, address, present, replaced);
-  await refuseServerName(context, role, nodeName, nodeIp);
+  await refuseServerName(context, role, node);
   const holder = await context.addresses.otherHolder(nodeName, address, source);
   if (holder !== undefined) throw takenBy(holder, `the address ${nodeIp} is that of the node ${holder}`);
+  if (rejoin?.dryRun) return;
   await context.addresses.forget(nodeName);
   const fields = { node: nodeName, address: nodeIp, role, token: token.id };
-  logger.info(fields, 'a node joins');
+  logger.info(fields, rejoin === undefined ? 'a node joins' : 'a node rejoins');
   if (replaced !== undefined)
-    logger.warn(fields, 'the joining node takes over the name and the pods of a NotReady node');
+    logger.warn(fields, `the joining node takes over the name and the pods of a ${rejoin ? '' : 'NotReady '}node`);
+}
+
+/** Whether the request proves that it comes from the holder of a certificate that the node could use now. */
+function holdsKeyOfNode({ pki, removedNodes }: JoinContext, { rejoin, token, nodeName }: JoinRequest): boolean {
+  if (!rejoin?.certificate) return false;
+  let held: X509Certificate;
+  try {
+    held = new X509Certificate(rejoin.certificate);
+    if (!isProof(token, held, rejoin.signature)) return false;
+  } catch {
+    // A damaged certificate is a reason to rejoin, and proves nothing.
+    return false;
+  }
+  return (
+    nodeOf(held)?.name === nodeName &&
+    Date.parse(held.validTo) >= Date.now() &&
+    certificatesOf(pki.cas.ca.cert).some((ca) => held.verify(ca.publicKey)) &&
+    !removedNodes.isRevoked({ node: nodeName, validFrom: Date.parse(held.validFrom) })
+  );
 }
 
 /** The address in its canonical form. Refuses one by which an agent could pass for a server. */
@@ -129,10 +161,16 @@ export async function serverNamed(context: JoinContext, name: string): Promise<M
 }
 
 /** A server need not have a Node. One that repeats its own join is checked when it is added. */
-async function refuseServerName(context: JoinContext, role: TokenRole, name: string, nodeIp: string): Promise<void> {
+async function refuseServerName(context: JoinContext, role: TokenRole, node: JoinRequest): Promise<void> {
+  const { nodeName: name, nodeIp } = node;
   const server = await serverNamed(context, name);
   if (server === undefined) return;
   const isAtAddress = server.peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(nodeIp));
   if (role === 'server' && (isAtAddress || isExternal(context.store))) return;
-  throw takenBy(name, `the name ${name} is a server's: choose another with --node-name`);
+  if (node.rejoin === undefined) throw takenBy(name, `the name ${name} is a server's: choose another with --node-name`);
+  const remove = `balsactl ${isExternal(context.store) ? 'node' : 'member'} remove ${name}`;
+  throw new Refusal(
+    status.ALREADY_EXISTS,
+    `${name} is a server at ${server.peerUrls.map(hostOf).join()}. If this machine is that server, and has a new address or is to be an agent, run \`${remove}\` on another server first`,
+  );
 }

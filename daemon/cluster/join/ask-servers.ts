@@ -1,7 +1,7 @@
 import { errorMessage } from '../../lib/errors.ts';
 import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
-import { replaceAdvice } from '../left-cluster.ts';
+import { rejoinAdvice } from '../left-cluster.ts';
 import { caOf } from './ca-check.ts';
 import { type Caller, callJoinServer, defaultJoinPort, isUnknownCa, type JoinAddress, JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
@@ -22,7 +22,7 @@ export class UnknownCaError extends Error {
 
   constructor(host: string) {
     super(
-      `the server at ${host} has other CAs than this node, as after a rotation that the node missed or a restore from before one. If that is its cluster, ${replaceAdvice()}. If that server went back to an old disk image, replace it instead`,
+      `the server at ${host} has other CAs than this node, as after a rotation that the node missed or a restore from before one. If that is its cluster, ${rejoinAdvice}. If that server went back to an old disk image, rejoin that one instead`,
     );
   }
 }

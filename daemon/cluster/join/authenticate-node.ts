@@ -9,7 +9,7 @@ import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import { succeeds } from '../backup/former-servers.ts';
 import { isExternal } from '../cluster-store.ts';
-import { rejoinAdvice, replaceAdvice } from '../left-cluster.ts';
+import { rejoinAdvice } from '../left-cluster.ts';
 import { lifetimeOf } from '../pki/pki.ts';
 import { serverNamed } from './admit-node.ts';
 import { isProof, nodeOf } from './agent-certificates.ts';
@@ -19,8 +19,7 @@ import { canonicalAddress } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
 import { replacedReason } from './replaced-store.ts';
 
-const joinAgain = (why: string, advice = rejoinAdvice): Refusal =>
-  new Refusal(status.UNAUTHENTICATED, `${why}: ${advice}`);
+const joinAgain = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
 
 /**
  * Admits who holds the certificate of a node that still belongs to the cluster, and has signed `text` with its key. For this, and
@@ -59,8 +58,7 @@ function identifyNode(
   }
   const node = nodeOf(held);
   const issuer = certificatesOf(pki.cas.ca.cert).find((signingCa) => held.verify(signingCa.publicKey));
-  if (node === undefined || issuer === undefined)
-    throw joinAgain('this certificate is none of a node of this cluster', replaceAdvice(node?.name));
+  if (node === undefined || issuer === undefined) throw joinAgain('this certificate is none of a node of this cluster');
   // A certificate older than its CA's was issued under an implausible clock: its time to be renewed began with the CA's renewal.
   if (Math.max(Date.parse(held.validTo), Date.parse(issuer.validFrom)) + lifetimeOf(held) < Date.now())
     throw joinAgain(`the certificate of ${node.name} expired on ${held.validTo}, too long ago to be renewed`);
@@ -92,5 +90,5 @@ async function requireMember(
       name === node.name || peerUrls.some((url) => canonicalAddress(hostOf(url)) === canonicalAddress(node.ip)),
   );
   if (!isListed || clusterId !== running.clusterId)
-    throw joinAgain(`${node.name} is no member of the store of ${context.config.nodeName}`, replaceAdvice(node.name));
+    throw joinAgain(`${node.name} is no member of the store of ${context.config.nodeName}`);
 }

@@ -49,10 +49,13 @@ export class JoinError extends Error {
   readonly isRefusal: boolean;
   /** The server was not reached, or cannot answer now. */
   readonly isUnavailable: boolean;
+  /** A rejoin has to wait until the node of that name is NotReady. */
+  readonly isNodeReady: boolean;
 
   constructor({ code, details }: Pick<ServiceError, 'code' | 'details'>) {
     super(withClockHint(details));
     this.isUnavailable = code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED;
+    this.isNodeReady = code === status.ABORTED;
     this.isRefusal = code === status.UNAUTHENTICATED;
   }
 }

@@ -4,9 +4,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Metadata } from '@grpc/grpc-js';
 import type {
+  CertificateRequest,
   ClusterSettings,
   JoinAgentResponse,
   JoinServerResponse,
+  Rejoin,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { Config } from '../../config/config.ts';
 import { optionRows } from '../../config/options.ts';
@@ -17,7 +19,7 @@ import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { version } from '../../lib/version.ts';
 import { hasMarker, hasServed, writeMarker } from '../external-etcd/store-choice.ts';
-import { rejoinAdvice, replaceAdvice } from '../left-cluster.ts';
+import { rejoinAdvice, renameAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { removedNodesFile, writeRemovedNodes } from '../pki/removed-nodes.ts';
 import { addToKeyFile } from '../secrets-encryption/key-file.ts';
@@ -32,7 +34,7 @@ import { type Caller, callJoinServer, JoinError, parseJoinAddress } from './join
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
 import { reachableServers, requireReachableServer } from './reachable-servers.ts';
 import { tokenForSecret } from './secret-proof.ts';
-import { type JoinToken, parseToken } from './token.ts';
+import { bearerOf, type JoinToken, parseToken } from './token.ts';
 import { credentialFromFiles, isJoinSecret, type JoinSecret } from './token-file.ts';
 
 /** What a server says is read by the same rules as what a user writes. */
@@ -50,23 +52,40 @@ const unixSeconds = (): bigint => BigInt(Math.floor(Date.now() / 1000));
 
 const pkiDir = (config: Config): string => join(config.dataDir, 'pki');
 
-async function joinAsAgent(config: Config, call: Caller, token: string): Promise<Membership> {
+/** What admits a node. `token` is `<id>.<secret>`. */
+interface Admission {
+  readonly token: string;
+  readonly rejoin: Rejoin | undefined;
+}
+
+function askAsAgent(
+  { nodeName, nodeIp }: Config,
+  call: Caller,
+  admission: Admission,
+  requests: CertificateRequest[] = [],
+): Promise<JoinAgentResponse> {
+  const request = { ...admission, nodeName, nodeIp, requests, version, unixSeconds: unixSeconds() };
+  return call((client, options, done) => client.joinAgent(request, new Metadata(), options, done));
+}
+
+function askAsServer(config: Config, call: Caller, admission: Admission): Promise<JoinServerResponse> {
+  const request = {
+    ...admission,
+    nodeName: config.nodeName,
+    nodeIp: config.nodeIp,
+    peerUrl: httpsUrl(config.nodeIp, config.storePeerPort),
+    takesSecretsKeys: true,
+    usesExternalEtcd: config.storeEndpoints.length > 0,
+    version,
+    unixSeconds: unixSeconds(),
+  };
+  return call((client, options, done) => client.joinServer(request, new Metadata(), options, done));
+}
+
+async function joinAsAgent(config: Config, call: Caller, admission: Admission): Promise<Membership> {
   const made = await requestCertificates(config.nodeName);
-  const reply = await call<JoinAgentResponse>((client, options, done) =>
-    client.joinAgent(
-      {
-        token,
-        nodeName: config.nodeName,
-        nodeIp: config.nodeIp,
-        requests: made.map(({ name, csr }) => ({ name, csr })),
-        version,
-        unixSeconds: unixSeconds(),
-      },
-      new Metadata(),
-      options,
-      done,
-    ),
-  );
+  const requests = made.map(({ name, csr }) => ({ name, csr }));
+  const reply = await askAsAgent(config, call, admission, requests);
   if (reply.settings === undefined) throw new Error('the server names no settings of the cluster');
   const apiServers = await reachableServers(reply.settings, [], reply.ca);
   await requireReachableServer(apiServers, parseJoinAddress(config.join).host, reply.ca);
@@ -83,25 +102,8 @@ async function joinAsAgent(config: Config, call: Caller, token: string): Promise
   };
 }
 
-async function joinAsServer(config: Config, call: Caller, token: string): Promise<Membership> {
-  const usesExternalEtcd = config.storeEndpoints.length > 0;
-  const reply = await call<JoinServerResponse>((client, options, done) =>
-    client.joinServer(
-      {
-        token,
-        nodeName: config.nodeName,
-        nodeIp: config.nodeIp,
-        peerUrl: httpsUrl(config.nodeIp, config.storePeerPort),
-        takesSecretsKeys: true,
-        usesExternalEtcd,
-        version,
-        unixSeconds: unixSeconds(),
-      },
-      new Metadata(),
-      options,
-      done,
-    ),
-  );
+async function joinAsServer(config: Config, call: Caller, admission: Admission): Promise<Membership> {
+  const reply = await askAsServer(config, call, admission);
   if (reply.settings === undefined) throw new Error('the server names no settings of the cluster');
   for (const { path, text } of reply.files) {
     if (!/^([a-z-]+\/)?[a-z-]+\.(crt|key|pub)$/.test(path))
@@ -121,7 +123,7 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
     disable: reply.settings.disabledParts,
     ...(reply.settings.apiAddress === '' ? {} : { apiAddress: reply.settings.apiAddress }),
   };
-  if (usesExternalEtcd) {
+  if (config.storeEndpoints.length > 0) {
     writeMarker(config.dataDir);
     return joined;
   }
@@ -135,14 +137,30 @@ async function joinAsServer(config: Config, call: Caller, token: string): Promis
   };
 }
 
-async function enrol(config: Config, token: JoinToken, logger: Logger): Promise<Membership> {
+async function withJoinServer<Result>(
+  config: Config,
+  token: JoinToken,
+  use: (call: Caller) => Promise<Result>,
+): Promise<Result> {
   const address = parseJoinAddress(config.join);
-  const ca = await caOf(address, token.caHash);
-  logger.info({ server: config.join, role: config.role }, 'joining');
-  return callJoinServer(address, ca, (call) => {
-    const secret = `${token.id}.${token.secret}`;
-    return config.role.includes('server') ? joinAsServer(config, call, secret) : joinAsAgent(config, call, secret);
+  return callJoinServer(address, await caOf(address, token.caHash), use);
+}
+
+/** Joins, and writes the keys and settings to the data directory. The caller writes the membership. */
+export function enrol(config: Config, token: JoinToken, logger: Logger, rejoin?: Rejoin): Promise<Membership> {
+  return withJoinServer(config, token, (call) => {
+    logger.info({ server: config.join, role: config.role }, 'joining');
+    const admission = { token: bearerOf(token), rejoin };
+    return (config.role.includes('server') ? joinAsServer : joinAsAgent)(config, call, admission);
   });
+}
+
+/** Throws if the server would refuse the rejoin. Writes nothing. */
+export async function checkRejoin(config: Config, token: JoinToken, rejoin: Rejoin): Promise<void> {
+  const admission = { token: bearerOf(token), rejoin: { ...rejoin, dryRun: true } };
+  await withJoinServer<unknown>(config, token, (call) =>
+    (config.role.includes('server') ? askAsServer : askAsAgent)(config, call, admission),
+  );
 }
 
 /** Machines that are set up together start in any order, so this waits for the server without a limit. */
@@ -182,7 +200,7 @@ function atCurrentAddress(known: Membership, { nodeIp, storePeerPort }: Config):
 
 export const ownClusterError = ({ dataDir }: Config): Error =>
   new Error(
-    `${dataDir} holds a cluster of its own: start without --join to keep it. To join another, choose another --data-dir, or save a snapshot and give this one up with balsad --clean --keep-volumes`,
+    `${dataDir} holds a cluster of its own: start without --join to keep it. To give it up for another, ${rejoinAdvice}`,
   );
 
 /**
@@ -198,12 +216,12 @@ export async function joinedCluster(
   if (known !== undefined) {
     if (known.nodeName !== config.nodeName)
       throw new Error(
-        `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}. To rename it, ${rejoinAdvice}`,
+        `this node joined its cluster with the nodeName ${known.nodeName}, and now has ${config.nodeName}: say --node-name ${known.nodeName}. To rename it, ${renameAdvice}`,
       );
     // Without --join, the server role may only be the default.
     if (config.join !== '' && config.role.includes('server') && !known.role.includes('server'))
       logger.warn(
-        `--role is ignored: this node joined as an agent. To make it a server, ${replaceAdvice(known.nodeName)}`,
+        `--role is ignored: this node joined as an agent. To make it a server, run balsad rejoin <server> --role server,agent --token <token>`,
       );
     const current = { ...atCurrentAddress(known, config), settings: withDualStackAddress(known.settings, config) };
     if (known.nodeIp !== config.nodeIp)

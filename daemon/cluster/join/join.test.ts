@@ -170,7 +170,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   for (const flags of [[], ['--join=n1'], ['--join=n1', '--role=server,agent']])
     t.same(await joinedCluster(configFromArguments([...named, ...flags]), recording), joined);
   t.equal(roleWarnings.length, 1);
-  t.match(roleWarnings[0], /--role is ignored.*balsactl node remove n2/);
+  t.match(roleWarnings[0], /--role is ignored.*balsad rejoin <server> --role server,agent/);
   const renamed = configFromArguments([...named, '--node-name', 'n7']);
   await t.rejects(joinedCluster(renamed, logger), /joined its cluster with the nodeName n2/);
   const moved = configFromArguments([...named.slice(0, 4), '--node-ip', '10.9.8.77']);

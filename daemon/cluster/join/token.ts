@@ -30,6 +30,9 @@ export function caHash(certificate: X509Certificate): string {
     .digest('hex');
 }
 
+/** The part of a token that is sent to the server. */
+export const bearerOf = ({ id, secret }: JoinToken): string => `${id}.${secret}`;
+
 export function formatToken({ id, secret, caHash: hash }: JoinToken): string {
   return `${id}.${secret}@sha256:${hash}`;
 }

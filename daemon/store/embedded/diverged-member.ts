@@ -5,8 +5,8 @@ import type { Logger } from '../../lib/logger.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
 
 export const divergedAdvice =
-  'this disk is from before the other servers joined, as after going back to an old disk image: run balsactl node remove <this node> on another server ' +
-  '(without a quorum, balsad --cluster-reset there), then run balsad --clean --keep-volumes here and join again. To give up their data instead, stop them and reset this server';
+  'this disk is from before the other servers joined, as after going back to an old disk image: run balsad rejoin <server> --token <token> here ' +
+  '(if the others have no quorum, first balsad --cluster-reset on one of them). To give up their data instead, stop them and reset this server';
 
 export class DivergedMemberError extends Error {
   override readonly name = 'DivergedMemberError';

@@ -15,11 +15,11 @@ export class StoreDamagedError extends StoreError {
 }
 
 export const recoveryAdvice =
-  'if this is the only server, run balsactl snapshot restore --replace <file>; otherwise remove this server and join it again';
+  'if this is the only server, run balsactl snapshot restore --replace <file>; otherwise run balsad rejoin <server> --token <token>';
 
 const lostWrites =
-  'it lacks writes that it had confirmed, as after going back to an old disk image: run balsactl node remove <this node> on another server, ' +
-  'then run balsad --clean --keep-volumes here and join again. If the others have no quorum without this server, start it again instead';
+  'it lacks writes that it had confirmed, as after going back to an old disk image: run balsad rejoin <server> --token <token> here. ' +
+  'If the others have no quorum without this server, start it again instead';
 
 /** Returns why a running store has stopped: one line for damage and disk errors, the stack for a bug. */
 export function describeFailure(error: unknown): string {

@@ -35,7 +35,7 @@ export class MembershipChanges {
     if (!isLearner) checkQuorumAfter(members, 1, undefined);
     // A dead member is removed before another takes its place: with both, fewer could fail than before. A learner is to vote, too.
     const voters = members.filter((member) => !member.isLearner).map((member) => member.id);
-    if ((await this.#heardFrom(voters, voters.length)).size < voters.length) throw storeError('unhealthy_cluster');
+    if (!(await this.areUp(voters))) throw storeError('unhealthy_cluster');
     checkPeerUrls(members, peerUrls);
     if (isLearner && members.filter((member) => member.isLearner).length >= learnerLimit) {
       throw refused('too many learner members in cluster');
@@ -44,6 +44,11 @@ export class MembershipChanges {
     const record = { id, name: '', peerUrls, clientUrls: [] };
     await this.#change([{ type: isLearner ? 'addLearner' : 'addVoter', id }], record);
     return { id: BigInt(id), name: '', peerUrls, clientUrls: [], isLearner };
+  }
+
+  /** Whether the leader hears from all of these members. */
+  async areUp(ids: readonly bigint[]): Promise<boolean> {
+    return (await this.#heardFrom(ids, ids.length)).size === ids.length;
   }
 
   async remove(id: bigint): Promise<void> {

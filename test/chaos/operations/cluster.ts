@@ -61,12 +61,28 @@ export class Cluster {
     this.writes.push(name);
   }
 
+  /** The address of another server, and a token. */
+  async invitation(host: Host, role = host.role): Promise<[string, string]> {
+    const server = this.serverOtherThan(host);
+    const create = () => server.balsactl('token', 'create', `--role=${role}`);
+    const { stdout } = await eventually('a token is created', create, timeoutMs, 2000);
+    return [server.address, stdout.trim()];
+  }
+
   /** Starts a join, and does not wait for it. */
   async join(host: Host): Promise<void> {
-    const server = this.serverOtherThan(host);
-    const create = () => server.balsactl('token', 'create', `--role=${host.role}`);
-    const { stdout } = await eventually('a token is created', create, timeoutMs, 2000);
-    host.start([`--join=${server.address}`, `--token=${stdout.trim()}`]);
+    const [server, token] = await this.invitation(host);
+    host.start([`--join=${server}`, `--token=${token}`]);
+  }
+
+  /** Runs `balsad rejoin`, and starts the node without waiting for it. */
+  async rejoin(host: Host): Promise<void> {
+    const [server, token] = await this.invitation(host);
+    const command = () => host.node.balsad('rejoin', server, `--token=${token}`);
+    await eventually(`${host.name} rejoins`, command, timeoutMs, 2000);
+    await host.kill();
+    host.isRemoved = false;
+    host.start();
   }
 
   /** Removes the node, if the cluster lists it. */

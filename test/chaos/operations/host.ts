@@ -8,7 +8,7 @@ export const timeoutMs = 180_000;
 /** One machine, and what its administrator knows of it. */
 export class Host {
   readonly node: TestNode;
-  readonly role: 'server' | 'agent';
+  role: 'server' | 'agent';
   /** `spare`: it holds no state. `away`: it is switched off. `on`: it has to work, or say what to do. */
   state: 'spare' | 'on' | 'away' = 'spare';
   daemon: 'ended' | 'starting' | 'ready' = 'ended';
@@ -16,8 +16,6 @@ export class Host {
   mayBeLockedOut = false;
   /** It was removed, so it must ask. */
   isRemoved = false;
-  /** An old disk image was put on it in this step. */
-  isOverwritten = false;
   flags: readonly string[] = [];
   #logOffset = 0;
   #running: Promise<void> = Promise.resolve();
@@ -60,6 +58,18 @@ export class Host {
     await this.kill();
     await this.node.balsad('--clean', '--keep-volumes');
     Object.assign(this, { state: 'spare', mayBeLockedOut: false, isRemoved: false, flags: [] });
+  }
+
+  /** Those of its processes that have this word on their command lines. */
+  processes(word: string): number[] {
+    const wordsOf = (pid: number): string[] => {
+      try {
+        return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split(/[\0/]/);
+      } catch {
+        return []; // It has ended.
+      }
+    };
+    return this.node.ownProcesses().filter((pid) => wordsOf(pid).includes(word));
   }
 
   /** The first such line since its start. */

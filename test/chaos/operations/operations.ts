@@ -7,6 +7,7 @@ import { killProcesses } from '../../harness/commands.ts';
 import { eventually } from '../../harness/test-node.ts';
 import type { Cluster } from './cluster.ts';
 import { type Host, timeoutMs } from './host.ts';
+import { promote, rejoin } from './rejoin.ts';
 import { settle } from './settle.ts';
 
 export interface Operation {
@@ -122,6 +123,11 @@ export const operations: Readonly<Record<string, Operation>> = {
     on: (cluster) => cluster.hostsThatAre('spare').filter(({ role }) => role === 'agent' || noServerIsAway(cluster)),
     run: (cluster, host, killAfterMs) => cluster.join(host).then(() => crash(host, killAfterMs)),
   },
+  rejoin: { on: dispensable, run: rejoin },
+  promote: {
+    on: (cluster) => (cluster.agent.state === 'on' && noServerIsAway(cluster) ? [cluster.agent] : []),
+    run: promote,
+  },
   leave: {
     on: (cluster) =>
       cluster
@@ -190,7 +196,7 @@ export const operations: Readonly<Record<string, Operation>> = {
     async run(cluster, host) {
       await host.kill();
       copy(cluster.images.get(host), host.node.dataDir);
-      Object.assign(host, { mayBeLockedOut: true, isOverwritten: true });
+      host.mayBeLockedOut = true;
       host.start([]);
     },
   },

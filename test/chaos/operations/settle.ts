@@ -73,5 +73,5 @@ export async function settle(cluster: Cluster): Promise<void> {
     const notUndone = cluster.undone.filter((name) => names.includes(name));
     deepStrictEqual({ lost, notUndone }, { lost: [], notUndone: [] });
   }
-  for (const host of cluster.hostsThatAre('on')) Object.assign(host, { mayBeLockedOut: false, isOverwritten: false });
+  for (const host of cluster.hostsThatAre('on')) host.mayBeLockedOut = false;
 }

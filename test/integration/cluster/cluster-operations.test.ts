@@ -8,8 +8,8 @@ t.setTimeout(900_000);
 t.jobs = 1;
 
 const sequences = {
-  'an agent through a reset, restores, a rotation and its removal':
-    'join:4,snapshot:1,reset:1,restore:1,rotate-ca:1,restore:1,remove:4',
+  'an agent through a promotion, a reset, restores, a rotation and its removal':
+    'join:4,promote:4:700,snapshot:1,reset:1,restore:1,rotate-ca:1,restore:1,remove:4',
   'servers that are cloned, move, go back to an old disk image and leave':
     'join:2,join:3:1000,second-address:2,clone:2,image:3,rotate-secrets:1,old-image:3,leave:1',
 };

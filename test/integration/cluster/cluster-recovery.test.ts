@@ -131,14 +131,19 @@ await t.test('the old members come back together, and are told what to do', asyn
   // On a slow machine one may get as far as Ready before it hears of the reset.
   await Promise.allSettled([first, third].map((node) => node.start(startTimeoutMs)));
   for (const node of [first, third]) {
-    const told = /reset or restored on .*balsad --clean --keep-volumes/;
+    const told = /reset or restored on .*balsad rejoin/;
     await eventually('it is told', async () => told.test(readFileSync(node.log, 'utf8')));
     await node.kill();
   }
   await t.rejects(third.start(), /left its cluster on .*reset or restored/);
   t.match(await survivor.kubectl(['get', 'configmap', '-l', 'written=after']), 'while-it-was-away');
-  await third.balsad('--clean', '--keep-volumes');
-  await joinAsServer(third, survivor);
+  const said = await third.balsad(
+    'rejoin',
+    survivor.namespace.address,
+    `--token=${await survivor.createToken('server')}`,
+  );
+  t.ok(existsSync(join(/old store and keys are in (\S+)\. /.exec(said)![1]!, 'store/member.json')), said);
+  await third.start(startTimeoutMs);
   t.equal(await passwordAt(third), 'correct-horse', 'one of them joins again');
 });
 

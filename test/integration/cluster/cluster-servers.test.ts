@@ -253,7 +253,7 @@ await t.test('nodes leave, until one server is the cluster', async (t) => {
     const credentials = readFileSync(join(node.dataDir, 'node.kubeconfig'));
     t.match(await node.balsad('leave'), `${node.name} has left the cluster`);
     t.notMatch(await first.kubectl(['get', 'nodes']), node.name);
-    await t.rejects(node.start(), /this node left its cluster on .*: run balsad --clean/);
+    await t.rejects(node.start(), /this node left its cluster on .*run balsad rejoin/);
     if (node !== agent) continue;
     // What the node had still names a user, whose certificate lasts for months.
     writeFileSync(join(first.dataDir, 'of-agent.kubeconfig'), credentials);

@@ -280,7 +280,7 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
     const file = largest(join(disks[follower]!, 'store'), '.sst');
     flipBit(file, Math.floor(statSync(file).size / 2));
     restart(follower);
-    await endOf(follower, /cannot open the store .* it is damaged.*\.sst.*join it again/);
+    await endOf(follower, /cannot open the store .* it is damaged.*\.sst.*balsad rejoin <server> --token <token>/);
     await moreAnswers(100);
     await replace(follower, [leader, 3 - leader - follower]);
   },
@@ -292,7 +292,8 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
     await letLead(leader);
     // No cache holds the oldest revisions, and the hash reads them.
     for (const file of tables(join(disks[leader]!, 'store'))) flipBit(file, inFirstBlock);
-    const told = /^the store has failed: it is damaged \(block checksum mismatch.*\.sst.*join it again\n$/;
+    const told =
+      /^the store has failed: it is damaged \(block checksum mismatch.*\.sst.*balsad rejoin <server> --token <token>\n$/;
     await Promise.all([endOf(leader, told), hashUntilEnded(leader)]);
     await until(() => others.some((other) => other === progress.leader));
     await moreAnswers(100);

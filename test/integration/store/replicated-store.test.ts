@@ -403,7 +403,7 @@ t.test('old disk images from before other members joined', async (t) => {
   t.equal(await sameEverywhere(cluster.running()), 1, 'one that does not know the leader catches up');
   for (const member of [oneOfTwo, second, third]) await cluster.stopMember(member);
 
-  const advice = /from before the other servers joined.*balsactl node remove/;
+  const advice = /from before the other servers joined.*balsad rejoin/;
   for (const member of [alone, second]) await cluster.startMember(member);
   t.match((await until(() => failure)).message, advice, 'one that was the only member stops');
   await cluster.stopMember(alone);
