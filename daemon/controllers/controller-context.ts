@@ -28,6 +28,8 @@ export interface ControllerSettings {
   readonly evictionLimits: EvictionLimits;
   /** How many finished pods are kept before the oldest are deleted; 0: all. */
   readonly terminatedPodThreshold: number;
+  /** What finished pods may take of the storage limit. */
+  readonly terminatedPodBytes: number;
   /** Directory on the nodes below which the local-path provisioner makes volumes. */
   readonly localPathDirectory: string;
   /** It makes no new volumes. Those that exist are still reclaimed. */

@@ -35,8 +35,10 @@ export interface ControllersOptions {
   /** 5 s unless told. */
   readonly nodeMonitorPeriodMs?: number;
   readonly evictionLimits?: EvictionLimits;
-  /** Finished pods kept in the cluster; 12500 unless told. */
-  readonly terminatedPodThreshold?: number;
+  /** Finished pods kept in the cluster. Default: 12500, within a quarter of `maxStoredBytes`. */
+  readonly terminatedPodThreshold?: number | undefined;
+  /** The API's storage limit. Default: none. */
+  readonly maxStoredBytes?: number;
   readonly localPathDirectory?: string;
   readonly withoutLocalPath?: boolean;
   /** What the API serves, custom resources included; the built-in resources unless told. */
@@ -102,6 +104,10 @@ function settingsOf(options: ControllersOptions): ControllerSettings {
     nodeMonitorPeriodMs: options.nodeMonitorPeriodMs ?? 5000,
     evictionLimits: options.evictionLimits ?? defaultEvictionLimits,
     terminatedPodThreshold: options.terminatedPodThreshold ?? 12_500,
+    terminatedPodBytes:
+      options.terminatedPodThreshold === undefined && options.maxStoredBytes !== undefined
+        ? options.maxStoredBytes / 4
+        : Number.POSITIVE_INFINITY,
     withoutLocalPath: options.withoutLocalPath,
     localPathDirectory: options.localPathDirectory ?? '/var/lib/balsa/local-path',
     resources: options.resources ?? (() => builtInResources),

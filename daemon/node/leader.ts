@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { AcmeController } from '../acme/acme-controller.ts';
 import { raiseFence } from '../api/registry/fence.ts';
+import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import { leases, nodes } from '../apimachinery/types/resources.ts';
@@ -183,6 +184,7 @@ export function startLeaderControllers(
     nodeStartupGraceMs: config.nodeStartupGracePeriod,
     evictionLimits: config,
     terminatedPodThreshold: config.terminatedPodGcThreshold,
+    maxStoredBytes: parseMaxStoredBytes(config.maxStoredBytes),
     logger,
   });
 }

@@ -12,6 +12,7 @@ import { Egress } from '../egress/egress.ts';
 import { NodeTunnels } from '../egress/node-tunnels.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { compactRegularly } from '../registry/compaction.ts';
+import { startEventCollector } from '../registry/event-collector.ts';
 import type { Registry } from '../registry/registry.ts';
 import { measureStorage } from '../registry/storage-metrics.ts';
 import { type Admission, createAdmission } from './admission.ts';
@@ -149,6 +150,11 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
     start: ({ registry, encryption }, { onStop }) => onStop(measureStorage(registry, encryption.store)),
   }),
   'deleted-series': row({ needs: ['resources'], onUncaught: 'restart', start: sweepDeletedSeries }),
+  'event-collector': row({
+    needs: ['registry'],
+    onUncaught: 'restart',
+    start: ({ registry }, { logger, onStop }) => onStop(startEventCollector(registry, logger)),
+  }),
   compaction: row({
     needs: ['encryption'],
     onUncaught: 'restart',

@@ -55,8 +55,7 @@ export const controllerOptions = {
       name: 'terminatedPodGcThreshold',
       scope: 'cluster',
       kind: 'integer',
-      fallback: 12_500,
-      help: 'number of finished pods to keep before the oldest are deleted; 0 keeps all',
+      help: 'number of finished pods to keep before the oldest are deleted; 0 keeps all (default: 12500, within a quarter of the storage limit)',
     },
   ],
 } as const satisfies OptionGroups;

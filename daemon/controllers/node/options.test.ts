@@ -44,3 +44,29 @@ t.test('finished pods are kept up to the threshold', async (t) => {
   await cluster.advance(21);
   t.same(await cluster.names(pods), ['x/b', 'x/c']);
 });
+
+t.test('finished pods are kept within a quarter of the storage limit, unless a threshold is given', async (t) => {
+  async function keptWith(...flags: string[]) {
+    const cluster = new TestCluster({
+      controllers: ['pod-garbage-collector-controller'],
+      terminatedPodThreshold: configFromArguments(['--node-ip=127.0.0.1', ...flags]).terminatedPodGcThreshold,
+      maxStoredBytes: 1_000_000,
+    });
+    t.teardown(() => cluster.stop());
+    const seed = (namespace: string, name: string, phase: string, bytes: number) =>
+      cluster.client.seed(pods, {
+        metadata: { name, namespace, annotations: { a: 'x'.repeat(bytes) } },
+        spec: { containers: [] },
+        status: { phase },
+      });
+    seed('quiet', 'a', 'Failed', 10);
+    seed('x', 'a', 'Running', 100_000);
+    for (const name of 'bcde') seed('x', name, 'Succeeded', 100_000);
+    await cluster.start();
+    await cluster.advance(21);
+    return (await cluster.names(pods)).join(' ');
+  }
+  t.equal(await keptWith(), 'quiet/a x/a x/d x/e');
+  for (const threshold of [0, 12_500])
+    t.equal(await keptWith(`--terminated-pod-gc-threshold=${threshold}`), 'quiet/a x/a x/b x/c x/d x/e');
+});

@@ -2,6 +2,7 @@ import { isTooLate } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import { fairSurplus } from '../../lib/fair-surplus.ts';
 import { runningTime } from '../../lib/running-time.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -22,7 +23,27 @@ function isOutOfService(node: Node | undefined): boolean {
   return isTainted && !isConditionTrue(node?.status?.conditions, 'Ready');
 }
 
-/** Deletes pods that no kubelet will ever delete: finished ones beyond the threshold, and those whose node is gone. */
+const sizes = new WeakMap<Pod, number>();
+
+/** As the storage limit counts an object, at most. */
+function storedBytesOf(pod: Pod): number {
+  const bytes = sizes.get(pod) ?? Buffer.byteLength(JSON.stringify(pod)) + 1024;
+  sizes.set(pod, bytes);
+  return bytes;
+}
+
+/** Returns the pods that must go for the rest to fit into `maxBytes`. `finished` is in the order in which they may go. */
+async function beyondBytes(finished: readonly Pod[], maxBytes: number): Promise<Pod[]> {
+  if (maxBytes === Number.POSITIVE_INFINITY) return [];
+  let bytes = 0;
+  await inTimeSlicesIfLong(finished, (pod) => {
+    bytes += storedBytesOf(pod);
+  });
+  if (bytes <= maxBytes) return [];
+  return fairSurplus(finished, bytes - maxBytes, (pod) => pod.metadata.namespace ?? '', storedBytesOf);
+}
+
+/** Deletes pods that no kubelet will ever delete: finished ones beyond their number or bytes, and those whose node is gone. */
 export function startPodGarbageCollector(context: ControllerContext): void {
   const podInformer = context.informer(pods);
   const nodeInformer = context.informer(nodes);
@@ -58,7 +79,9 @@ export function startPodGarbageCollector(context: ControllerContext): void {
     const age = (pod: Pod): string =>
       `${pod.metadata.creationTimestamp} ${joinKey(pod.metadata.namespace, pod.metadata.name ?? '')}`;
     finished.sort((a, b) => rank(a) - rank(b) || (age(a) < age(b) ? -1 : 1));
-    for (const pod of finished.slice(0, Math.max(0, finished.length - threshold))) await remove(pod, undefined);
+    const tooMany = finished.splice(0, Math.max(0, finished.length - threshold));
+    const tooLarge = await beyondBytes(finished, context.settings.terminatedPodBytes);
+    for (const pod of [...tooMany, ...tooLarge]) await remove(pod, undefined);
   }
 
   async function collectOutOfService(all: readonly Pod[]): Promise<void> {
