@@ -85,6 +85,11 @@ const byReason: Readonly<Record<string, string>> = {
   RejectedByHAProxy: 'replace the certificate or the rule that HAProxy quotes; an RSA key needs 2048 bits',
   PortUnavailable: 'stop the program that has the port on that node, which ss -ltnp names, or use another port',
   NotServed: 'install HAProxy on that node; balsactl doctor there checks it',
+  // HelmChart
+  UpgradeBlocked: 'restore the values that keep the claim; the quoted command gives up its data instead',
+  ReleaseChanged:
+    "give the HelmChart the release's chart and values; the quoted command deploys the HelmChart's instead",
+  ReleaseMissing: 'delete the HelmChart, or install the release again with the quoted command',
   // Gateway API
   NotAllowedByListeners: "admit the route's namespace and kind in the listener's allowedRoutes",
   NotAllowed: "admit its namespace in the Gateway's allowedListeners",

@@ -6,6 +6,10 @@ export const helmGroup = 'helm.cattle.io';
 /** Names the controller that has claimed a HelmChart; every other one leaves it alone. Balsa's CRDs have it too. */
 export const managedByAnnotation = 'helmcharts.cattle.io/managed-by';
 export const helmControllerName = 'balsa';
+/** Set by the user: the uids of the claims that an upgrade may delete, separated by commas. */
+export const deleteClaimsAnnotation = 'helm.balsa.io/delete-claims';
+/** Set by the user: any new value deploys the chart again. */
+export const redeployAnnotation = 'helm.balsa.io/redeploy';
 
 export const isManagedByBalsa = (object: KubernetesObject | undefined): boolean =>
   object?.metadata?.annotations?.[managedByAnnotation] === helmControllerName;

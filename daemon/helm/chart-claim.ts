@@ -14,6 +14,8 @@ const finalizer = 'helm.balsa.io/uninstall';
 /** Comes with an object that was exported from k3s. Once the object is Balsa's, nothing else would remove it. */
 const k3sFinalizer = 'wrangler.cattle.io/on-helm-chart-remove';
 const unmanagedAnnotation = 'helmcharts.helm.cattle.io/unmanaged';
+/** Has the inputs that were last deployed, which tell an uninstalled release from one that is due. */
+const deployedAnnotation = 'helm.balsa.io/deployed';
 
 /** They are annotations, because another helm-controller's CRD would prune them from the status. */
 const annotationOf = {
@@ -66,6 +68,15 @@ export async function claim(client: ApiClient, chart: HelmChart, wanted: Claim):
       ...Object.fromEntries(fields.map((field) => [annotationOf[field], wanted[field] ?? null])),
     },
   });
+}
+
+export const wasDeployed = ({ metadata }: HelmChart, inputs: string): boolean =>
+  metadata.annotations?.[deployedAnnotation] === inputs;
+
+export async function recordDeployed(client: ApiClient, chart: HelmChart, inputs: string): Promise<void> {
+  if (wasDeployed(chart, inputs)) return;
+  const metadata = { uid: chart.metadata.uid, annotations: { [deployedAnnotation]: inputs } };
+  await client.patch(helmcharts, chart.metadata, { metadata }, { type: 'merge' });
 }
 
 /** Lets the chart be deleted, or taken by another controller. Its release stays. */

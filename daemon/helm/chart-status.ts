@@ -1,9 +1,30 @@
-import { withCondition } from '../apimachinery/conditions.ts';
+import { findCondition, withCondition } from '../apimachinery/conditions.ts';
 import { type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/helm-chart.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { own } from '../lib/own-keys.ts';
 
-export type ChartState = 'Installing' | 'Deployed' | 'InstallFailed' | 'UninstallFailed';
+/** The reasons of a HelmChart's conditions. Only `Deployed` is Ready. */
+const states = {
+  Installing: { isFailed: false, needsUser: false },
+  Deployed: { isFailed: false, needsUser: false },
+  ReleaseChanged: { isFailed: false, needsUser: true },
+  ReleaseMissing: { isFailed: false, needsUser: true },
+  UpgradeBlocked: { isFailed: true, needsUser: true },
+  InstallFailed: { isFailed: true, needsUser: true },
+  UninstallFailed: { isFailed: true, needsUser: true },
+};
+export type ChartState = keyof typeof states;
+
+/** Returns the message of a HelmChart that needs its user. */
+export function problemOf({ status }: HelmChart): string | undefined {
+  const { reason = '', message } = findCondition(status?.conditions, 'Ready') ?? {};
+  return own(states, reason)?.needsUser ? message : undefined;
+}
+
+/** The command with which a message tells the user to give an order. */
+export const annotateCommand = ({ metadata }: HelmChart, annotation: string, value: string): string =>
+  `kubectl -n ${metadata.namespace} annotate --overwrite helmchart ${metadata.name} ${annotation}=${value}`;
 
 const podFields = ['jobImage', 'podSecurityContext', 'securityContext'] as const;
 
@@ -30,7 +51,7 @@ export async function writeStatus(
   const ignored = ignoredFields(spec).join('. ');
   const wanted = [
     { type: 'Ready', status: reason === 'Deployed' ? 'True' : 'False', reason, message },
-    { type: 'Failed', status: reason.endsWith('Failed') ? 'True' : 'False', reason, message },
+    { type: 'Failed', status: states[reason].isFailed ? 'True' : 'False', reason, message },
     ...(ignored ? [{ type: 'FieldsIgnored', status: 'True', reason: 'NotApplicable', message: ignored }] : []),
   ];
   const old = chart.status?.conditions ?? [];

@@ -6,43 +6,27 @@ import {
   type HelmChartSpec,
   helmchartconfigs,
   helmcharts,
+  redeployAnnotation,
 } from '../apimachinery/helm-chart.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { writeKubeconfig } from '../client/kubeconfig.ts';
-import type { Clock } from '../lib/clock.ts';
-import type { Logger } from '../lib/logger.ts';
-import { claim, claimed, dropClaim, hasFinalizer } from './chart-claim.ts';
-import { chartSource } from './chart-source.ts';
+import type { Attempts } from './attempts.ts';
+import { claim, claimed, dropClaim, hasFinalizer, recordDeployed, wasDeployed } from './chart-claim.ts';
 import { type ChartState, writeStatus } from './chart-status.ts';
 import { readCrd } from './crds.ts';
-import { applyArguments, checkSpec, hashOf, needsInstall, runLimitMsOf, timeoutMsOf } from './helm-commands.ts';
-import { type Helm, HelmError, type HelmFiles, type HelmHost, withHelm } from './helm-process.ts';
-import { revokeToken, withToken } from './helm-token.ts';
+import { checkSpec, hashOf } from './helm-commands.ts';
+import { HelmError } from './helm-process.ts';
+import { revokeToken } from './helm-token.ts';
 import { References } from './references.ts';
-import {
-  labelsArgument,
-  markInterrupted,
-  ownerOf,
-  pruneFailedInstalls,
-  type Release,
-  type Revision,
-  readHistory,
-  wasAppliedServerSide,
-} from './release-history.ts';
-import { type ValuesFile, valuesFiles } from './values.ts';
+import { describeDrift, driftOf } from './release-drift.ts';
+import { ownerOf, type Release, type Revision, readHistory, releaseOf } from './release-history.ts';
+import { deployRelease, type HelmContext, uninstallRelease } from './run-helm.ts';
+import { valuesFiles } from './values.ts';
 
-export interface SyncContext extends HelmHost {
-  readonly client: ApiClient;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-/** How often helm has failed for one HelmChart since its inputs changed. */
-export interface Attempts {
-  inputs: string;
-  failures: number;
+export interface SyncContext extends HelmContext {
+  /** How long inputs must stay the same before helm runs: one `kubectl apply` changes a HelmChart, its config and its Secrets in turn. */
+  readonly settleMs: number;
 }
 
 const defaultBackOffLimit = 1000;
@@ -88,15 +72,11 @@ export class ChartSync {
     this.#chart = { ...this.#chart, status: await writeStatus(this.#client, this.#chart, this.spec, state, message) };
   }
 
-  /** Installs or upgrades the release, unless it is as wanted. */
-  async install(crd: KubernetesObject | undefined, attempts: Attempts): Promise<void> {
+  /** Installs or upgrades the release, unless it is as wanted. Returns for how many milliseconds its inputs must still settle. */
+  async install(crd: KubernetesObject | undefined, attempts: Attempts): Promise<number> {
     const { metadata, spec = {} } = this.#chart;
     checkSpec(metadata.name, spec);
-    const release = {
-      name: metadata.name,
-      namespace: spec.targetNamespace || metadata.namespace,
-      driver: spec.driver ?? 'secret',
-    };
+    const release = releaseOf(this.#chart);
     await this.#refuseMove(release);
     const configCrd = await this.#readConfig();
     this.#chart = await claim(this.#client, this.#chart, { ...release, chartCrd: crd?.metadata?.uid, configCrd });
@@ -105,23 +85,35 @@ export class ChartSync {
       ...(await valuesFiles('HelmChart', spec, this.#references)),
       ...(await valuesFiles('HelmChartConfig', this.#config, this.#references)),
     ];
-    const hash = hashOf(this.spec, values);
+    // Read after the values: if the namespace's deletion has taken some of them, this read shows it.
+    if (!(await this.#isNamespaceLive())) return 0;
+    const hash = hashOf(this.spec, values, metadata.annotations?.[redeployAnnotation]);
+    const inputs = [metadata.uid, release.namespace, release.driver, hash].join('/');
+    const waitMs = this.#context.settleMs - attempts.observe(`${inputs} ${metadata.generation}`);
     const history = await readHistory(this.#client, release);
     await this.#refuseSharing(release, ownerOf(history));
+    const drift = driftOf(history, hash, wasDeployed(this.#chart, inputs));
+    if (drift !== undefined) {
+      await this.report(drift.reason, describeDrift(this.#chart, drift));
+      return 0;
+    }
     const [latest] = history;
-    if (latest?.status !== 'deployed' || latest.hash !== hash || latest.owner !== metadata.namespace) {
-      const inputs = `${metadata.uid} ${metadata.generation} ${hash}`;
-      if (attempts.inputs !== inputs) Object.assign(attempts, { inputs, failures: 0 });
+    const isDeployed = latest?.status === 'deployed' && latest.isOurs && latest.owner === metadata.namespace;
+    if (!isDeployed || latest.hash !== hash) {
       this.#refuseRetry(latest, attempts);
       // A failure stays in view while it is retried.
       if (!isConditionTrue(this.#chart.status?.conditions, 'Failed'))
-        await this.report('Installing', 'helm is running');
-      await this.#apply(release, history, values, hash).catch((error: unknown) => {
+        await this.report('Installing', 'the release is being deployed');
+      if (waitMs > 0) return waitMs;
+      const target = { chart: this.#chart, spec: this.spec, release };
+      await deployRelease(this.#context, target, history, values, hash).catch((error: unknown) => {
         if (error instanceof HelmError) attempts.failures++;
         throw error;
       });
     }
+    await recordDeployed(this.#client, this.#chart, inputs);
     await this.report('Deployed', `the release ${release.name} is deployed in the namespace ${release.namespace}`);
+    return 0;
   }
 
   /** Lets a deleted HelmChart go. Its release is uninstalled, unless the object only went with its CRD or its namespace. */
@@ -132,15 +124,15 @@ export class ChartSync {
     await revokeToken(this.#client, uid!);
     const release = claimedRelease(chart);
     const isExplicit =
-      liveUid(crd) !== undefined &&
-      liveUid(crd) === claimed(chart, 'chartCrd') &&
-      liveUid(await unlessNotFound(this.#client.get(namespaces, { name: namespace }))) !== undefined;
-    if (release && isExplicit && ownerOf(await readHistory(this.#client, release)) === namespace) {
-      const args = ['uninstall', release.name, '--wait', `--timeout=${timeoutMsOf(this.spec)}ms`];
-      await this.#withHelm(release, {}, (helm) => helm.run(args, runLimitMsOf(this.spec)));
-      this.#context.logger.info({ release }, 'uninstalled a Helm release');
-    }
+      liveUid(crd) !== undefined && liveUid(crd) === claimed(chart, 'chartCrd') && (await this.#isNamespaceLive());
+    if (release && isExplicit && ownerOf(await readHistory(this.#client, release)) === namespace)
+      await uninstallRelease(this.#context, { chart, spec: this.spec, release });
     await dropClaim(this.#client, chart);
+  }
+
+  async #isNamespaceLive(): Promise<boolean> {
+    const name = this.#chart.metadata.namespace;
+    return liveUid(await unlessNotFound(this.#client.get(namespaces, { name }))) !== undefined;
   }
 
   /** Returns the uid of the HelmChartConfig's CRD, if there is a HelmChartConfig. */
@@ -180,51 +172,5 @@ export class ChartSync {
       throw new Error(`${cause}${notRetried}failurePolicy is abort; set it to retry, or use helm rollback`);
     if (failures > backOffLimit)
       throw new Error(`${cause}${notRetried}backOffLimit is reached; change the spec to try again`);
-  }
-
-  async #recoverPending(release: Release, latest: Revision | undefined): Promise<void> {
-    if (latest === undefined || !/^(pending-|uninstalling)/.test(latest.status)) return;
-    const abandonedAt = latest.changedAt + runLimitMsOf(this.spec);
-    if ((!latest.isOurs || latest.status === 'uninstalling') && this.#context.clock.now() < abandonedAt)
-      throw new Error(
-        `another helm has left the release ${latest.status}; waiting for it until ${new Date(abandonedAt).toISOString()}`,
-      );
-    await markInterrupted(this.#client, release, latest);
-  }
-
-  async #apply(
-    release: Release,
-    history: readonly Revision[],
-    values: readonly ValuesFile[],
-    hash: string,
-  ): Promise<void> {
-    const { spec } = this;
-    const source = await chartSource(spec, this.#references);
-    await this.#recoverPending(release, history[0]);
-    const isInstall = needsInstall(history);
-    if (isInstall) await pruneFailedInstalls(this.#client, release, history);
-    // `auto` keeps the release's method, and helm refuses to force conflicts on the client side.
-    const mayBeClientSide = spec.forceConflicts && !isInstall && spec.serverSide !== 'true';
-    const forceConflicts = mayBeClientSide
-      ? await wasAppliedServerSide(this.#client, release, history[0]!)
-      : spec.forceConflicts;
-    const revision = (history[0]?.number ?? 0) + 1;
-    const args = [
-      ...applyArguments({ ...spec, forceConflicts }, values, isInstall),
-      labelsArgument(this.#chart.metadata.namespace, hash, revision),
-    ];
-    const files = { ...source.files, ...Object.fromEntries(values.map(({ name, content }) => [name, content])) };
-    await this.#withHelm(release, files, async (helm) => {
-      for (const command of source.commands) await helm.run(command, timeoutMsOf(spec));
-      await helm.run([...args, release.name, await helm.archive()], runLimitMsOf(spec));
-    });
-    this.#context.logger.info({ release, revision }, 'deployed a Helm release');
-  }
-
-  #withHelm({ namespace, driver }: Release, files: HelmFiles, use: (helm: Helm) => Promise<void>): Promise<void> {
-    return withToken(this.#client, this.#chart.metadata.uid!, 2 * runLimitMsOf(this.spec), (token) => {
-      const kubeconfig = writeKubeconfig('balsa', 'helm', { ...this.#context.api(), token, namespace });
-      return withHelm(this.#context, driver, { ...files, kubeconfig }, use);
-    });
   }
 }

@@ -31,10 +31,11 @@ export function checkSpec(name: string, { timeout, helmVersion, targetNamespace 
 }
 
 /** A release is upgraded when this changes. Credentials and limits are no part of it. */
-export function hashOf(spec: HelmChartSpec, values: readonly ValuesFile[]): string {
+export function hashOf(spec: HelmChartSpec, values: readonly ValuesFile[], redeploy: string | undefined): string {
   const source = spec.chartContent || [spec.repo, spec.chart, spec.version];
   const contents = values.filter(({ ignoreUpdates }) => !ignoreUpdates).map(({ content }) => content.toString());
   const inputs = [source, contents, setArguments(spec.set), spec.serverSide, spec.forceConflicts, spec.takeOwnership];
+  if (redeploy !== undefined) inputs.push(redeploy);
   return createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 40);
 }
 

@@ -1,12 +1,13 @@
-import { rm } from 'node:fs/promises';
 import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
-import { findCondition, isConditionTrue } from '../apimachinery/conditions.ts';
+import { isConditionTrue } from '../apimachinery/conditions.ts';
 import {
   crdNameOf,
+  deleteClaimsAnnotation,
   type HelmChart,
   helmchartconfigs,
   helmcharts,
   isManagedByBalsa,
+  redeployAnnotation,
 } from '../apimachinery/helm-chart.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
@@ -17,12 +18,20 @@ import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { inBackground } from '../lib/uncaught-errors.ts';
+import { Attempts } from './attempts.ts';
 import { dropClaim, hasFinalizer, whyLeftAlone } from './chart-claim.ts';
-import { type Attempts, ChartSync, type SyncContext } from './chart-sync.ts';
+import { problemOf } from './chart-status.ts';
+import { ChartSync, type SyncContext } from './chart-sync.ts';
 import { createCrds, readCrd } from './crds.ts';
+import { releaseOf } from './release-history.ts';
+import { watchReleases } from './release-watch.ts';
+import { UpgradeBlockedError } from './run-helm.ts';
 
 const workers = 4;
+const defaultSettleMs = 2000;
 const retry = { baseDelayMs: 2000, maxDelayMs: 120_000 };
+/** One helm writes several records. */
+const releaseBatchMs = 1000;
 const secretsPollIntervalMs = 10_000;
 /** The queue's other keys are `namespace/name`. */
 const crdsKey = 'crds';
@@ -39,25 +48,22 @@ export class HelmController {
   readonly #queue: WorkQueue;
   readonly #chartCrd: Informer<CustomResourceDefinition>;
   readonly #watched = new Map<Resource, Informer<KubernetesObject>>();
+  /** By driver, from its first use on. */
+  readonly #releaseWatches = new Map<string, Promise<void>>();
   readonly #attempts = new Map<string, Attempts>();
   /** The last error of each key, which may have kept the condition from being written. */
   readonly #errors = new Map<string, string>();
 
-  constructor(options: Omit<SyncContext, 'signal'>) {
-    const { client, clock, logger, directory } = options;
-    this.#context = { ...options, signal: this.#stopping.signal };
+  constructor(options: Omit<SyncContext, 'signal' | 'settleMs'> & Partial<Pick<SyncContext, 'settleMs'>>) {
+    const { client, clock, logger } = options;
+    this.#context = { settleMs: defaultSettleMs, ...options, signal: this.#stopping.signal };
     this.#informers = createSharedInformers(client, logger);
     this.#queue = createWorkQueue('helm', { logger, clock, ...retry });
     this.#chartCrd = this.#followCrd(helmcharts);
     this.#followCrd(helmchartconfigs);
     this.#queue.add(crdsKey);
     inBackground(logger, this.#informers.start());
-    // A killed balsad leaves its runs' files behind.
-    const cleaned = rm(directory, { recursive: true, force: true });
-    inBackground(
-      logger,
-      cleaned.then(() => this.#queue.run((key) => this.#handle(key), workers)),
-    );
+    this.#queue.run((key) => this.#handle(key), workers);
   }
 
   /** Rows for `balsactl status`: what fails, what is left alone, and HelmChartConfigs without effect. */
@@ -66,12 +72,12 @@ export class HelmController {
     if (isManagedByBalsa(this.#chartCrd.lister.list()[0]))
       for (const config of this.#watched.get(helmchartconfigs)?.lister.list() ?? [])
         rows.set(keyOf(config), { state: 'running', message: configWithoutChart });
-    for (const chart of (this.#watched.get(helmcharts)?.lister.list() ?? []) as HelmChart[]) {
+    for (const chart of this.#charts()) {
       rows.delete(keyOf(chart));
       const message = this.#whyLeftAlone(chart);
-      const failed = findCondition(chart.status?.conditions, 'Failed');
+      const problem = problemOf(chart);
       if (message !== undefined) rows.set(keyOf(chart), { state: 'running', message });
-      else if (failed?.status === 'True') rows.set(keyOf(chart), { state: 'unhealthy', message: failed.message });
+      else if (problem !== undefined) rows.set(keyOf(chart), { state: 'unhealthy', message: problem });
     }
     for (const [key, message] of this.#errors) rows.set(key, { state: 'unhealthy', message });
     return [...rows].map(([name, row]) => ({ name, restarts: 0, ...row }));
@@ -80,7 +86,24 @@ export class HelmController {
   /** Kills the helms that run. The next leader repeats their work. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    await Promise.all([this.#queue.shutDown(), this.#informers.stop()]);
+    await Promise.all([this.#queue.shutDown(), this.#informers.stop(), ...this.#releaseWatches.values()]);
+  }
+
+  #charts(): readonly HelmChart[] {
+    return (this.#watched.get(helmcharts)?.lister.list() ?? []) as HelmChart[];
+  }
+
+  #followReleases(driver: string): void {
+    if (this.#releaseWatches.has(driver)) return;
+    const watch = watchReleases(this.#context, driver, (name) => {
+      const keys = this.#charts().flatMap((chart) =>
+        (name ?? chart.metadata.name) === chart.metadata.name ? keyOf(chart) : [],
+      );
+      // A failing helm writes records too, which must not cut its back-off short.
+      for (const key of keys) if (this.#queue.failures(key) === 0) this.#queue.addAfter(key, releaseBatchMs);
+    });
+    this.#releaseWatches.set(driver, watch);
+    inBackground(this.#context.logger, watch);
   }
 
   #whyLeftAlone(chart: KubernetesObject): string | undefined {
@@ -108,8 +131,9 @@ export class HelmController {
     };
     // The controller's own writes change none of this, and so do not cut a back-off short.
     const inputsOf = (object: KubernetesObject): string => {
-      const { uid, generation, deletionTimestamp } = object.metadata ?? {};
-      return [uid, generation, deletionTimestamp, this.#whyLeftAlone(object)].join();
+      const { uid, generation, deletionTimestamp, annotations = {} } = object.metadata ?? {};
+      const orders = [annotations[deleteClaimsAnnotation], annotations[redeployAnnotation]];
+      return JSON.stringify([uid, generation, deletionTimestamp, orders, this.#whyLeftAlone(object)]);
     };
     informer.addHandler({
       onAdd: enqueue,
@@ -134,22 +158,26 @@ export class HelmController {
   }
 
   async #reconcile(key: string): Promise<void> {
-    const { client, signal } = this.#context;
+    const { client, clock, signal } = this.#context;
     const [namespace = '', name = ''] = key.split('/');
     const chart = await unlessNotFound(client.get(helmcharts, { namespace, name }));
     if (chart === undefined) return void this.#attempts.delete(key);
     // Read after the chart: if the CRD's deletion has deleted the chart, this read shows it.
     const crd = await readCrd(client, helmcharts);
     if (whyLeftAlone(chart, crd) !== undefined) return dropClaim(client, chart);
-    const attempts = this.#attempts.get(key) ?? { inputs: '', failures: 0 };
+    const attempts = this.#attempts.get(key) ?? new Attempts(clock);
     this.#attempts.set(key, attempts);
     const sync = new ChartSync(this.#context, chart);
     const isDeleted = Boolean(chart.metadata.deletionTimestamp);
     try {
-      await (isDeleted ? sync.finalize(crd) : sync.install(crd, attempts));
+      if (isDeleted) return await sync.finalize(crd);
+      this.#followReleases(releaseOf(chart).driver);
+      const waitMs = await sync.install(crd, attempts);
+      if (waitMs > 0) this.#queue.addAfter(key, waitMs);
     } catch (error) {
+      const failure = isDeleted ? 'UninstallFailed' : 'InstallFailed';
       if (!signal.aborted && !isApiError(error, 'Conflict'))
-        await sync.report(isDeleted ? 'UninstallFailed' : 'InstallFailed', errorMessage(error));
+        await sync.report(error instanceof UpgradeBlockedError ? 'UpgradeBlocked' : failure, errorMessage(error));
       throw error;
     }
     if (sync.spec.valuesSecrets?.some(({ ignoreUpdates }) => !ignoreUpdates))

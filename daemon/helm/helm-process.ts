@@ -1,9 +1,12 @@
+import { rmSync } from 'node:fs';
 import { chown, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { isInstalled, programDirectories } from '../lib/program-path.ts';
 import { ProgramError, runProgram } from '../lib/run-program.ts';
 import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { proxyVariables } from '../transport/http/proxy-environment.ts';
+import { maxRecordBytes } from './release-history.ts';
 
 /** Contents by their path in helm's directory. */
 export type HelmFiles = Readonly<Record<string, string | Buffer>>;
@@ -15,14 +18,26 @@ export interface HelmHost {
   readonly directory: string;
   /** This server's API. */
   readonly api: () => { readonly server: string; readonly ca: string };
-  readonly signal: AbortSignal;
 }
 
 export interface Helm {
-  run(args: readonly string[], timeoutMs: number): Promise<void>;
+  /** Returns helm's standard output. */
+  run(args: readonly string[], timeoutMs: number): Promise<string>;
   /** The path of the one file in `chart/`. */
   archive(): Promise<string>;
 }
+
+export interface HelmRun {
+  readonly driver: string;
+  readonly files: HelmFiles;
+  /** The release's. */
+  readonly namespace: string;
+  readonly token: string;
+  readonly signal: AbortSignal;
+}
+
+/** Lets `use` run helm with the run's files and token. */
+export type WithHelm = (run: HelmRun, use: (helm: Helm) => Promise<void>) => Promise<void>;
 
 /** helm ran, and failed. */
 export class HelmError extends Error {}
@@ -79,13 +94,16 @@ function describeFailure(
   return remedy === undefined ? cause : `${cause}; ${remedy}`;
 }
 
-/** Lets `use` run helm without privileges, in a directory that has `files` and is removed afterwards. */
-export async function withHelm(
-  host: HelmHost,
-  driver: string,
-  files: HelmFiles,
-  use: (helm: Helm) => Promise<void>,
-): Promise<void> {
+/** Runs this host's helm without privileges, each time in a directory of its own that is removed afterwards. */
+export function helmOnHost(host: HelmHost): WithHelm {
+  // A killed balsad leaves its runs' files behind.
+  rmSync(host.directory, { recursive: true, force: true, maxRetries: 3 });
+  return (run, use) => withHelm(host, run, use);
+}
+
+async function withHelm(host: HelmHost, run: HelmRun, use: (helm: Helm) => Promise<void>): Promise<void> {
+  const { driver, namespace, token, signal } = run;
+  const files = { ...run.files, kubeconfig: writeKubeconfig('balsa', 'helm', { ...host.api(), token, namespace }) };
   if (!isInstalled(host.program))
     throw new Error(
       "helm is not installed on the leading server: put it into /usr/local/bin on every server, or use Balsa's archive",
@@ -98,12 +116,13 @@ export async function withHelm(
     for (const [name, content] of Object.entries(files)) await writeFile(join(cwd, name), content, { mode: 0o600 });
     if (user)
       for (const name of [...Object.keys(files), 'chart', '.']) await chown(join(cwd, name), user.uid, user.gid);
-    const options = { cwd, ...user, env: environment(host, driver), signal: host.signal, isTethered: true };
+    const options = { cwd, ...user, env: environment(host, driver), signal, isTethered: true };
     await use({
       archive: async () => `${home}/chart/${(await readdir(join(cwd, 'chart')))[0]}`,
       async run(args, timeoutMs) {
         try {
-          await runProgram('/bin/sh', ['-c', withLimits, 'sh', host.program, ...args], { ...options, timeoutMs });
+          const words = ['-c', withLimits, 'sh', host.program, ...args];
+          return (await runProgram('/bin/sh', words, { ...options, timeoutMs, maxOutputBytes: maxRecordBytes })).stdout;
         } catch (error) {
           throw error instanceof ProgramError
             ? new HelmError(`helm ${args[0]}: ${describeFailure(args[0], error)}`)

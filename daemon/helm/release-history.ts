@@ -1,6 +1,7 @@
 // Helm's own records of a release: a Secret or ConfigMap for each revision.
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
+import type { HelmChart } from '../apimachinery/helm-chart.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ConfigMap, Secret } from '../apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
@@ -22,15 +23,29 @@ export interface Revision {
   readonly owner: string | undefined;
   /** Of the chart's source and values. */
   readonly hash: string | undefined;
-  /** False for a user's own `helm upgrade`, which inherits the labels. */
+  /** False for a user's own `helm upgrade` or `helm rollback`, which inherit the labels. */
   readonly isOurs: boolean;
   readonly wasInterrupted: boolean;
 }
 
-const prefix = 'helm.balsa.io';
-const maxRecordBytes = 64 << 20;
+/** What helm stores for a revision, and prints for a dry run. */
+export interface ReleaseRecord {
+  info?: object;
+  readonly apply_method?: string;
+  readonly manifest?: string;
+  readonly hooks?: readonly { manifest?: string; events?: string[]; delete_policies?: string[] }[];
+}
 
-const storageOf = ({ driver }: Release): Resource<Secret | ConfigMap> =>
+export const releaseOf = ({ metadata, spec }: HelmChart): Release => ({
+  name: metadata.name,
+  namespace: spec?.targetNamespace || metadata.namespace,
+  driver: spec?.driver ?? 'secret',
+});
+
+const prefix = 'helm.balsa.io';
+export const maxRecordBytes = 64 << 20;
+
+export const storageOf = ({ driver }: Pick<Release, 'driver'>): Resource<Secret | ConfigMap> =>
   driver === 'configmap' ? configmaps : secrets;
 
 export const labelsArgument = (owner: string, hash: string, revision: number): string =>
@@ -63,11 +78,7 @@ export const ownerOf = (history: readonly Revision[]): string | undefined => his
 
 const encodingOf = ({ driver }: Release): BufferEncoding => (driver === 'configmap' ? 'utf8' : 'base64');
 
-async function readRecord(
-  client: ApiClient,
-  release: Release,
-  revision: Revision,
-): Promise<{ info?: object; apply_method?: string }> {
+export async function readRecord(client: ApiClient, release: Release, revision: Revision): Promise<ReleaseRecord> {
   const { data } = await client.get(storageOf(release), { namespace: release.namespace, name: revision.objectName });
   const packed = Buffer.from(Buffer.from(data?.['release'] ?? '', encodingOf(release)).toString(), 'base64');
   return JSON.parse((await promisify(gunzip)(packed, { maxOutputLength: maxRecordBytes })).toString());

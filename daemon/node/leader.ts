@@ -19,6 +19,7 @@ import { startCustomConfigCheck } from '../dns/custom-config.ts';
 import { publishMetricsTargets } from '../dns/metrics-targets.ts';
 import { startGatewayStatus } from '../gateway/gateway-status.ts';
 import { HelmController } from '../helm/helm-controller.ts';
+import { helmOnHost } from '../helm/helm-process.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
 import { backgroundWork } from '../lib/background-work.ts';
 import { systemClock } from '../lib/clock.ts';
@@ -263,9 +264,11 @@ export function startHelmController(
   const { host, port } = ownApi(config, pki);
   return new HelmController({
     client: leader.clientFor({ ...administrator, name: 'system:balsa-helm' }),
-    program: 'helm',
-    directory: join(config.runDir, 'helm-runs'),
-    api: () => ({ server: httpsUrl(host, port), ca: pki.cas.ca.cert }),
+    withHelm: helmOnHost({
+      program: 'helm',
+      directory: join(config.runDir, 'helm-runs'),
+      api: () => ({ server: httpsUrl(host, port), ca: pki.cas.ca.cert }),
+    }),
     clock: systemClock,
     logger,
   });

@@ -4,6 +4,7 @@ import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { type HelmChartSpec, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
 import { configmaps, secrets, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
 import { HelmController } from '../../../daemon/helm/helm-controller.ts';
+import { helmOnHost } from '../../../daemon/helm/helm-process.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -14,15 +15,16 @@ import { helmProgram } from './charts.ts';
 
 export const key = (name: string, namespace = 'default') => ({ namespace, name });
 
-/** The Helm controller with the real helm, on an API server in this process. Retries wait for `clock`. */
-export async function startHelmLab(t) {
+/** The Helm controller with the real helm, on an API server in this process. Retries and `settleMs` wait for `clock`. */
+export async function startHelmLab(t, settleMs = 0) {
   const cluster = await startInProcessCluster({});
   const client = cluster.api.clientFor(administrator);
   const clock = new ManualClock(Date.now());
   const directory = join(cluster.directory, 'runs');
   const logger = createLogger('helm', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
   const api = () => ({ server: cluster.api.url, ca: cluster.ca });
-  const start = (program: string) => new HelmController({ client, clock, logger, directory, program, api });
+  const start = (program: string) =>
+    new HelmController({ client, clock, logger, settleMs, withHelm: helmOnHost({ directory, program, api }) });
   const lab = {
     cluster,
     client,

@@ -1,0 +1,30 @@
+// Tells a release that the user's own helm has changed from one that its HelmChart has outdated.
+import { type HelmChart, redeployAnnotation } from '../apimachinery/helm-chart.ts';
+import { annotateCommand } from './chart-status.ts';
+import type { Revision } from './release-history.ts';
+
+interface Drift {
+  readonly reason: 'ReleaseChanged' | 'ReleaseMissing';
+  readonly cause: string;
+}
+
+/**
+ * Returns what has been done to the release since Balsa applied the inputs with this `hash`, or undefined if nothing has, or if those
+ * inputs are still due. `wasDeployed`: the HelmChart's annotation has these inputs, and outlasts the history.
+ */
+export function driftOf(history: readonly Revision[], hash: string, wasDeployed: boolean): Drift | undefined {
+  const [latest] = history;
+  if (latest === undefined || latest.status.startsWith('uninstall'))
+    return wasDeployed ? { reason: 'ReleaseMissing', cause: 'was uninstalled, or went with its namespace' } : undefined;
+  if (latest.isOurs) return undefined;
+  const lastOwn = history.find(({ isOurs }) => isOurs);
+  const wasApplied = lastOwn ? lastOwn.hash === hash : wasDeployed || latest.hash === hash;
+  const cause = `has revision ${latest.number} from another helm, such as a rollback`;
+  return wasApplied ? { reason: 'ReleaseChanged', cause } : undefined;
+}
+
+export function describeDrift(chart: HelmChart, { cause }: Drift): string {
+  const { name, annotations } = chart.metadata;
+  const next = String((Number(annotations?.[redeployAnnotation]) || 0) + 1);
+  return `the release ${name} ${cause}. It stays so until the chart or its values change. To deploy it again: ${annotateCommand(chart, redeployAnnotation, next)}`;
+}

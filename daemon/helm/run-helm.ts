@@ -1,0 +1,132 @@
+// The runs of helm that change a release: install, upgrade and uninstall.
+import { apiError } from '../apimachinery/api-error.ts';
+import { deleteClaimsAnnotation, type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/helm-chart.ts';
+import { keyOf } from '../apimachinery/object-key.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import { chartSource } from './chart-source.ts';
+import { annotateCommand } from './chart-status.ts';
+import { applyArguments, needsInstall, runLimitMsOf, timeoutMsOf } from './helm-commands.ts';
+import type { Helm, HelmFiles, WithHelm } from './helm-process.ts';
+import { withToken } from './helm-token.ts';
+import { References } from './references.ts';
+import {
+  labelsArgument,
+  markInterrupted,
+  pruneFailedInstalls,
+  type Release,
+  type Revision,
+  readHistory,
+  wasAppliedServerSide,
+} from './release-history.ts';
+import { claimsRemovedByUpgrade } from './removed-claims.ts';
+import type { ValuesFile } from './values.ts';
+
+export interface HelmContext {
+  readonly client: ApiClient;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly withHelm: WithHelm;
+  readonly signal: AbortSignal;
+}
+
+interface Target {
+  readonly chart: HelmChart;
+  /** Includes the HelmChartConfig's overrides. */
+  readonly spec: HelmChartSpec;
+  readonly release: Release;
+}
+
+/** An upgrade would delete claims that the user has not named. */
+export class UpgradeBlockedError extends Error {}
+
+/** `server`, so that a template's `lookup` finds what it will find in the upgrade. */
+const dryRunArguments = ['--dry-run=server', '--output=json'];
+
+function withChartToken(
+  { client, withHelm, signal }: HelmContext,
+  { chart, spec, release: { namespace, driver } }: Target,
+  files: HelmFiles,
+  use: (helm: Helm) => Promise<void>,
+): Promise<void> {
+  return withToken(client, chart.metadata.uid!, 3 * runLimitMsOf(spec), (token) =>
+    withHelm({ driver, files, namespace, token, signal }, use),
+  );
+}
+
+async function recoverPending(
+  { client, clock }: HelmContext,
+  { spec, release }: Target,
+  latest: Revision | undefined,
+): Promise<void> {
+  if (latest === undefined || !/^(pending-|uninstalling)/.test(latest.status)) return;
+  const abandonedAt = latest.changedAt + runLimitMsOf(spec);
+  if ((!latest.isOurs || latest.status === 'uninstalling') && clock.now() < abandonedAt)
+    throw new Error(
+      `another helm has left the release ${latest.status}; waiting for it until ${new Date(abandonedAt).toISOString()}`,
+    );
+  await markInterrupted(client, release, latest);
+}
+
+async function refuseClaimRemoval(
+  client: ApiClient,
+  { chart, release }: Target,
+  dryRun: () => Promise<string>,
+): Promise<void> {
+  const claims = await claimsRemovedByUpgrade(client, release, async () => JSON.parse(await dryRun()));
+  if (claims.length === 0) return;
+  const { metadata } = await client.get(helmcharts, chart.metadata);
+  const allowed = metadata.annotations?.[deleteClaimsAnnotation]?.split(/[\s,]+/) ?? [];
+  const uids = claims.map((claim) => claim.metadata.uid!);
+  if (uids.every((uid) => allowed.includes(uid))) return;
+  throw new UpgradeBlockedError(
+    `the upgrade is stopped, because it would delete the PersistentVolumeClaim ${claims.map(keyOf).join(', ')}. ` +
+      `Correct the chart's values, or give up the data: ${annotateCommand(chart, deleteClaimsAnnotation, uids.join())}`,
+  );
+}
+
+/** Installs or upgrades the release, whose `history` has just been read. */
+export async function deployRelease(
+  context: HelmContext,
+  target: Target,
+  history: readonly Revision[],
+  values: readonly ValuesFile[],
+  hash: string,
+): Promise<void> {
+  const { client, logger } = context;
+  const { chart, spec, release } = target;
+  const source = await chartSource(spec, new References(client, chart.metadata.namespace));
+  await recoverPending(context, target, history[0]);
+  const isInstall = needsInstall(history);
+  if (isInstall) await pruneFailedInstalls(client, release, history);
+  // `auto` keeps the release's method, and helm refuses to force conflicts on the client side.
+  const mayBeClientSide = spec.forceConflicts && !isInstall && spec.serverSide !== 'true';
+  const forceConflicts = mayBeClientSide
+    ? await wasAppliedServerSide(client, release, history[0]!)
+    : spec.forceConflicts;
+  const revision = (history[0]?.number ?? 0) + 1;
+  const args = [
+    ...applyArguments({ ...spec, forceConflicts }, values, isInstall),
+    labelsArgument(chart.metadata.namespace, hash, revision),
+  ];
+  const files = { ...source.files, ...Object.fromEntries(values.map(({ name, content }) => [name, content])) };
+  await withChartToken(context, target, files, async (helm) => {
+    for (const command of source.commands) await helm.run(command, timeoutMsOf(spec));
+    const command = [...args, release.name, await helm.archive()];
+    const dryRun = (): Promise<string> => helm.run([...command, ...dryRunArguments], runLimitMsOf(spec));
+    if (!isInstall) await refuseClaimRemoval(client, target, dryRun);
+    if ((await readHistory(client, release))[0]?.number !== history[0]?.number)
+      throw apiError('Conflict', `another helm has changed the release ${release.name} meanwhile`);
+    await helm.run(command, runLimitMsOf(spec));
+  });
+  logger.info({ release, revision }, 'deployed a Helm release');
+}
+
+export async function uninstallRelease(context: HelmContext, target: Target): Promise<void> {
+  const { spec, release } = target;
+  await withChartToken(context, target, {}, async (helm) => {
+    await helm.run(['uninstall', release.name, '--wait', `--timeout=${timeoutMsOf(spec)}ms`], runLimitMsOf(spec));
+  });
+  context.logger.info({ release }, 'uninstalled a Helm release');
+}
