@@ -8,6 +8,7 @@ import type {
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { askMembers, type OfServer, ofEveryServer, roleOf } from '../cluster/member-status.ts';
+import { missingVolumes, printMissingVolumes } from '../cluster/missing-volumes.ts';
 import { pluginDifferences } from '../cluster/plugin-differences.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
@@ -143,6 +144,7 @@ export function addStatus(program: Command): void {
         const failingChecks = ofEveryServer(reply, answers, (answer) => answer.failingChecks);
         const components = ofEveryServer(reply, answers, (answer) => answer.components);
         const differences = differingPlugins(reply, answers);
+        const missing = reply.apiError === '' ? await missingVolumes(client) : [];
         process.stdout.write(
           flags.output === 'json'
             ? toJson({
@@ -150,9 +152,10 @@ export function addStatus(program: Command): void {
                 failingChecks,
                 components,
                 pluginDifferences: differences,
+                missingVolumes: missing,
                 stores: [...stores.values()],
               })
-            : print(reply, stores, failingChecks, components, differences, Date.now()),
+            : print(reply, stores, failingChecks, components, differences, Date.now()) + printMissingVolumes(missing),
         );
         if (reply.store?.leaderId === 0n && !reply.store.isExternal && reply.members.length > 1)
           process.stderr.write(`hint: ${noQuorumHint}\n`);
@@ -160,6 +163,7 @@ export function addStatus(program: Command): void {
           failingChecks.length === 0 &&
           components.every(({ state }) => state !== 'failed' && state !== 'unhealthy') &&
           differences.length === 0 &&
+          missing.length === 0 &&
           reply.apiError === '' &&
           (reply.store?.errors.length ?? 0) === 0 &&
           reply.members.every(({ id }) => stores.has(id)) &&

@@ -1,10 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import {
+  acceptOrderFor,
   directoryRemoved,
+  isMissing,
   type LocalPath,
   localPathObject,
   localPathOf,
+  makeOrderAnnotation,
+  makeOrderOf,
   orphansAnnotation,
   orphansOf,
   parseDirectoryName,
@@ -27,7 +31,7 @@ import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts'
 const pollIntervalMs = 500;
 
 interface VolumeRow extends LocalPath {
-  /** The phase of its PersistentVolume; `Orphaned` when it has none, and `Split` when that is on another node. */
+  /** The phase of its PersistentVolume, or `Missing`; `Orphaned` when it has none, and `Split` when that is on another node. */
   readonly status: string;
   readonly claim: string;
   readonly reclaimPolicy: string;
@@ -51,7 +55,8 @@ async function volumeRows(client: ControlClient, volumes: readonly PersistentVol
     if (local === undefined) return [];
     const { claimRef, persistentVolumeReclaimPolicy: reclaimPolicy = '' } = volume.spec;
     const claim = claimRef === undefined ? '' : `${claimRef.namespace}/${claimRef.name}`;
-    return [{ ...local, status: volume.status?.phase ?? 'Pending', claim, reclaimPolicy }];
+    const status = isMissing(volume) ? 'Missing' : (volume.status?.phase ?? 'Pending');
+    return [{ ...local, status, claim, reclaimPolicy }];
   });
   const orphans = (await list<Node>(client, { resource: 'nodes' }))
     .flatMap((node) =>
@@ -79,7 +84,7 @@ export async function orderRemoval(client: ControlClient, row: VolumeRow, volume
     throw new Error(`the PersistentVolume ${other.metadata.name} uses the directory of ${name}: delete that first`);
   const existing = volumes.find(({ metadata }) => metadata.name === name);
   if (existing !== undefined) {
-    if (!['Released', 'Failed'].includes(row.status))
+    if (!['Released', 'Failed'].includes(isMissing(existing) ? (existing.status?.phase ?? '') : row.status))
       throw new Error(`${name} is ${row.status}: only a Released volume can be removed`);
     const metadata = { resourceVersion: existing.metadata.resourceVersion };
     const change = { metadata, spec: { persistentVolumeReclaimPolicy: 'Delete' } };
@@ -98,21 +103,52 @@ export async function orderRemoval(client: ControlClient, row: VolumeRow, volume
     if (error !== '') throw new Error(error);
 }
 
-export async function waitForRemoval(client: ControlClient, { volume: name, node }: VolumeRow, seconds: number) {
+/** Polls a volume until `isDone`, or until it is gone. `what`: such as "removed". */
+async function waitForNode(
+  client: ControlClient,
+  { volume: name, node }: LocalPath,
+  seconds: number,
+  what: string,
+  isDone: (volume: PersistentVolume) => boolean,
+): Promise<void> {
   const deadline = performance.now() + seconds * 1000;
   for (;;) {
     const request = { resource: 'persistentvolumes', fieldSelector: `metadata.name=${name}` };
     const [volume] = await list<PersistentVolume>(client, request);
-    if (volume === undefined || volume.status?.reason === directoryRemoved) return;
+    if (volume === undefined || isDone(volume)) return;
     if (performance.now() >= deadline) {
-      const why = volume.status?.message ?? 'is it running?';
-      throw new Error(`${node} has not removed ${name} yet, and the request stays pending: ${why}`);
+      const why = (makeOrderOf(volume) === 0 && volume.status?.message) || 'is it running?';
+      throw new Error(`${node} has not ${what} ${name} yet, and the request stays pending: ${why}`);
     }
     await sleep(pollIntervalMs);
   }
 }
 
-/** `balsactl volume list | remove`. */
+const isRemoved = (volume: PersistentVolume): boolean => volume.status?.reason === directoryRemoved;
+
+export const waitForRemoval = (client: ControlClient, row: VolumeRow, seconds: number): Promise<void> =>
+  waitForNode(client, row, seconds, 'removed', isRemoved);
+
+function notFound(name: string): void {
+  process.stderr.write(`balsactl: no local-path volume ${name}\nhint: balsactl volume list\n`);
+  process.exitCode = exitCodes.notFound;
+}
+
+/** Orders the node to take what is at a missing volume's path, or else an empty directory, as the volume. */
+async function accept(client: ControlClient, name: string, seconds: number, flags: OutputFlags): Promise<void> {
+  const volume = (await listVolumes(client)).find(({ metadata }) => metadata.name === name);
+  const local = volume && localPathOf(volume);
+  if (volume === undefined || local === undefined) return notFound(name);
+  if (!isMissing(volume)) throw new Error(`${local.node} does not report ${name} as missing: nothing was changed`);
+  const annotations = { [makeOrderAnnotation]: String(acceptOrderFor(volume)) };
+  const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };
+  const target = { resource: 'persistentvolumes', name, namespace: '' };
+  await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+  await waitForNode(client, local, seconds, 'accepted', (now) => !isMissing(now));
+  tell(flags, `volume ${name} accepted as it is on ${local.node}`, { ...local });
+}
+
+/** `balsactl volume list | accept | remove`. */
 export function addVolume(program: Command): void {
   const volume = program.command('volume').description('the directories of local-path volumes on the nodes');
   volume
@@ -129,6 +165,15 @@ export function addVolume(program: Command): void {
       }),
     );
   volume
+    .command('accept <name>')
+    .description('give up the data of a Missing volume, and go on with an empty directory or the one at its path')
+    .option('--timeout <time>', 'how long to wait for the node', '1m')
+    .addOption(jsonOption())
+    .action((name: string, flags: OutputFlags & { timeout: string }) => {
+      const seconds = flagSeconds('--timeout', flags.timeout);
+      return withServer(program, (client) => accept(client, name, seconds, flags));
+    });
+  volume
     .command('remove <name>')
     .description('permanently delete the data of an Orphaned or Released volume')
     .option('--node <name>', 'which node, when several have a directory of that volume')
@@ -140,11 +185,7 @@ export function addVolume(program: Command): void {
         const volumes = await listVolumes(client);
         const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name);
         const [row, second] = rows.filter(({ node }) => node === (flags.node ?? node));
-        if (row === undefined) {
-          process.stderr.write(`balsactl: no local-path volume ${name}\nhint: balsactl volume list\n`);
-          process.exitCode = exitCodes.notFound;
-          return;
-        }
+        if (row === undefined) return notFound(name);
         if (second !== undefined)
           throw new Error(`${row.node} and ${second.node} both have ${name}: choose one with --node`);
         if (['Orphaned', 'Split'].includes(row.status) && volumes.some(({ metadata }) => metadata.name === name))

@@ -2,7 +2,11 @@
 import { servingLabel } from '../../daemon/apimachinery/ingress-class.ts';
 import { copyJson, isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts';
-import { deleteOrderAnnotation } from '../../daemon/apimachinery/local-path.ts';
+import {
+  deleteOrderAnnotation,
+  generationAnnotation,
+  makeOrderAnnotation,
+} from '../../daemon/apimachinery/local-path.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ManagedFieldsEntry } from '../../daemon/apimachinery/types/meta-v1.ts';
 import {
@@ -73,7 +77,8 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   // With the UID of a claim that is gone, a volume would be reclaimed.
   PersistentVolume: (_old, present) => [
     ...(present ? [['spec', 'claimRef']] : ['uid', 'resourceVersion'].map((field) => ['spec', 'claimRef', field])),
-    ...annotations(boundByController, deleteOrderAnnotation),
+    ...annotations(boundByController, deleteOrderAnnotation, makeOrderAnnotation),
+    ...(present ? annotations(generationAnnotation) : []),
   ],
   PersistentVolumeClaim: (old, present) => [
     ...(present || !valueAt(old, 'spec', 'volumeName') ? annotations(boundByController) : []),

@@ -50,6 +50,7 @@ export const causeIds = [
     'Autoscaler',
     'InitWaits',
     'VolumeReleased',
+    'VolumeMissing',
   ],
 ] as const;
 export type CauseId = (typeof causeIds)[number];

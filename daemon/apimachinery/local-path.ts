@@ -1,7 +1,7 @@
 import { basename, isAbsolute } from 'node:path';
 import type { Node, PersistentVolume } from './types/core-v1.ts';
 
-// What the controller, the kubelet and balsactl agree on about local-path volumes; docs/guide/storage.md has the protocol.
+// What the controller, the kubelet and balsactl agree on about local-path volumes; docs/internals/storage.md has the protocol.
 
 /** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
 export const localPathProvisioner = 'balsa.io/local-path';
@@ -11,6 +11,15 @@ export const localPathFinalizer = 'balsa.io/local-path-directory';
 export const deleteOrderAnnotation = 'balsa.io/delete-directory';
 /** `status.reason` of a volume whose node has carried out the order. */
 export const directoryRemoved = 'DirectoryRemoved';
+/** Annotation of a volume: the order to make the directory with that generation. The node removes it before a pod can write. */
+export const makeOrderAnnotation = 'balsa.io/make-directory';
+/** Annotation of a volume: the generation of the identity on its disk. Each `balsactl volume accept` raises it. */
+export const generationAnnotation = 'balsa.io/directory-generation';
+export const firstGeneration = 1;
+/** `status.reason` of a volume that its node does not find. */
+export const volumeMissing = 'VolumeMissing';
+/** Annotation of a Node whose release follows `makeOrderAnnotation`. An earlier one would leave the order open. */
+export const identitiesAnnotation = 'balsa.io/local-path-identities';
 /** Annotation of a Node, which may not list volumes: the names of those with an order for it, separated by commas. */
 export const orderedVolumesAnnotation = 'balsa.io/volumes-to-delete';
 /** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
@@ -96,6 +105,28 @@ export const hasDeleteOrder = (volume: PersistentVolume): boolean =>
   volume.spec.persistentVolumeReclaimPolicy === 'Delete' &&
   volume.status?.phase === 'Released' &&
   volume.metadata.annotations?.[deleteOrderAnnotation] === deleteOrderFor(volume);
+
+function generationIn({ metadata }: PersistentVolume, annotation: string): number {
+  const text = metadata.annotations?.[annotation] ?? '';
+  return /^\d{1,9}$/.test(text) ? Number(text) : 0;
+}
+
+/** 0 until the node has reported an identity. */
+export const generationOf = (volume: PersistentVolume): number => generationIn(volume, generationAnnotation);
+
+/** 0 without an order. */
+export const makeOrderOf = (volume: PersistentVolume): number => generationIn(volume, makeOrderAnnotation);
+
+/** The order with which an administrator gives up a missing volume. The provisioner's order is `firstGeneration`. */
+export const acceptOrderFor = (volume: PersistentVolume): number => Math.max(generationOf(volume), firstGeneration) + 1;
+
+export const isAccepted = (volume: PersistentVolume): boolean => makeOrderOf(volume) >= acceptOrderFor(volume);
+
+export const isMissing = (volume: PersistentVolume): boolean =>
+  volume.status?.reason === volumeMissing && localPathOf(volume) !== undefined;
+
+export const missingMessage = ({ volume, node, path }: LocalPath, problem: string): string =>
+  `the volume is missing on node ${node}: ${path} ${problem}. Mount its disk, or give its data up with: balsactl volume accept ${volume}`;
 
 /** The directories that a node reports as orphaned. Throws when the annotation is not a JSON list. */
 export function orphansOf({ metadata }: Node): LocalPath[] {

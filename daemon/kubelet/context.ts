@@ -24,6 +24,7 @@ import type { ContainerRuntime } from './runtime.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { Simulation } from './simulation.ts';
 import type { StatusManager } from './status/status-manager.ts';
+import type { LocalPathGuard } from './volumes/local-path-guard.ts';
 import type { VolumeManager } from './volumes/volume-manager.ts';
 
 /** What the work on pods has at hand: the parts of one kubelet, and the facts of its node. */
@@ -44,6 +45,7 @@ export interface KubeletContext {
   /** Why the runtime would ignore CDI devices, if it would. */
   readonly cdiProblem: () => Promise<string | undefined>;
   readonly volumes: VolumeManager;
+  readonly localPaths: LocalPathGuard;
   readonly images: ImageManager;
   readonly importedImages: ImportedImages;
   readonly probes: ProbeManager;

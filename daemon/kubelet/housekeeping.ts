@@ -120,6 +120,7 @@ export class Housekeeping {
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
       { name: 'local volumes', everyMs: 5000, simulated: true, overlaps: true, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
+      { name: 'missing volumes', everyMs: 15_000, run: () => context.localPaths.checkAll(signal) },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
     ];

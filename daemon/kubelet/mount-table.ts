@@ -63,10 +63,17 @@ async function tablePath(path: string, files: Resolver = { realpath }): Promise<
   return parent === undefined ? undefined : join(parent, basename(path));
 }
 
-export async function isMountPoint(path: string): Promise<boolean> {
-  const real = await tablePath(path);
+export async function isMountPoint(path: string, files?: Resolver): Promise<boolean> {
+  const real = await tablePath(path, files);
   return real !== undefined && (await mountPoints()).some((mount) => mount.path === real);
 }
+
+/** The mount point of the file system that holds a real path. */
+export const mountPointOf = async (real: string): Promise<string> =>
+  (await mountPoints()).reduce(
+    (best, { path }) => (isBelow(real, path) && path.length > best.length ? path : best),
+    '/',
+  );
 
 /** The options of what a process has mounted at `path`; undefined if that is nothing, or the process has ended. */
 export async function mountOptionsSeenBy(pid: number, path: string): Promise<string[] | undefined> {

@@ -33,7 +33,7 @@ function withPath(error: unknown, path: string): unknown {
 }
 
 /** Shared folders and some network file systems cannot sync a directory, and nobody can sync one that they may not read. */
-const cannotBeSynced = (error: unknown): boolean =>
+export const cannotBeSynced = (error: unknown): boolean =>
   ['EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '');
 
 /** Makes the creations, renames and removals in a directory survive a power cut. */

@@ -4,13 +4,17 @@ import { parseDirectoryName } from '../apimachinery/local-path.ts';
 import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
 import { defaultEntries, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
+import { identitiesDirectory, identitiesName } from '../kubelet/volumes/local-path-identity.ts';
 import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 
 /** What `--clean` does with the volumes of this host, by their real paths. */
 export interface VolumePlan {
   readonly deleted: readonly string[];
+  /** With the directories of their identities. */
   readonly kept: readonly string[];
 }
+
+const isVolume = (path: string): boolean => basename(path) !== identitiesName;
 
 /** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
@@ -29,7 +33,11 @@ export async function planVolumes(root: string, keepAll: boolean): Promise<Volum
   const mounts = (await mountsBelow(root)).filter((mount) => mount !== root);
   const stays = (path: string): boolean =>
     keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));
-  return { deleted: [...paths].filter((path) => !stays(path)), kept: [...paths].filter(stays) };
+  const kept = [...paths].filter(stays);
+  return {
+    deleted: [...paths].filter((path) => !stays(path) && isVolume(path)),
+    kept: [...new Set([...kept, ...kept.map(identitiesDirectory)])],
+  };
 }
 
 function describe(path: string): string {
@@ -41,7 +49,7 @@ function describe(path: string): string {
 /** Names the volumes. On a terminal it asks before any is deleted, and throws unless the answer is yes. */
 export async function confirmVolumes({ deleted, kept }: VolumePlan, isConfirmed: boolean): Promise<void> {
   const { stdin: input, stderr: output } = process;
-  if (kept.length > 0) output.write(`These volumes are kept:\n${kept.map(describe).join('')}`);
+  if (kept.some(isVolume)) output.write(`These volumes are kept:\n${kept.filter(isVolume).map(describe).join('')}`);
   if (deleted.length === 0) return;
   output.write(
     `--clean deletes the data of these volumes (--keep-volumes keeps it):\n${deleted.map(describe).join('')}`,

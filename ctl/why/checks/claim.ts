@@ -12,6 +12,7 @@ import { type Finding, isFault } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { commandFor, since, some } from '../words.ts';
+import { checkBoundVolume } from './missing-volume.ts';
 import { checkCandidates, freeInOtherClasses } from './volume.ts';
 
 /** How long a claim may wait for a volume that exists or that Balsa makes, and for one of another provisioner. */
@@ -127,7 +128,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
 const checkUnbound = firstOf(lost, missingVolume, checkCandidates, missingClass, firstConsumer, unbound);
 
 export const checkClaim: Check<Claim> = (claim, walk) =>
-  claim.status?.phase === 'Bound' ? undefined : checkUnbound(claim, walk);
+  claim.status?.phase === 'Bound' ? checkBoundVolume(claim, walk) : checkUnbound(claim, walk);
 
 export const claimState = ({ spec, status }: Claim): string =>
   status?.phase === 'Bound' ? `bound to ${spec.volumeName}` : (status?.phase ?? '').toLowerCase();

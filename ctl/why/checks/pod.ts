@@ -14,6 +14,7 @@ import { checkPodClaims } from './claim.ts';
 import { checkContainers } from './container.ts';
 import { checkFinalizers } from './finalizers.ts';
 import { checkRunningInit } from './init-container.ts';
+import { checkPodVolumes } from './missing-volume.ts';
 import { checkPodPolicies } from './network-policy.ts';
 import { followPaths } from './pod-network.ts';
 import { changeTemplate } from './pod-owner.ts';
@@ -224,6 +225,7 @@ const atRisk: Check<Pod> = (pod, walk) => {
 const checkLivePod = firstOf(
   nodeDown,
   allOf(checkReferences, checkPodClaims),
+  checkPodVolumes,
   checkScheduling,
   setUpFailed,
   ifSound(running, atRisk),

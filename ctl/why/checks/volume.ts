@@ -4,8 +4,9 @@ import { persistentvolumes, storageclasses } from '../../../daemon/apimachinery/
 import { classOf, isReservedFor, mismatch, noProvisioner } from '../../../daemon/apimachinery/volume-match.ts';
 import { type Finding, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
-import type { Check } from '../walk.ts';
+import { type Check, firstOf } from '../walk.ts';
 import { patchCommand } from '../words.ts';
+import { checkMissingVolume } from './missing-volume.ts';
 
 type Claim = PersistentVolumeClaim;
 
@@ -74,7 +75,7 @@ export const checkCandidates: Check<Claim> = (claim, { facts }) => {
   };
 };
 
-export const checkVolume: Check<PersistentVolume> = (volume) => {
+const checkReleased: Check<PersistentVolume> = (volume) => {
   const { phase, message = '' } = volume.status ?? {};
   if (phase !== 'Released' && phase !== 'Failed') return undefined;
   const found = { id: 'VolumeReleased', evidence: [message] } as const;
@@ -93,3 +94,5 @@ export const checkVolume: Check<PersistentVolume> = (volume) => {
     command: patchCommand(volume, { spec: { claimRef: { uid: null, resourceVersion: null } } }),
   };
 };
+
+export const checkVolume = firstOf(checkMissingVolume, checkReleased);

@@ -1,4 +1,5 @@
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { generationAnnotation, generationOf, makeOrderAnnotation, makeOrderOf } from '../../apimachinery/local-path.ts';
 import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
@@ -65,12 +66,17 @@ function checkClaim(request: AdmissionRequest, node: string): void {
   );
 }
 
-/** Which volumes a node may report on is the node authorizer's business. */
+const ofLocalPath: ReadonlySet<string> = new Set([generationAnnotation, makeOrderAnnotation]);
+
+/** Which volumes a node may report on is the node authorizer's business. It may raise a generation, and close an order. */
 function checkVolume(request: AdmissionRequest, node: string): void {
   if (request.subresource !== 'status') return;
   const [volume, old] = [request.object, request.old] as [PersistentVolume, PersistentVolume];
   if (
-    equalJson(volume.metadata, old.metadata, new Set(['managedFields'])) &&
+    equalJson(volume.metadata, old.metadata, new Set(['managedFields', 'annotations'])) &&
+    equalJson(volume.metadata.annotations ?? {}, old.metadata.annotations ?? {}, ofLocalPath) &&
+    generationOf(volume) >= generationOf(old) &&
+    [0, makeOrderOf(old)].includes(makeOrderOf(volume)) &&
     equalJson(volume.status ?? {}, old.status ?? {}, new Set(['reason', 'message']))
   )
     return;

@@ -1,4 +1,4 @@
-import { hasDeleteOrder, localPathOf } from '../../apimachinery/local-path.ts';
+import { localPathOf } from '../../apimachinery/local-path.ts';
 import { hasSameReferences, referencesOf } from '../../apimachinery/pod-references.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
@@ -42,9 +42,7 @@ export class NodeReferences {
         const volume = this.#cacheOf('', resource).get(name)?.object as PersistentVolume | undefined;
         if (volume === undefined) return false;
         const keepsIt = localPathOf(volume)?.node === node;
-        return subresource === 'status'
-          ? keepsIt && hasDeleteOrder(volume)
-          : keepsIt || this.#holdsVolume(node, volume);
+        return keepsIt || (subresource !== 'status' && this.#holdsVolume(node, volume));
       }
       case 'volumeattachments': {
         const attachment = this.#cacheOf('storage.k8s.io', resource).get(name)?.object as VolumeAttachment | undefined;

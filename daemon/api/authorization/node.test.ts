@@ -1,5 +1,10 @@
 import t from 'tap';
-import { deleteOrderAnnotation, deleteOrderFor, localPathObject } from '../../apimachinery/local-path.ts';
+import {
+  deleteOrderAnnotation,
+  generationAnnotation,
+  localPathObject,
+  makeOrderAnnotation,
+} from '../../apimachinery/local-path.ts';
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,
@@ -139,12 +144,13 @@ t.test('a kubelet reads the volumes of its pods, what opens them, and the device
   t.match(await failure(kubelet.list(persistentvolumes)), 'can only get individual resources of this type');
 });
 
-t.test('a kubelet reads its local-path volumes, and reports only on those that it is to remove', async (t) => {
+t.test('a kubelet reads its local-path volumes, and reports only on those', async (t) => {
   const report = (name: string, patch: object = { status: { reason: 'DirectoryRemoved' } }) =>
     failure(kubelet.patch(persistentvolumes, { name }, patch, { type: 'merge', subresource: 'status' }));
+  const annotate = (annotations: object) => ({ metadata: { annotations } });
   for (const node of ['n1', 'n2']) {
     const name = `pvc-${node}`;
-    const volume = await admin.create(
+    await admin.create(
       persistentvolumes,
       localPathObject(
         { volume: name, node, path: `/volumes/${name}_default_a` },
@@ -156,11 +162,7 @@ t.test('a kubelet reads its local-path volumes, and reports only on those that i
         },
       ),
     );
-    t.match(await report(name), 'no relationship found', 'not without an order');
-    const metadata = { annotations: { [deleteOrderAnnotation]: deleteOrderFor(volume) } };
-    await admin.patch(persistentvolumes, { name }, { metadata }, { type: 'merge' });
-    const status = { phase: 'Released' };
-    await admin.patch(persistentvolumes, { name }, { status }, { type: 'merge', subresource: 'status' });
+    await admin.patch(persistentvolumes, { name }, annotate({ [makeOrderAnnotation]: '1' }), { type: 'merge' });
   }
   t.equal(await failure(kubelet.get(persistentvolumes, { name: 'pvc-n1' })), '');
   t.match(await failure(kubelet.get(persistentvolumes, { name: 'pvc-n2' })), 'no relationship found');
@@ -168,6 +170,13 @@ t.test('a kubelet reads its local-path volumes, and reports only on those that i
   t.match(await report('pvc-n2'), 'no relationship found');
   t.match(await report('pvc-n1', { status: { phase: 'Available' } }), 'other than status.reason');
   t.match(await report('pvc-n1', { metadata: { labels: { a: 'b' } } }), 'other than status.reason');
+  t.equal(await report('pvc-n1', annotate({ [makeOrderAnnotation]: null, [generationAnnotation]: '1' })), '');
+  for (const change of [
+    { [makeOrderAnnotation]: '2' },
+    { [generationAnnotation]: null },
+    { [deleteOrderAnnotation]: 'a' },
+  ])
+    t.match(await report('pvc-n1', annotate(change)), 'other than status.reason', JSON.stringify(change));
 });
 
 t.test('a kubelet makes mirror pods that belong to its node and refer to nothing', async (t) => {

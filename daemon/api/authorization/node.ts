@@ -61,7 +61,7 @@ const ownLease = ownName('node lease', 'node lease');
 const checks: Readonly<Record<string, Check>> = {
   secrets: readOne,
   configmaps: readOne,
-  // A node also reports on the local-path volumes that it is ordered to remove.
+  // A node also reports on its local-path volumes.
   persistentvolumes: (asked) =>
     asked.verb === 'patch' && asked.resource.subresource === 'status' ? 'related' : getOne(asked),
   'volumeattachments.storage.k8s.io': getOne,

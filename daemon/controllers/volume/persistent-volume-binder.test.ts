@@ -2,9 +2,11 @@ import t from 'tap';
 import {
   directoryRemoved,
   hasDeleteOrder,
+  identitiesAnnotation,
   localPathFinalizer,
   localPathObject,
   localPathRootAnnotation,
+  makeOrderOf,
   orderedVolumesAnnotation,
 } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -357,7 +359,7 @@ t.test('a local-path volume has the type that is asked for, if its node can make
     client.seed(
       nodes,
       { metadata: { name: 'old' } },
-      { metadata: { name: 'new', annotations: { [localPathRootAnnotation]: '/own' } } },
+      { metadata: { name: 'new', annotations: { [localPathRootAnnotation]: '/own', [identitiesAnnotation]: 'true' } } },
     );
     client.seed(storageclasses, {
       metadata: { name: 'c', annotations: { defaultVolumeType: 'local' } },
@@ -372,6 +374,8 @@ t.test('a local-path volume has the type that is asked for, if its node can make
   const { items } = await cluster.client.list(persistentvolumes);
   const types = items.map(({ spec }) => `${spec.claimRef.name} ${['local', 'hostPath'].filter((type) => spec[type])}`);
   t.same(types.sort(), ['chosen hostPath', 'mixed hostPath', 'plain local']);
+  const orders = items.map((volume) => `${volume.spec.claimRef.name} ${makeOrderOf(volume)}`);
+  t.same(orders.sort(), ['chosen 1', 'mixed 0', 'plain 1'], 'no order for a node that would leave it open');
   const roots = items.map(({ spec }) => (spec.local ?? spec.hostPath).path.split('/pvc-')[0]);
   t.same(roots.sort(), ['/own', '/own', '/var/lib/balsa/local-path'], 'in the directory that its node names');
   const events = (await cluster.eventTexts()).join('\n');

@@ -1,5 +1,11 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { localPathProvisioner, localPathRootOf } from '../../apimachinery/local-path.ts';
+import {
+  firstGeneration,
+  identitiesAnnotation,
+  localPathProvisioner,
+  localPathRootOf,
+  makeOrderAnnotation,
+} from '../../apimachinery/local-path.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -71,8 +77,12 @@ async function provisionLocalPath(
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
     return;
   }
+  const order = node?.metadata.annotations?.[identitiesAnnotation] && {
+    [makeOrderAnnotation]: String(firstGeneration),
+  };
+  const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...order } };
   try {
-    await context.client.create(persistentvolumes, volume);
+    await context.client.create(persistentvolumes, { ...volume, metadata });
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
     context.event(persistentvolumeclaims, claim, 'Normal', 'ProvisioningSucceeded', message);
     if (type !== wanted) {

@@ -30,9 +30,10 @@ import { traitsOf } from '../runtime-traits.ts';
 import { isStatic } from '../static-pods/manifest.ts';
 import { StatusManager } from '../status/status-manager.ts';
 import { createImageVolumes } from '../volumes/image-volume.ts';
-import { recordingLocalPaths } from '../volumes/local-path-reclaim.ts';
+import { LocalPathGuard } from '../volumes/local-path-guard.ts';
 import type { OwnNode } from '../volumes/mount-checks.ts';
 import { createObjectSources } from '../volumes/object-sources.ts';
+import type { VolumePlugin } from '../volumes/plugin.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
@@ -53,6 +54,13 @@ export interface PodParts {
   readonly informers: SharedInformers;
   readonly podInformer: Informer<Pod>;
 }
+
+type ImageVolumeOptions = Parameters<typeof createImageVolumes>[0] & Parameters<typeof createRuntimeImageVolumes>[0];
+
+const imageVolumesFor = (options: ImageVolumeOptions): VolumePlugin =>
+  traitsOf(options.runtimeName).imageVolumes === 'kubelet'
+    ? createImageVolumes(options)
+    : createRuntimeImageVolumes(options);
 
 export function createPodParts(
   {
@@ -123,6 +131,8 @@ export function createPodParts(
   );
   const imageManager = options.offline === undefined ? images : preferringLocalImages(images);
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
+  const imageVolumes = imageVolumesFor({ images: imageManager, runtime, socket, runtimeName: version.runtimeName });
+  const localPaths = new LocalPathGuard(options);
   const context: KubeletContext = {
     client,
     runtime,
@@ -143,19 +153,14 @@ export function createPodParts(
     cdiProblem: () => cdiProblem(runtime, socket),
     volumes: createVolumeManager(
       paths,
-      recordingLocalPaths(sources, options.dataDir),
+      sources,
       events,
       ownNode,
-      [
-        ...volumePlugins,
-        host.localVolume,
-        traitsOf(version.runtimeName).imageVolumes === 'kubelet'
-          ? createImageVolumes({ images: imageManager, runtime, socket })
-          : createRuntimeImageVolumes({ images: imageManager, runtime, runtimeName: version.runtimeName }),
-        storage.volumes,
-      ],
+      [...volumePlugins, host.localVolume, imageVolumes, storage.volumes],
       metrics.volumes,
+      localPaths,
     ),
+    localPaths,
     images: imageManager,
     importedImages,
     probes,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { localPathRootAnnotation, localPathRootOf } from '../../apimachinery/local-path.ts';
+import { identitiesAnnotation, localPathRootAnnotation } from '../../apimachinery/local-path.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
@@ -150,12 +150,14 @@ export class NodeRegistration {
   async #register(signal?: AbortSignal): Promise<void> {
     const { client, nodeName, labels, taints, cloud, podRanges, duplicates, logger, localPathRoot } = this.#options;
     const wanted = { ...labels, ...this.#standardLabels() };
+    const ofVolumes = { [localPathRootAnnotation]: localPathRoot, [identitiesAnnotation]: 'true' };
     try {
       const node = await client.get(nodes, { name: nodeName });
       if (!this.#isOurs) await duplicates?.waitUntilFree(node, signal);
       const missing = Object.entries(wanted).filter(([key, value]) => (node.metadata?.labels?.[key] ?? null) !== value);
       this.#node =
-        missing.length === 0 && localPathRootOf(node) === localPathRoot
+        missing.length === 0 &&
+        Object.entries(ofVolumes).every(([key, value]) => node.metadata.annotations?.[key] === value)
           ? node
           : await client.patch(
               nodes,
@@ -163,7 +165,7 @@ export class NodeRegistration {
               {
                 metadata: {
                   labels: Object.fromEntries(missing),
-                  annotations: { [localPathRootAnnotation]: localPathRoot },
+                  annotations: ofVolumes,
                 },
               },
               { type: 'merge' },
@@ -183,7 +185,7 @@ export class NodeRegistration {
         ),
         annotations: {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
-          [localPathRootAnnotation]: localPathRoot,
+          ...ofVolumes,
           ...this.#options.annotations,
           ...cloudAnnotations(cloud),
           ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),

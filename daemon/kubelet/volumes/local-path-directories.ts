@@ -9,7 +9,7 @@ import { isMountPoint } from '../mount-table.ts';
 /** Where volumes are made unless their StorageClass names a `path`. */
 export const defaultVolumesDirectory = (dataDir: string): string => join(dataDir, 'local-path');
 
-/** A file for each volume, with the path of its directory. Records help to find directories; they never delete one. */
+/** A file for each volume that was made, with the path of its directory. A record never deletes a directory. */
 const recordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/local-path-volumes');
 /** The same format. The first release deletes what is recorded here once the volume is absent, so it is kept empty. */
 const oldRecordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/local-volumes');
@@ -33,13 +33,29 @@ export async function recordDirectory(dataDir: string, { volume, path }: LocalPa
   await replaceFileAsync(join(records, volume), path, 0o644, { directoryMode: 0o755, draft: `${records}.new` });
 }
 
+const readRecord = (file: string): Promise<string> => readFile(file, 'utf8').catch(ifMissing(''));
+
+export async function isRecorded(dataDir: string, volume: string): Promise<boolean> {
+  // In the order of `migrateRecords`, which may be moving the record.
+  for (const records of [oldRecordsDirectory(dataDir), recordsDirectory(dataDir)])
+    if ((await readRecord(join(records, volume))) !== '') return true;
+  return false;
+}
+
+/** The directories that have a record, whether or not they exist. */
+export async function recordedDirectories(dataDir: string): Promise<string[]> {
+  const paths: string[] = [];
+  for (const records of [oldRecordsDirectory(dataDir), recordsDirectory(dataDir)])
+    for (const name of await namesIn(records)) paths.push(await readRecord(join(records, name)));
+  return paths.filter((path) => parseDirectoryName(path) !== undefined);
+}
+
 /**
- * Makes the directory if it is missing. Pods run as any user, so while it is empty and as `mkdir` left it, it becomes writable
- * for all. The mode of one that holds data is its users' business.
+ * Pods run as any user, so a directory that is empty and as `mkdir` left it becomes writable for all. The mode of one that holds data
+ * is its users' business.
  */
-export async function makeDirectory({ path }: LocalPath): Promise<void> {
+export async function makeWritable({ path }: LocalPath): Promise<void> {
   const files = isolatedFiles(path);
-  await files.mkdir(path, { recursive: true });
   const { uid, mode } = await files.stat(path);
   const isAsMade = uid === process.getuid?.() && (mode & 0o7022) === 0;
   if (isAsMade && (await files.readdir(path, 'latin1')).length === 0) await files.chmod(path, 0o777);
@@ -63,10 +79,10 @@ export async function defaultEntries(dataDir: string): Promise<string[]> {
 
 /** The directories of local-path volumes that exist on this host, sorted: those in the default place and those recorded. */
 export async function volumeDirectories(dataDir: string): Promise<string[]> {
-  const paths = new Set(await defaultEntries(dataDir).catch(ifHung([])));
-  for (const records of [recordsDirectory(dataDir), oldRecordsDirectory(dataDir)])
-    for (const name of await namesIn(records))
-      paths.add(await readFile(join(records, name), 'utf8').catch(ifMissing('')));
+  const paths = new Set([
+    ...(await defaultEntries(dataDir).catch(ifHung([]))),
+    ...(await recordedDirectories(dataDir)),
+  ]);
   const named = [...paths].filter((path) => parseDirectoryName(path) !== undefined);
   const found = await Promise.all(named.map((path) => exists(path, dirname(path)).catch(ifHung(true))));
   return named.filter((_, index) => found[index]).sort();

@@ -1,15 +1,19 @@
-import fs, { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import {
   deleteOrderAnnotation,
+  generationAnnotation,
   localPathObject,
+  localPathOf,
+  makeOrderAnnotation,
   orderedVolumesAnnotation,
   orphansOf,
 } from '../../apimachinery/local-path.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { identitiesDirectory, writeIdentity } from './local-path-identity.ts';
 import { LocalPathVolumes } from './local-path-reclaim.ts';
 
 function setUp(t: Test) {
@@ -127,4 +131,46 @@ t.test('a disk error is reported on its volume, spares the others, and is retrie
   });
   await volumes.reclaim();
   t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+});
+
+const annotated = (annotations: object) => ({ metadata: { annotations } });
+
+t.test('a deletion waits for the disk, and spares what is at the path meanwhile', async (t) => {
+  const { client, volumes, directory, ordered, statusOf } = setUp(t);
+  const path = await ordered('pvc-1', annotated({ [generationAnnotation]: '1' }));
+  await writeIdentity(localPathOf(await client.get(persistentvolumes, { name: 'pvc-1' })), 1);
+  await ordered('pvc-2');
+  const disk = dirname(path);
+  renameSync(disk, `${disk}.away`);
+  const other = directory('pvc-1_default_a');
+  await volumes.reclaim();
+  t.ok(existsSync(other));
+  t.match(await statusOf('pvc-1'), { reason: 'VolumeMissing', message: /has no identity/ });
+  t.match(await statusOf('pvc-2'), { reason: 'VolumeMissing' }, 'also for a volume of an earlier release');
+  rmSync(disk, { recursive: true });
+  renameSync(`${disk}.away`, disk);
+  await volumes.reclaim();
+  for (const name of ['pvc-1', 'pvc-2']) t.match(await statusOf(name), { reason: 'DirectoryRemoved' });
+  t.same(readdirSync(disk, { recursive: true }), ['.balsa-identities']);
+});
+
+t.test('a deletion without a directory ends if it was never made, or is given up', async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  const orders = { 'pvc-unmade': '1', 'pvc-accepted': '2' };
+  for (const [name, order] of Object.entries(orders))
+    await ordered(name, annotated({ [makeOrderAnnotation]: order }), join(directory(''), `${name}_default_a`));
+  await volumes.reclaim();
+  for (const name of Object.keys(orders)) t.match(await statusOf(name), { reason: 'DirectoryRemoved' }, name);
+});
+
+t.test('a deletion whose report was lost is reported again', async (t) => {
+  const { client, volumes, ordered, statusOf } = setUp(t);
+  const path = await ordered('pvc-1');
+  client.patch = () => Promise.reject(new Error('no server'));
+  await volumes.reclaim();
+  t.notOk(existsSync(path));
+  delete client.patch;
+  await volumes.reclaim();
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+  t.same(readdirSync(identitiesDirectory(path)), []);
 });

@@ -2,12 +2,17 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import {
   directoryOf,
   directoryRemoved,
+  firstGeneration,
+  generationOf,
   hasDeleteOrder,
+  isAccepted,
   type LocalPath,
   localPathOf,
+  missingMessage,
   orderedVolumesAnnotation,
   orphansAnnotation,
   parseDirectoryName,
+  volumeMissing,
 } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
@@ -16,14 +21,12 @@ import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ifMissing, removeWithRm } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
-import { migrateRecords, recordDirectory, removeRecord, volumeDirectories } from './local-path-directories.ts';
-import type { VolumeSources } from './plugin.ts';
+import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './local-path-directories.ts';
+import { isAbsent, isNew } from './local-path-guard.ts';
+import { inspectVolume, removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
 
 /** Keeps the annotation well below the API's limit; the log names them all. */
 const maxReportedOrphans = 500;
-
-/** A node is refused a volume that does not exist, like one that is another node's. */
-const isAbsent = (error: unknown): boolean => isApiError(error, 'NotFound') || isApiError(error, 'Forbidden');
 
 export interface LocalPathOptions {
   readonly client: ApiClient;
@@ -36,17 +39,6 @@ export interface LocalPathOptions {
   /** The name of a pod of this node that has the directory, or a part of it, as a volume. */
   readonly userOf: (directory: string) => string | undefined;
 }
-
-/** `sources` that record where the local-path volumes are that pods of this node mount. */
-export const recordingLocalPaths = (sources: VolumeSources, dataDir: string): VolumeSources => ({
-  ...sources,
-  async volume(name) {
-    const volume = await sources.volume(name);
-    const local = localPathOf(volume);
-    if (local !== undefined) await recordDirectory(dataDir, local);
-    return volume;
-  },
-});
 
 /** The node's part in local-path volumes: removes the directories that it is ordered to, and reports those without a volume. */
 export class LocalPathVolumes {
@@ -87,14 +79,18 @@ export class LocalPathVolumes {
       const volume = await client.get(persistentvolumes, { name });
       const local = this.#ordered(volume);
       if (local === undefined) return;
-      const status = await this.#remove(local).then(
-        () => ({ reason: directoryRemoved, message: null }),
-        (error: Error) => ({ reason: 'VolumeFailedDelete', message: error.message }),
-      );
+      const status = await this.#remove(volume, local).catch((error: Error) => ({
+        reason: 'VolumeFailedDelete',
+        message: error.message,
+      }));
       if (this.#options.signal?.aborted || status.message === volume.status?.message) return;
       if (status.message !== null) logger.warn({ volume: name, cause: status.message }, 'cannot remove a volume');
       const patch = { metadata: { resourceVersion: volume.metadata.resourceVersion }, status };
       await client.patch(persistentvolumes, { name }, patch, { type: 'merge', subresource: 'status' });
+      if (status.reason !== directoryRemoved || this.#options.isSimulated) return;
+      // Until the API knows, only the identity tells a removed directory from one whose disk is absent.
+      await removeIdentity(local);
+      await removeRecord(this.#options.dataDir, name);
     } catch (err) {
       logger[isApiError(err, 'Conflict') || isAbsent(err) ? 'debug' : 'warn'](
         { err, volume: name },
@@ -103,18 +99,30 @@ export class LocalPathVolumes {
     }
   }
 
-  async #remove({ volume, path }: LocalPath): Promise<void> {
+  /** Returns the volume's new status. */
+  async #remove(volume: PersistentVolume, local: LocalPath): Promise<{ reason: string; message: string | null }> {
     const { dataDir, logger, signal, userOf } = this.#options;
+    const { path } = local;
+    const removed = { reason: directoryRemoved, message: null };
     const pod = userOf(path);
     if (pod !== undefined) throw new Error(`not removing ${path}: the pod ${pod} uses it`);
-    if (this.#options.isSimulated) return;
+    if (this.#options.isSimulated) return removed;
     const files = isolatedFiles(path, { signal });
     await refuseMountsBelow(path, files);
     // Starts no process on a share that hangs.
     await files.statfs(path).catch(ifMissing(undefined));
+    const found = await inspectVolume(local, signal);
+    const problem = whyMissing(found, generationOf(volume));
+    const isOnThisDisk = found.generation >= Math.max(generationOf(volume), firstGeneration);
+    const isUnmade = isNew(volume, found, await isRecorded(dataDir, local.volume));
+    if (problem !== undefined && !isOnThisDisk && !isUnmade && !isAccepted(volume))
+      return { reason: volumeMissing, message: missingMessage(local, problem) };
+    // A full disk must not keep a volume from being deleted.
+    if (problem === undefined && !isOnThisDisk)
+      await writeIdentity(local, firstGeneration).catch((err: unknown) => logger.debug({ err, path }, 'no identity'));
     await removeWithRm(path, signal);
-    await removeRecord(dataDir, volume);
-    logger.info({ volume, path }, 'removed the directory of a deleted volume');
+    logger.info({ volume: local.volume, path }, 'removed the directory of a deleted volume');
+    return removed;
   }
 
   /** A directory whose volume is on another node counts even while a pod uses it. */

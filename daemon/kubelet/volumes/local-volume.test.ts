@@ -16,18 +16,15 @@ const setUp = (persistent: object, podUid = 'a') =>
   } as never);
 
 t.test('a local-path directory is writable for any user, unless its mode is somebody’s choice', async (t) => {
-  const modeAfterSetUp = async (volume: string, prepare?: (path: string) => void) => {
+  const modeAfterSetUp = async (volume: string, prepare = (_path: string) => {}) => {
     const path = join(root, `${volume}_default_data`);
-    if (prepare !== undefined) {
-      mkdirSync(path);
-      chmodSync(path, 0o755);
-      prepare(path);
-    }
+    mkdirSync(path);
+    chmodSync(path, 0o755);
+    prepare(path);
     await setUp(localPathObject({ volume, node: 'n', path }, {}));
     return modeOf(path);
   };
   t.equal(await modeAfterSetUp('pvc-new'), 0o777);
-  t.equal(await modeAfterSetUp('pvc-empty', () => {}), 0o777, 'as release 0.1.0 left it');
   t.equal(await modeAfterSetUp('pvc-used', (path) => writeFileSync(join(path, 'file'), '')), 0o755);
   t.equal(await modeAfterSetUp('pvc-chosen', (path) => chmodSync(path, 0o770)), 0o770);
 });

@@ -7,7 +7,7 @@ import { ifMissing, namesIn } from '../files.ts';
 import { isBelow, isMountPoint, isSourceDeleted, mountsBelow, unmountBelow } from '../mount-table.ts';
 import { podsDirectory } from '../paths.ts';
 import { checkHostPath } from './host-path.ts';
-import { exists, makeDirectory } from './local-path-directories.ts';
+import { exists, makeWritable } from './local-path-directories.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import { applyFsGroup } from './ownership.ts';
 import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
@@ -102,10 +102,12 @@ async function setUpFileSystem(request: VolumeRequest, source: string, canMount:
   const { hostPath } = persistent?.spec ?? {};
   const files = isolatedFiles(source);
   const provisioned = persistent && localPathOf(persistent);
-  if (provisioned !== undefined) await makeDirectory(provisioned);
+  if (provisioned !== undefined) await makeWritable(provisioned);
   if (hostPath !== undefined) {
-    await checkHostPath(source, hostPath.type ?? '');
-    if ((hostPath.type ?? '') === '') await files.mkdir(source, { recursive: true });
+    // Only LocalPathGuard makes a local-path directory.
+    const type = provisioned === undefined ? (hostPath.type ?? '') : 'Directory';
+    await checkHostPath(source, type);
+    if (type === '') await files.mkdir(source, { recursive: true });
   } else if ((await exists(source)) && hasType(await files.stat(source), 'S_IFBLK')) {
     await setUpDevice(request, source);
     return directory;

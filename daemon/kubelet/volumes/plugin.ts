@@ -70,6 +70,8 @@ export interface MountedVolume {
   readonly isOverlay?: boolean;
   /** How to tell how full it is: by a file system of its own, or as a directory on the node's disk or in memory. */
   readonly measure?: 'file-system' | 'node-disk' | 'node-memory';
+  /** Rejects if the volume has gone since it was set up. The runtime would make an empty directory in its place. */
+  readonly verify?: (() => Promise<void>) | undefined;
   /** The runtime mounts this image instead of `path`. */
   readonly image?: string;
 }

@@ -126,7 +126,8 @@ t.test("only a pod that has started gets another node's volume, or a deleted cla
   const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z' };
   await t.rejects(mount('other', 'Pending'), /MountVolume.NodeAffinity check failed for volume "pvc-1"/);
   await t.rejects(mount('n', 'Pending', deleted), /PVC is being deleted/);
-  t.notOk(existsSync(path));
+  await t.rejects(mount('n', 'Pending'), /ENOENT/, 'the plugin does not make the directory');
+  mkdirSync(path);
   await t.resolves(mount('n', 'Pending'));
   await t.resolves(mount('n', 'Running', deleted));
   await t.resolves(mount('other', 'Running'));

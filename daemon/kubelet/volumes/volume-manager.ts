@@ -10,6 +10,7 @@ import { type ClaimedVolume, claimedVolume } from './claimed-volume.ts';
 import { linkDevice } from './device-link.ts';
 import { emptyDir } from './empty-dir.ts';
 import { hostPath } from './host-path.ts';
+import type { LocalPathGuard } from './local-path-guard.ts';
 import { mountOptionsOf } from './mount.ts';
 import { checkFirstMount, checkResponding, type OwnNode } from './mount-checks.ts';
 import { nfs } from './nfs.ts';
@@ -94,6 +95,7 @@ export function createVolumeManager(
   node: OwnNode,
   plugins: readonly VolumePlugin[] = volumePlugins,
   metrics: VolumeMetrics = new VolumeMetrics(),
+  localPaths?: Pick<LocalPathGuard, 'admit'>,
 ): VolumeManager {
   /** The volumes that have a `measure`, by the pod's uid and their name in the pod. */
   const measurable = new Map<string, Map<string, { claim: VolumeUsage['claim']; mounted: MountedVolume }>>();
@@ -137,6 +139,7 @@ export function createVolumeManager(
       const directory = volumeDirectory(paths, uidOf(pod), plugin.name, name);
       if (claim && persistent && !mountedPods.has(uidOf(pod)))
         await checkFirstMount(node, pod, { claim, persistent }, warn);
+      const verify = persistent && (await localPaths?.admit(persistent, pod, signal));
       const request = { pod, volume, claim, persistent, directory, sources, facts, paths, isRunning, warn, signal };
       const mounted = await directories.run(directory, async () => {
         const mounted = await setUpOrKeep(plugin, request, name, metrics);
@@ -152,7 +155,8 @@ export function createVolumeManager(
       const mountOptions = mountOptionsOf(persistent);
       const group = groupOf(persistent);
       // The runtime would bind it writable again.
-      return { ...mounted, group, mountOptions, readOnly: mounted.readOnly || mountOptions.includes('ro') };
+      const readOnly = mounted.readOnly || mountOptions.includes('ro');
+      return { ...mounted, group, mountOptions, readOnly, ...(verify && { verify }) };
     } catch (error) {
       throw setUpError(name, error);
     }

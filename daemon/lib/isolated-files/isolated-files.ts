@@ -1,4 +1,6 @@
 import { constants, type MakeDirectoryOptions, type StatsFs, type WriteFileOptions } from 'node:fs';
+import { dirname } from 'node:path';
+import { cannotBeSynced } from '../replace-file.ts';
 import { type CallOptions, CallQueue, NotRespondingError } from './call-queue.ts';
 
 export { NotRespondingError };
@@ -18,6 +20,10 @@ export interface FileStatus {
   readonly uid: number;
   readonly gid: number;
   readonly size: number;
+  readonly dev: number;
+  readonly ino: number;
+  /** 0 on a file system that does not keep it. */
+  readonly birthtimeMs: number;
 }
 
 export type FileType = 'S_IFDIR' | 'S_IFREG' | 'S_IFLNK' | 'S_IFSOCK' | 'S_IFCHR' | 'S_IFBLK';
@@ -27,6 +33,7 @@ export const hasType = ({ mode }: FileStatus, type: FileType): boolean => (mode 
 export interface OpenFile {
   /** Leads to the open file itself, whatever has been renamed or replaced since. */
   readonly path: string;
+  sync(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -49,6 +56,11 @@ export interface Files {
 
 export interface IsolatedFiles extends Files {
   open(path: string, flags: number): Promise<OpenFile>;
+  unlink(path: string): Promise<void>;
+  /** Makes a file's content, or a directory's entries, survive a power cut. */
+  sync(path: string): Promise<void>;
+  /** Replaces a file atomically and durably. `draft`: the temporary file, in the same directory. */
+  replaceFile(path: string, text: string, draft: string): Promise<void>;
 }
 
 async function open(queue: CallQueue, options: CallOptions, path: string, flags: number): Promise<OpenFile> {
@@ -64,6 +76,7 @@ async function open(queue: CallQueue, options: CallOptions, path: string, flags:
     });
     return {
       path: `/proc/${queue.process.pid}/fd/${fd}`,
+      sync: () => queue.wait(options, () => queue.send('fsync', [fd])),
       close() {
         const closing = close();
         return queue.wait(options, () => closing);
@@ -83,11 +96,19 @@ async function open(queue: CallQueue, options: CallOptions, path: string, flags:
  */
 export function isolatedFiles(root: string, options: CallOptions = {}): IsolatedFiles {
   const call =
-    (name: keyof Files) =>
+    (name: keyof Files | 'unlink' | 'writeFile' | 'rename') =>
     async <T>(...args: unknown[]): Promise<T> => {
       const queue = CallQueue.of(root);
       return queue.wait(options, () => queue.send<T>(name, args));
     };
+  const sync = async (path: string): Promise<void> => {
+    try {
+      const file = await open(CallQueue.of(root), options, path, constants.O_RDONLY);
+      await file.sync().finally(() => file.close());
+    } catch (error) {
+      if (!cannotBeSynced(error)) throw error;
+    }
+  };
   return {
     stat: call('stat'),
     lstat: call('lstat'),
@@ -102,6 +123,14 @@ export function isolatedFiles(root: string, options: CallOptions = {}): Isolated
     chown: call('chown'),
     lchown: call('lchown'),
     open: async (path, flags) => open(CallQueue.of(root), options, path, flags),
+    unlink: call('unlink'),
+    sync,
+    async replaceFile(path, text, draft) {
+      await call('writeFile')(draft, text);
+      await sync(draft);
+      await call('rename')(draft, path);
+      await sync(dirname(path));
+    },
   };
 }
 

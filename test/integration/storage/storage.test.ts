@@ -173,7 +173,9 @@ await t.test('a pod is removed without the data that is mounted in its directory
 });
 
 await t.test('--clean names the volumes, asks on a terminal, and keeps them when told to', async (t) => {
-  const [name = ''] = readdirSync(join(node.dataDir, 'local-path'));
+  const identities = join(node.dataDir, 'local-path/.balsa-identities');
+  const [name = '', ...others] = readdirSync(identities);
+  t.same(others, [], 'the identities of deleted volumes are gone');
   const file = join(node.dataDir, 'local-path', name, 'file');
   writeFileSync(file, 'precious');
   await node.stop();
@@ -188,6 +190,9 @@ await t.test('--clean names the volumes, asks on a terminal, and keeps them when
   await node.balsad('--clean', '--keep-volumes');
   t.same(readdirSync(node.dataDir), ['local-path']);
   t.equal(readFileSync(file, 'utf8'), 'precious');
-  t.match(onTerminal('y'), { status: 0 });
+  t.same(readdirSync(identities), [name]);
+  const confirmed = onTerminal('y');
+  t.equal(confirmed.status, 0);
+  t.notMatch(confirmed.stdout, 'identities');
   t.notOk(existsSync(node.dataDir));
 });

@@ -1,4 +1,4 @@
-import { nodes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
+import { nodes, persistentvolumes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../../daemon/lib/testing/eventually.ts';
 import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts';
 import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
@@ -671,6 +671,19 @@ export const broken: Record<string, Setup> = {
     ],
     causes: ['VolumeReleased'],
     says: /deleted claim default\/data/,
+  },
+  'missing-volume': {
+    ask: 'pod/db',
+    objects: [claim('data', { storageClassName: 'local-path' }), demoPod('db', { ...using('data'), ...unpullable })],
+    // A simulated node has no disk to lose.
+    async next({ cluster, waitFor }) {
+      const { spec } = await waitFor('pvc/data', ({ status }) => status.phase === 'Bound');
+      const status = { reason: 'VolumeMissing', message: '/mnt/disk/pvc-1 does not exist' };
+      const options = { type: 'merge', subresource: 'status' };
+      await cluster.client.patch(persistentvolumes, { name: spec.volumeName }, { status }, options);
+    },
+    causes: ['VolumeMissing'],
+    says: /does not find the volume's data[\s\S]*pvc-1 does not exist/,
   },
   'volume-too-small': {
     ask: 'pvc/data',

@@ -1,0 +1,36 @@
+import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { isMissing, localPathOf } from '../../../daemon/apimachinery/local-path.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+import type { Check } from '../walk.ts';
+
+/** The command only lists: whoever follows it without reading must not give up the data. */
+export const checkMissingVolume: Check<PersistentVolume> = (volume) =>
+  isMissing(volume)
+    ? {
+        id: 'VolumeMissing',
+        severity: 'fault',
+        summary: `node ${localPathOf(volume)?.node} does not find the volume's data`,
+        evidence: [volume.status?.message ?? ''],
+        next: 'mount its disk or put its directory back, and the node goes on by itself; see what else is missing',
+        command: 'balsactl volume list',
+      }
+    : undefined;
+
+export const checkBoundVolume: Check<PersistentVolumeClaim> = ({ spec: { volumeName } }, { facts, follow }) => {
+  const volume = volumeName ? facts.get(persistentvolumes, undefined, volumeName, { optional: true }) : undefined;
+  return volume && isMissing(volume) ? follow(volume) : undefined;
+};
+
+/** Also for a pod that has run before: its containers do not start again. */
+export const checkPodVolumes: Check<Pod> = (pod, { facts, follow }) =>
+  isPodReady(pod)
+    ? undefined
+    : podInfoOf(pod)
+        .claims.flatMap(
+          (name) => facts.get(persistentvolumeclaims, pod.metadata.namespace, name, { optional: true }) ?? [],
+        )
+        .filter(({ status }) => status?.phase === 'Bound')
+        .flatMap(follow)
+        .filter(({ id }) => id === 'VolumeMissing');

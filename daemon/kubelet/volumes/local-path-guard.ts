@@ -1,0 +1,229 @@
+import { isApiError } from '../../apimachinery/api-error.ts';
+import {
+  firstGeneration,
+  generationAnnotation,
+  generationOf,
+  hasDeleteOrder,
+  isAccepted,
+  type LocalPath,
+  localPathOf,
+  makeOrderAnnotation,
+  makeOrderOf,
+  missingMessage,
+  parseDirectoryName,
+  volumeMissing,
+} from '../../apimachinery/local-path.ts';
+import type { PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { isolatedFiles, NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { KeyedMutex } from '../../lib/mutex.ts';
+import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './local-path-directories.ts';
+import { recordDisk, whyDiskIsAbsent } from './local-path-disks.ts';
+import { inspectVolume, type VolumeOnDisk, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { hasStarted } from './mount-checks.ts';
+
+/** A node is refused a volume that does not exist, like one that is another node's. */
+export const isAbsent = (error: unknown): boolean => isApiError(error, 'NotFound') || isApiError(error, 'Forbidden');
+
+export interface GuardOptions {
+  /** Answers from a server, unless `offline` is set. */
+  readonly client: ApiClient;
+  readonly nodeName: string;
+  readonly dataDir: string;
+  readonly logger: Logger;
+  /** Set while the volumes are those of the checkpoint, which is no ground for making one. */
+  readonly offline?: object | undefined;
+}
+
+interface Outcome {
+  /** The newest that the disk or the API knows. */
+  readonly generation: number;
+  /** Why the volume is missing. */
+  readonly problem?: string | undefined;
+  /** The volume is new, and keeps its order until its disk is there. */
+  readonly awaitsDisk?: boolean;
+}
+
+/** Servers of earlier releases give no order. There, a volume is new to a pod that it was provisioned for and that has not started. */
+const isFirstConsumer = (pod: Pod | undefined, { metadata }: PersistentVolume): boolean =>
+  pod !== undefined &&
+  !hasStarted(pod) &&
+  Date.parse(pod.metadata.creationTimestamp ?? '') <= Date.parse(metadata.creationTimestamp ?? '');
+
+/** Whether nothing has used the volume yet. `isUsed`: this node has a record of it. */
+export const isNew = (volume: PersistentVolume, found: VolumeOnDisk, isUsed: boolean, pod?: Pod): boolean =>
+  !isUsed &&
+  found.generation === 0 &&
+  generationOf(volume) === 0 &&
+  (makeOrderOf(volume) === firstGeneration || isFirstConsumer(pod, volume));
+
+/** The patch that brings the PersistentVolume in line with what the node has found; undefined if it is. */
+function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, awaitsDisk }: Outcome) {
+  const annotations = {
+    ...(generation > generationOf(volume) && { [generationAnnotation]: String(generation) }),
+    ...(makeOrderOf(volume) > 0 && !awaitsDisk && { [makeOrderAnnotation]: null }),
+  };
+  const { phase, reason, message } = volume.status ?? {};
+  const wanted = problem === undefined ? undefined : missingMessage(local, problem);
+  const status = {
+    ...(wanted === undefined && reason === volumeMissing && { reason: null, message: null }),
+    ...(wanted !== undefined && wanted !== message && phase === 'Bound' && { reason: volumeMissing, message: wanted }),
+  };
+  if (Object.keys({ ...annotations, ...status }).length === 0) return undefined;
+  return { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations }, status };
+}
+
+/** Makes each local-path volume of this node once, and keeps pods off one that is missing. See docs/internals/storage.md. */
+export class LocalPathGuard {
+  readonly #options: GuardOptions;
+  readonly #locks = new KeyedMutex();
+  /** The volumes that were last found missing. Some have no record, because they may never have been made. */
+  readonly #missing = new Set<string>();
+
+  constructor(options: GuardOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Rejects unless the pod may use the volume. Returns a check of the disk alone, for the start of each container; undefined for a
+   * volume of another provisioner.
+   */
+  async admit(volume: PersistentVolume, pod: Pod, signal?: AbortSignal): Promise<(() => Promise<void>) | undefined> {
+    const local = localPathOf(volume);
+    if (local === undefined) return undefined;
+    const { nodeName, dataDir } = this.#options;
+    const refuse = (problem: string | undefined): void => {
+      if (problem !== undefined) throw new Error(missingMessage(local, problem));
+    };
+    // The second directory of a split volume has no identity, and is never made again.
+    if (local.node !== nodeName) {
+      const verify = async (): Promise<void> => {
+        const { problem } = await inspectVolume(local, signal);
+        if (problem !== undefined) throw new Error(`the volume is on node ${local.node}; ${local.path} ${problem}`);
+      };
+      await verify();
+      await recordDirectory(dataDir, local);
+      return verify;
+    }
+    const { generation, problem } = await this.#check(volume, local, pod, signal);
+    refuse(problem);
+    return async () => refuse(whyMissing(await inspectVolume(local, signal), generation));
+  }
+
+  /** Checks the volumes that no pod asks for too: gives them their identity, reports them, and carries out their orders. */
+  async checkAll(signal?: AbortSignal): Promise<void> {
+    const { dataDir, nodeName, logger } = this.#options;
+    const paths = [...(await recordedDirectories(dataDir)), ...(await volumeDirectories(dataDir))];
+    const names = new Set([...this.#missing, ...paths.flatMap((path) => parseDirectoryName(path)?.volume ?? [])]);
+    for (const name of names) {
+      if (signal?.aborted) return;
+      const volume = await this.#read(name);
+      const local = volume && localPathOf(volume);
+      if (volume === undefined || local?.node !== nodeName || hasDeleteOrder(volume)) this.#missing.delete(name);
+      else
+        await this.#check(volume, local, undefined, signal).catch((err: unknown) => {
+          const isExpected = err instanceof NotRespondingError || signal?.aborted;
+          logger[isExpected ? 'debug' : 'warn']({ err, volume: name }, 'cannot check a volume');
+        });
+    }
+  }
+
+  #read(name: string): Promise<PersistentVolume | undefined> {
+    return this.#options.client.get(persistentvolumes, { name }).catch((error: unknown) => {
+      if (isAbsent(error)) return undefined;
+      throw error;
+    });
+  }
+
+  #check(known: PersistentVolume, local: LocalPath, pod?: Pod, signal?: AbortSignal): Promise<Outcome> {
+    const { client, dataDir, logger, offline } = this.#options;
+    return this.#locks.run(local.volume, async () => {
+      const isUsed = await isRecorded(dataDir, local.volume);
+      const found = await inspectVolume(local, signal);
+      const seen = outcomeOf(known, found);
+      if (offline || (isUsed && found.isCurrent && patchFor(known, local, seen) === undefined))
+        return this.#note(local, seen);
+      // `known` may come from the checkpoint, or from before another pod's turn.
+      const volume = await client.get(persistentvolumes, { name: local.volume }).catch((err: unknown) => {
+        if (!isUsed && makeOrderOf(known) > 0) throw err;
+        logger.debug({ err, volume: local.volume }, 'cannot read a volume');
+      });
+      if (volume === undefined || hasDeleteOrder(volume)) return this.#note(local, seen);
+      const outcome = await this.#settle(volume, local, found, isNew(volume, found, isUsed, pod));
+      await this.#report(volume, local, outcome);
+      if (outcome.problem === undefined || outcome.generation > 0)
+        await recordDirectory(dataDir, local).catch((err: unknown) => this.#warn(local, err, 'cannot record a volume'));
+      return this.#note(local, outcome);
+    });
+  }
+
+  /** Does on the disk what the freshly read volume asks for. */
+  async #settle(volume: PersistentVolume, local: LocalPath, found: VolumeOnDisk, isFirst: boolean): Promise<Outcome> {
+    const seen = outcomeOf(volume, found);
+    if (seen.problem === undefined && !isFirst) return found.isCurrent ? seen : this.#adopt(local, found);
+    const isOrdered = isAccepted(volume) && makeOrderOf(volume) > found.generation;
+    if (!isOrdered && !isFirst) return seen;
+    if (!isOrdered && seen.problem !== undefined) {
+      const isInApi = async (name: string): Promise<boolean> => (await this.#read(name)) !== undefined;
+      const problem = await whyDiskIsAbsent(this.#options.dataDir, local, isInApi);
+      if (problem !== undefined) return { generation: 0, problem, awaitsDisk: true };
+    }
+    const generation = isOrdered ? makeOrderOf(volume) : firstGeneration;
+    await isolatedFiles(local.path).mkdir(local.path, { recursive: true });
+    await this.#identify(local, generation);
+    if (isOrdered) this.#options.logger.warn(local, 'accepted the directory in place of a missing volume');
+    return { generation };
+  }
+
+  /** For a volume of an earlier release, or one that was copied. Its pod also runs if the disk is full or read-only. */
+  async #adopt(local: LocalPath, found: VolumeOnDisk): Promise<Outcome> {
+    const generation = Math.max(found.generation, firstGeneration);
+    try {
+      await this.#identify(local, generation);
+      return { generation };
+    } catch (err) {
+      this.#warn(local, err, 'cannot write the identity of a volume');
+      return { generation: found.generation };
+    }
+  }
+
+  async #identify(local: LocalPath, generation: number): Promise<void> {
+    await recordDisk(this.#options.dataDir, local);
+    await writeIdentity(local, generation);
+  }
+
+  /** Rejects only if an order stays open: no pod may write to a volume that would be made again. */
+  async #report(volume: PersistentVolume, local: LocalPath, outcome: Outcome): Promise<void> {
+    const { client, logger } = this.#options;
+    const patch = patchFor(volume, local, outcome);
+    if (patch === undefined) return;
+    try {
+      await client.patch(persistentvolumes, { name: local.volume }, patch, { type: 'merge', subresource: 'status' });
+    } catch (err) {
+      // Servers of earlier releases refuse the report; it is repeated until they are upgraded.
+      const isRefused = isApiError(err, 'Forbidden');
+      if (!isRefused && makeOrderOf(volume) > 0 && outcome.problem === undefined) throw err;
+      logger[isRefused || isApiError(err, 'Conflict') ? 'debug' : 'warn']({ err, ...local }, 'cannot report a volume');
+    }
+  }
+
+  #note(local: LocalPath, outcome: Outcome): Outcome {
+    if (outcome.problem === undefined) this.#missing.delete(local.volume);
+    else if (!this.#missing.has(local.volume)) {
+      this.#missing.add(local.volume);
+      this.#options.logger.warn({ volume: local.volume }, missingMessage(local, outcome.problem));
+    }
+    return outcome;
+  }
+
+  #warn({ volume }: LocalPath, err: unknown, message: string): void {
+    this.#options.logger.warn({ err, volume }, message);
+  }
+}
+
+const outcomeOf = (volume: PersistentVolume, found: VolumeOnDisk): Outcome => ({
+  generation: Math.max(found.generation, generationOf(volume)),
+  problem: whyMissing(found, generationOf(volume)),
+});

@@ -1,0 +1,126 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+
+/** A node whose disks come and go. `local-path-guard.test.ts` has every way to lose a volume. */
+requireRoot();
+t.setTimeout(480_000);
+
+const node = createTestNode(t);
+const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' }).trim();
+// As on a host that systemd has booted, which the guide is for.
+run('mount', '--bind', '--make-shared', node.directory, node.directory);
+t.teardown(() => void run('umount', '--lazy', node.directory));
+const [disk, mountPoint] = ['disk', 'mnt'].map((name) => join(node.directory, name));
+for (const directory of [disk, mountPoint]) mkdirSync(directory);
+const mountDisk = () => run('mount', '--bind', disk, mountPoint);
+
+const storageClass = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'disk' },
+  provisioner: 'balsa.io/local-path',
+  volumeBindingMode: 'WaitForFirstConsumer',
+  parameters: { path: mountPoint },
+};
+
+function workload(name: string, storageClassName: string, volumeType = 'hostPath', subPath = ''): object[] {
+  const container = {
+    name: 'c',
+    image: 'balsa.local/demo:v1',
+    command: ['sh', '-c', 'until [ -e /tmp/stop ]; do sleep 0.2; done'],
+    volumeMounts: [{ name: 'data', mountPath: '/data', subPath }],
+  };
+  const claim = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: name } }];
+  const pod = { terminationGracePeriodSeconds: 0, containers: [container], volumes };
+  return [
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name, annotations: { volumeType } }, spec: claim },
+    { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: pod },
+  ];
+}
+
+const inPod = (name: string, script: string) =>
+  eventually(`${name} runs`, () => node.kubectl(['exec', name, '--', 'sh', '-ec', `cd /data; ${script}; echo .`]));
+const volumeOf = (claim: string) => node.kubectl(['get', 'pvc', claim, '-o', 'jsonpath={.spec.volumeName}']);
+const listed = async () => (await node.balsactl('volume', 'list')).stdout;
+const waits = (t: Test, pod: string, message: RegExp) =>
+  eventuallyMatches(t, () => node.kubectl(['get', 'events', `--field-selector=involvedObject.name=${pod}`]), message);
+const pods = ['home', 'db', 'part'];
+
+await t.test('a new volume is empty', async (t) => {
+  mountDisk();
+  await node.start();
+  await node.apply(
+    storageClass,
+    ...workload('home', 'local-path', 'local'),
+    ...workload('db', 'disk'),
+    ...workload('part', 'disk', 'local', 'a/b'),
+  );
+  for (const pod of pods) t.equal(await inPod(pod, 'ls -A; echo rows > table'), '.\n');
+});
+
+await t.test("the guide's commands move the data directory to another disk", async (t) => {
+  const [image, fstab, temporary] = ['image', 'fstab', 'temporary'].map((name) => join(node.directory, name));
+  mkdirSync(temporary);
+  writeFileSync(image, '');
+  // Sparse; large enough that the node is under no disk pressure.
+  truncateSync(image, 8 * 2 ** 30);
+  run('mkfs.ext4', '-q', image);
+  const device = run('losetup', '--find', '--show', image);
+  // The device goes with its last mount.
+  t.teardown(() => void run('losetup', '--detach', device));
+  const guide = readFileSync(new URL('../../../docs/guide/storage.md', import.meta.url), 'utf8');
+  const places = { '/dev/sdb1': device, '/mnt': temporary, '/var/lib/balsa': node.dataDir, '/etc/fstab': fstab };
+  const commands = /to a larger disk\n.*?```sh\n(.*?)```/s
+    .exec(guide)[1]
+    .replace(new RegExp(Object.keys(places).join('|'), 'g'), (path) => places[path]);
+  const balsad = [...node.programs.balsad, `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`].join(' ');
+  // This node has no unit: the test starts it.
+  const script = `balsad() { ${balsad} "$@"; }; systemctl() { :; }; export LIBMOUNT_FSTAB=${fstab}\n${commands}`;
+  await node.namespace.exec(['sh', '-c', script], { timeout: 180_000 });
+  t.equal(run('findmnt', '-no', 'SOURCE', node.dataDir), device);
+  rmSync(`${node.dataDir}.old`, { recursive: true });
+  // The next test's boot without a disk.
+  run('umount', mountPoint);
+  await node.start();
+  t.equal(await inPod('home', 'cat table'), 'rows\n.\n');
+});
+
+await t.test('pods wait for a disk that is not mounted, and start when it is', async (t) => {
+  await node.apply(...workload('new', 'disk'));
+  for (const pod of ['db', 'part']) await waits(t, pod, /FailedMount.*the volume is missing.*does not exist/);
+  await waits(t, 'new', /FailedMount.*while nothing is mounted on/);
+  t.same(readdirSync(mountPoint), []);
+  const volume = await volumeOf('db');
+  t.match(await node.balsactl('status'), { code: 1, stdout: new RegExp(`3 missing.*${volume} +default/db`, 's') });
+  t.match(await node.balsactl('why', 'pod/db'), { code: 1, stdout: `balsactl volume accept ${volume}` });
+  const deleted = await volumeOf('part');
+  await node.kubectl(['delete', 'pod/part', 'pvc/part']);
+  const state = () => node.kubectl(['get', 'pv', deleted, '-o', 'jsonpath={.status.phase} {.status.reason}']);
+  await eventuallyMatches(t, state, /Released VolumeMissing/);
+  mountDisk();
+  t.equal(await inPod('db', 'cat table'), 'rows\n.\n');
+  t.equal(await inPod('new', 'ls -A'), '.\n');
+  await eventually('the deletion is done', async () => !(await listed()).includes(deleted));
+  t.notOk(existsSync(join(disk, `${deleted}_default_part`)));
+  await eventually('the cluster is healthy', async () => (await node.balsactl('status')).code === 0);
+});
+
+await t.test('a container does not restart without its directory, until an empty one is accepted', async (t) => {
+  const volume = await volumeOf('home');
+  t.match(await node.balsactl('volume', 'accept', volume), { code: 1, stderr: /does not report .* as missing/ });
+  t.equal((await node.balsactl('volume', 'accept', 'pvc-other')).code, 3);
+  const directory = join(node.dataDir, 'local-path', `${volume}_default_home`);
+  rmSync(directory, { recursive: true });
+  await node.tryKubectl(['exec', 'home', '--', 'touch', '/tmp/stop']);
+  await waits(t, 'home', /FailedMount.*the volume is missing/);
+  t.match(await listed(), /Missing +default.home/);
+  t.notOk(existsSync(directory));
+  t.match(await node.balsactl('volume', 'accept', volume), { code: 0, stdout: /accepted/ });
+  t.equal(await inPod('home', 'ls -A; echo new > table'), '.\n');
+  t.same(readdirSync(directory), ['table']);
+});
