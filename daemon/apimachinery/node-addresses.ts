@@ -30,6 +30,13 @@ export const internalIpsOf = (node: Node): string[] =>
   node.metadata?.annotations?.[nodeIpsAnnotation]?.split(',').filter((ip) => isIP(ip) !== 0) ??
   addressesOf(node, 'InternalIP');
 
+/** The canonical addresses of these nodes, which no other host may claim. A node writes its own status, so one of each family counts. */
+export function addressesInUse(nodes: readonly Node[]): ReadonlySet<string> {
+  const firstOfFamilies = (ips: string[]): string[] =>
+    [4, 6].flatMap((family) => ips.find((ip) => isIP(ip) === family) ?? []);
+  return new Set(nodes.map(internalIpsOf).flatMap(firstOfFamilies).map(canonicalIp));
+}
+
 export const externalIpsOf = (node: Node): string[] => addressesOf(node, 'ExternalIP');
 
 /** Where clients outside the cluster reach the node: in each IP family its external addresses, or else its internal ones. */

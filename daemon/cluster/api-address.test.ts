@@ -35,8 +35,11 @@ t.test('the server that leads holds the address, and ends its connections before
   } as unknown as Netlink;
   let leads = false;
   let changed = (_: boolean): void => {};
+  let owner: string | undefined;
   const holder = holdApiAddress({
     address,
+    nodeName: 'self',
+    owningNode: () => owner,
     nodeIps: [own.address],
     store: {
       isLeader: () => leads,
@@ -61,6 +64,13 @@ t.test('the server that leads holds the address, and ends its connections before
   story.length = 0;
   lead(true);
   await said('announced');
+  owner = 'agent';
+  await said('deleted');
+  t.match(holder.problem(), 'is the address of the node agent', 'a leader leaves it to a node that has it');
+  story.length = 0;
+  owner = undefined;
+  await said('announced');
+  t.equal(holder.problem(), undefined);
   await holder.stop();
   t.same(story, ['held', 'announced', `disconnected ${address}`, 'deleted'], 'who ends gives it up, too');
   t.same(present, [own]);

@@ -23,19 +23,28 @@ export interface ApiAddressOptions {
   readonly store: Pick<Store, 'isLeader' | 'onLeadership'>;
   /** Ends connections that came by the address, before it goes: their clients connect again, to the server that has it then. */
   readonly disconnect: (address: string) => void;
+  /** Returns the name of the node whose own address it is, if there is one. */
+  readonly owningNode: () => string | undefined;
+  readonly nodeName: string;
   readonly netlink?: Netlink;
   readonly logger: Logger;
 }
 
+export interface ApiAddressHolder {
+  problem(): string | undefined;
+  stop(): Promise<void>;
+}
+
 /**
  * One address for the Kubernetes API, whichever servers live: the one that leads the store holds it, on the link that leads to
- * the other nodes. So a client that knows this address alone waits no longer than for an election.
+ * the other nodes. So a client that knows this address alone waits no longer than for an election. A node's address is never claimed.
  */
-export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<void> } {
-  const { address, nodeIps, store, disconnect, logger } = options;
+export function holdApiAddress(options: ApiAddressOptions): ApiAddressHolder {
+  const { address, nodeIps, nodeName, store, disconnect, owningNode, logger } = options;
   const netlink = options.netlink ?? loadNetlink();
   const prefixLength = fullPrefix(address);
   const release = async (): Promise<void> => {
+    if (owningNode() === nodeName) return;
     const held = (await netlink.addresses()).filter((each) => each.address === address);
     if (held.length === 0) return;
     logger.info({ address }, "releasing the API's virtual IP");
@@ -60,7 +69,7 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
   const loop = new SyncLoop({
     sync: async () => {
       const led = leads;
-      leads = store.isLeader();
+      leads = store.isLeader() && owningNode() === undefined;
       if (!leads) return release();
       const { index } = await uplinkOf(netlink, nodeIps);
       if (index === 0)
@@ -78,6 +87,13 @@ export function holdApiAddress(options: ApiAddressOptions): { stop(): Promise<vo
   const unsubscribe = store.onLeadership(() => loop.request());
   loop.request();
   return {
+    problem() {
+      const node = owningNode();
+      return (
+        node &&
+        `--api-address ${address} is the address of the node ${node}, so no server holds it: run balsactl config set api-address=<free address>`
+      );
+    },
     async stop() {
       unsubscribe();
       void insisting?.stop();

@@ -1,4 +1,4 @@
-import { bytesToNumber, formatIp, parseIp, parsePrefix } from './ip.ts';
+import { bytesToNumber, formatIp, IpRange, parseIp, parsePrefix } from './ip.ts';
 
 interface Range {
   readonly family: 4 | 6;
@@ -25,6 +25,24 @@ export class AddressPool {
     return this.#ranges.some(
       ({ family, first, last }) => family === ip.family && first <= ip.value && ip.value <= last,
     );
+  }
+
+  /** Whether an entry is this address and no other. */
+  listsAlone(address: string): boolean {
+    const ip = parseIp(address);
+    return this.#ranges.some(
+      ({ family, first, last }) => family === ip?.family && first === ip.value && last === first,
+    );
+  }
+
+  /** The first and the last address of each part of the pool that lies in `cidr`. */
+  endsWithin(cidr: string): string[] {
+    const outer = new IpRange(cidr);
+    const outerLast = outer.first + outer.size - 1n;
+    return this.#ranges
+      .filter(({ family, first, last }) => family === outer.family && first <= outerLast && last >= outer.first)
+      .flatMap(({ first, last }) => [first, last, outer.first, outerLast].sort((a, b) => Number(a - b)).slice(1, 3))
+      .map((value) => formatIp({ family: outer.family, value }));
   }
 
   /** The lowest address of the family that is not taken; undefined: there is none left. */

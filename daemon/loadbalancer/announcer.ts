@@ -1,9 +1,9 @@
-import { internalIpsOf } from '../apimachinery/node-addresses.ts';
+import { addressesInUse, internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { AddressPool } from '../lib/address-pool.ts';
-import { fullPrefix } from '../lib/ip.ts';
+import { canonicalIp, fullPrefix } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
@@ -65,6 +65,7 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
   const wanted = (): Map<string, boolean> => {
     const all = nodeInformer.lister.list();
     const eligible = eligibleNodes(all);
+    const ofNodes = addressesInUse(all);
     const own = new Map<string, boolean>();
     /** Those that this node stands in for, and those to which it sends what arrives. */
     const minded = new Set<string>();
@@ -74,7 +75,8 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
       const slices = sliceInformer.lister.byIndex('service', key);
       const candidates = candidatesFor(service, slices, eligible);
       for (const address of addressesOf(service)) {
-        if (!pool.includes(address)) continue;
+        // A node answers for its own address, and its proxy serves the Service there.
+        if (!pool.includes(address) || ofNodes.has(canonicalIp(address))) continue;
         const order = succession(address, candidates);
         for (const name of order.slice(0, Math.max(0, order.indexOf(nodeName)))) minded.add(name);
         if (announcingNode(address, candidates, (name) => peers.isSilent(name)) !== nodeName) continue;

@@ -1,10 +1,12 @@
+import { addressesInUse } from '../apimachinery/node-addresses.ts';
 import type { Service } from '../apimachinery/types/core-v1.ts';
-import { services } from '../apimachinery/types/resources.ts';
+import { nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import { AddressPool } from '../lib/address-pool.ts';
+import { canonicalIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { addressesOf, wantsAddress } from './load-balancer-class.ts';
 import { conditionType } from './node-balancing.ts';
@@ -40,6 +42,7 @@ export async function startLoadBalancerController(
   const { client, informers, logger } = options;
   const pool = new AddressPool(options.pool);
   const informer = informers.informer(services);
+  const nodeInformer = informers.informer(nodes);
   const recorder = createEventRecorder(client, { component: 'service-controller', logger });
   const queue = createWorkQueue('service', { logger });
   /** Given away by us and perhaps not seen in the cache yet. */
@@ -60,16 +63,21 @@ export async function startLoadBalancerController(
     const taken = ownersOtherThan(key);
     const current = addressesOf(service);
     const wish = service.spec.loadBalancerIP;
+    const ofNodes = addressesInUse(nodeInformer.lister.list());
+    // A node's address goes only to a Service that has it already, or if the pool lists it on purpose.
+    const isOfNode = (address: string): boolean =>
+      ofNodes.has(canonicalIp(address)) && !current.includes(address) && !pool.listsAlone(address);
     return (service.spec.ipFamilies ?? ['IPv4']).flatMap((name) => {
       const family = name === 'IPv6' ? 6 : 4;
       const isFamily = (address: string): boolean => address.includes(':') === (family === 6);
       if (wish !== undefined && wish !== '' && isFamily(wish)) {
         if (!pool.includes(wish)) throw new AllocationError(`requested address ${wish} is not in the pool`);
         if (taken.has(wish)) throw new AllocationError(`requested address ${wish} is in use`);
+        if (isOfNode(wish)) throw new AllocationError(`requested address ${wish} is a node's`);
         return [wish];
       }
       const kept = current.find((address) => isFamily(address) && pool.includes(address) && !taken.has(address));
-      const address = kept ?? pool.firstFree(family, (candidate) => taken.has(candidate));
+      const address = kept ?? pool.firstFree(family, (candidate) => taken.has(candidate) || isOfNode(candidate));
       return address === undefined ? [] : [address];
     });
   };

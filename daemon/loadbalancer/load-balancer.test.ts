@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import fc from 'fast-check';
 import t from 'tap';
 import type { Node, Service, ServiceSpec } from '../apimachinery/types/core-v1.ts';
-import { events, services } from '../apimachinery/types/resources.ts';
+import { events, nodes, services } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { AddressPool } from '../lib/address-pool.ts';
@@ -80,11 +80,13 @@ const service = (name: string, spec: ServiceSpec = {}): Service => ({
   spec: { type: 'LoadBalancer', ...spec },
 });
 
-async function started(...seed: Service[]) {
+const started = (...seed: Service[]) => startedWith(['10.9.0.1-10.9.0.2'], ...seed);
+
+async function startedWith(pool: string[], ...seed: Service[]) {
   const client = new FakeClient();
+  client.seed(nodes, { metadata: { name: 'n' }, status: { addresses: [{ type: 'InternalIP', address: '10.8.0.1' }] } });
   client.seed(services, ...seed);
   const informers = createSharedInformers(client, logger);
-  const pool = ['10.9.0.1-10.9.0.2'];
   const controller = await startLoadBalancerController({ client, informers, pool, logger });
   t.teardown(async () => {
     await controller.stop();
@@ -118,6 +120,13 @@ t.test('an address that is taken, or not ours, is refused with an event', async 
   await has('first', '10.9.0.1');
   await client.create(services, service('second', { loadBalancerIP: '10.9.0.1' }));
   t.equal(await said('SyncLoadBalancerFailed'), 'Error syncing load balancer: requested address 10.9.0.1 is in use');
+});
+
+t.test("a node's address is given out only if the pool lists it alone", async (t) => {
+  const wide = await startedWith(['10.8.0.0/29'], service('wish', { loadBalancerIP: '10.8.0.1' }), service('any'));
+  await wide.has('any', '10.8.0.2');
+  t.match(await wide.said('SyncLoadBalancerFailed'), "requested address 10.8.0.1 is a node's");
+  await (await startedWith(['10.8.0.1/32'], service('any'))).has('any', '10.8.0.1');
 });
 
 t.test('who waits gets what is given back', async () => {

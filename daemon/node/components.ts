@@ -1,6 +1,7 @@
 import type { ApiServer } from '../api/api-server.ts';
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { SharedInformers } from '../client/informer.ts';
+import type { ApiAddressHolder } from '../cluster/api-address.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import type { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
 import type { NodeRemoval } from '../cluster/control/node-removal.ts';
@@ -231,6 +232,7 @@ export const nodeComponents = {
     when: (config) => config.apiAddress !== undefined,
     needs: ['store', 'api'],
     start: fromServer(({ api }) => api.startApiAddress),
+    health: (holder: ApiAddressHolder) => holder.problem(),
   }),
   'server-list': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.followServerList) }),
   'certificate-changes': on('server', {

@@ -2,10 +2,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../api/api-server.ts';
 import { startStep } from '../api/bootstrap/start-step.ts';
-import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
+import { addressesInUse, fallbackNodeIp } from '../apimachinery/node-addresses.ts';
+import { nodes } from '../apimachinery/types/resources.ts';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { holdApiAddress } from '../cluster/api-address.ts';
+import { type ApiAddressHolder, holdApiAddress } from '../cluster/api-address.ts';
 import { revokeFormerServers } from '../cluster/backup/former-servers.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
 import { followServers } from '../cluster/join/server-list.ts';
@@ -17,6 +18,7 @@ import type { Config } from '../config/config.ts';
 import { nodeExternalIpsOf } from '../config/node-options.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
+import { canonicalIp } from '../lib/ip.ts';
 import { isDiskFull } from '../lib/replace-file.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
@@ -88,12 +90,20 @@ export async function startApi(
 }
 
 /** Holds `--api-address` while this server leads. */
-export function startApiAddress(
+export async function startApiAddress(
   { store, api }: NodeNeeds<'store' | 'api'>,
-  { config, logger }: NodeContext,
-): Stoppable {
+  { config, logger, signal, onStop }: NodeContext,
+): Promise<ApiAddressHolder> {
+  const address = config.apiAddress!;
+  const informers = createSharedInformers(api.clientFor(administrator), logger, { signal });
+  onStop(() => informers.stop());
+  const nodeInformer = informers.informer(nodes);
+  nodeInformer.addIndex('address', (node) => [...addressesInUse([node])]);
+  await informers.start();
   return holdApiAddress({
-    address: config.apiAddress!,
+    address,
+    owningNode: () => nodeInformer.lister.byIndex('address', canonicalIp(address))[0]?.metadata.name,
+    nodeName: config.nodeName,
     nodeIps: [config.nodeIp],
     store: store.running.store,
     disconnect: (from) => api.disconnect(from),

@@ -18,7 +18,10 @@ const policy = (level: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nru
 function createCluster(t, ...earlier: string[]) {
   const root = t.testdir();
   const state = { members: new Set(earlier), clusterId: 1n, comesBack: true, waitsFor: '' };
-  const store = Object.assign(new MemoryStore(), { members: async () => [...state.members].map((name) => ({ name })) });
+  const store = Object.assign(new MemoryStore(), {
+    members: async () =>
+      [...state.members].map((name) => ({ name, peerUrls: name === 'b' ? ['https://192.0.2.2:2380'] : [] })),
+  });
   const servers = new Map();
   const nodeWith = (name: string, ...flags: string[]) =>
     new NodeSettings(
@@ -182,6 +185,47 @@ t.test('balsactl config', async (t) => {
   t.equal((await start('a', '--history-retention=1s')).config.historyRetention, 1000, 'a new flag does');
   await t.rejects(start('a', '--authorization-mode=Webhook'), /Webhook needs/);
   t.same((await start('b')).config.authorizationMode, ['Node', 'RBAC'], 'a flag that fails the start is not stored');
+});
+
+const addNode = (store, name: string, address: string) =>
+  store.put({
+    key: Buffer.from(`/registry/minions/${name}`),
+    value: Buffer.from(
+      JSON.stringify({ metadata: { name }, status: { addresses: [{ type: 'InternalIP', address }] } }),
+    ),
+  });
+
+t.test('addresses that are in use are refused, by command and by flag', async (t) => {
+  const { start, store } = createCluster(t);
+  const ranges = ['--pod-cidr=10.42.0.0/16', '--service-cidr=10.43.0.0/16'];
+  await t.rejects(start('a', ...ranges, '--api-address=10.43.0.1'), /range of Services/, 'in a new cluster');
+  await start('a', ...ranges);
+  await start('b', ...ranges);
+  await addNode(store, 'agent', '192.0.2.3');
+  await addNode(store, 'six', 'fd00::3');
+  for (const [name, value, refusal] of [
+    ['api-address', '192.0.2.3', /--api-address: 192.0.2.3 is the address of the node agent/],
+    ['api-address', '192.0.2.2', /node b/],
+    ['api-address', 'fd00:0::03', /node six/],
+    ['api-address', '10.42.7.7', /range of pods/],
+    ['api-address', '127.0.0.1', /cannot be a host's/],
+    ['load-balancer-pool', '198.51.100.0/28,192.0.2.3-192.0.2.9', /node agent/],
+    ['load-balancer-pool', '10.43.255.250-10.44.0.5', /10.43.255.250 is in the range of Services/],
+  ]) {
+    await t.rejects((await start('a', ...ranges)).set(name, value), refusal);
+    await t.rejects(start('a', ...ranges, `--${name}=${value}`), refusal);
+  }
+  const a = await start('a', ...ranges);
+  t.same([a.config.apiAddress, a.config.loadBalancerPool], [undefined, []], 'nothing was stored');
+  await a.set('load-balancer-pool', '192.0.2.8/29');
+  await addNode(store, 'late', '192.0.2.9');
+  await t.resolves((await start('a', ...ranges)).set('api-address', '192.0.2.4'), 'a stored value blocks nothing');
+});
+
+t.test('an upgraded cluster keeps a pool that covers a node', async (t) => {
+  const { start, store } = createCluster(t);
+  await addNode(store, 'agent', '192.0.2.3');
+  t.same((await start('a', '--load-balancer-pool=192.0.2.0/24')).config.loadBalancerPool, ['192.0.2.0/24']);
 });
 
 t.test('a value with which the API does not come back reaches one server only', async (t) => {

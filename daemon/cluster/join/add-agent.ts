@@ -41,8 +41,8 @@ export async function renewAgent(
   const node = await authenticateAgent(context, certificate, textOf(requests), signature);
   requireStep(context, authorityStep);
   const { name } = node;
-  const ip = await agentAddress(context, nodeIp || node.ip);
   const certified = canonicalAddress(node.ip) ?? node.ip;
+  const ip = await agentAddress(context, nodeIp || node.ip, certified);
   const moves = ip !== certified;
   const holder = await context.addresses.claim(name, ip, certified, source);
   if (holder !== undefined)

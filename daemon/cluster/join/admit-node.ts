@@ -112,9 +112,12 @@ function holdsKeyOfNode({ pki, removedNodes }: JoinContext, { rejoin, token, nod
   );
 }
 
-/** The address in its canonical form. Refuses one by which an agent could pass for a server. */
-export async function agentAddress(context: JoinContext, nodeIp: string): Promise<string> {
-  const address = unlessOwn(context, nodeIp);
+/** The address in its canonical form. Refuses one by which an agent could pass for a server. `certified`: the one that it has. */
+export async function agentAddress(context: JoinContext, nodeIp: string, certified?: string): Promise<string> {
+  // Adding an agent's address to --tls-san, as for a load balancer on it, must not end its renewals.
+  const isKept =
+    canonicalAddress(nodeIp) === certified && context.config.tlsSan.map(canonicalAddress).includes(certified);
+  const address = isKept && certified !== undefined ? certified : unlessOwn(context, nodeIp);
   for (const { name, peerUrls } of await context.store.store.members())
     if (peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
       throw takenBy(name, `the address ${address} is that of the server ${name}`);
@@ -125,6 +128,11 @@ export async function agentAddress(context: JoinContext, nodeIp: string): Promis
 function unlessOwn(context: JoinContext, nodeIp: string): string {
   const address = canonicalAddress(nodeIp);
   if (address === undefined) throw new Refusal(status.INVALID_ARGUMENT, `node address ${nodeIp} is not an IP address`);
+  if (address === canonicalAddress(context.config.apiAddress ?? ''))
+    throw new Refusal(
+      status.ALREADY_EXISTS,
+      `the address ${nodeIp} is the cluster's --api-address: give the node another, or run balsactl config set api-address=<free address>`,
+    );
   if (ownCertificates(context).some((certificate) => certificate.checkIP(address) !== undefined))
     throw new Refusal(
       status.ALREADY_EXISTS,

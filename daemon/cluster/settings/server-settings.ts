@@ -13,6 +13,7 @@ import { StoreError } from '../../store/store.ts';
 import type { ClusterStore } from '../cluster-store.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import type { Startup } from '../startup.ts';
+import { addressConflict } from './address-conflicts.ts';
 import { type NodeSettings, networkAdvice } from './node-settings.ts';
 import { RestartLock } from './restart-lock.ts';
 import {
@@ -118,13 +119,14 @@ export class ServerSettings {
     return { record, modRevision: stored?.modRevision ?? 0 };
   }
 
-  /** Stores all of `changes` or none; undefined is the default. Throws ConfigError if this server could not start with the result. */
+  /** Stores all of `changes` or none; undefined is the default. Throws ConfigError if this server could not start with the result, or if it claims an address that is in use. */
   async change(changes: ReadonlyMap<string, Setting | undefined>): Promise<void> {
     for (;;) {
-      const { record, modRevision } = await this.read();
-      if (record === undefined) throw new ConfigError('no settings are stored yet: see balsactl status');
+      const { record: stored, modRevision } = await this.read();
+      if (stored === undefined) throw new ConfigError('no settings are stored yet: see balsactl status');
+      const record = structuredClone(stored);
       for (const [name, setting] of changes) settle(record, name, setting);
-      this.#resolve(record, this.#values, ConfigError);
+      await this.#checkEdit(stored, record, ConfigError);
       if (await this.#write(record, modRevision)) return this.#follower.sync();
     }
   }
@@ -147,6 +149,16 @@ export class ServerSettings {
     } catch (error) {
       throw new Failure(errorMessage(error));
     }
+  }
+
+  async #checkEdit(
+    stored: SettingsRecord | undefined,
+    record: SettingsRecord,
+    Failure: typeof ConfigError,
+  ): Promise<void> {
+    const { config } = this.#resolve(record, this.#values, Failure);
+    const conflict = await addressConflict(this.#options.running.store, config, stored, record);
+    if (conflict !== undefined) throw new Failure(conflict);
   }
 
   #report(): ServerReport {
@@ -173,7 +185,7 @@ export class ServerSettings {
     const members = (await running.store.members()).map(({ name }) => name);
     const record = withReport(stored, this.#report(), members);
     const isEdit = !isDeepStrictEqual(record.settings, stored?.settings);
-    if (isEdit) this.#resolve(record, this.#values, OwnOptionsError);
+    if (isEdit) await this.#checkEdit(stored, record, OwnOptionsError);
     let isStored = true;
     try {
       if (!isDeepStrictEqual(record, stored) && !(await this.#write(record, modRevision))) return await this.#sync();
