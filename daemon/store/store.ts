@@ -164,6 +164,8 @@ export interface StoreStatus {
   /** Bytes on disk, and bytes of them in use. */
   readonly dbSize: number;
   readonly dbSizeInUse: number;
+  /** Beyond so many bytes in use the store refuses writes. Absent or 0: not told, as by etcd before 3.6. */
+  readonly dbSizeQuota?: number;
   readonly isLearner: boolean;
   readonly errors: readonly string[];
 }

@@ -257,7 +257,7 @@ export class EmbeddedStore implements Store {
   async status(): Promise<StoreStatus> {
     this.#assertOpen();
     const { revision, compactRevision, appliedIndex } = this.native.state();
-    const { dbSize, dbSizeInUse } = this.native.stats();
+    const { dbSize, dbSizeInUse, quotaBytes } = this.native.stats();
     const state = this.thread.state;
     const log = this.native.logState();
     const errors = this.native
@@ -278,6 +278,7 @@ export class EmbeddedStore implements Store {
       raftAppliedIndex: appliedIndex,
       dbSize,
       dbSizeInUse,
+      dbSizeQuota: quotaBytes,
       isLearner: storedConfig(this.native).learners.includes(Number(this.memberId)),
       errors,
     };

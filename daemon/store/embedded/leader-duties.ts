@@ -7,6 +7,7 @@ import { encodeInteger } from '../etcd-messages.ts';
 import { type AutoCompaction, autoCompaction } from './auto-compaction.ts';
 import { encodeCommand, type NativeStore } from './native.ts';
 import type { RaftThreadSetup } from './raft-thread-protocol.ts';
+import { SpaceReclaim } from './space-reclaim.ts';
 
 /** Milliseconds between two looks at the leases, as often as etcd looks. */
 const leaseInterval = 500;
@@ -35,6 +36,8 @@ export class LeaderDuties {
     this.#around = around;
     this.#timers.push(every(leaseInterval, { logger: this.#around.logger, isAligned: true }, () => this.#mindLeases()));
     this.#timers.push(every(2000, { logger: this.#around.logger, isAligned: true }, () => this.#mindSpace()));
+    const reclaim = new SpaceReclaim(around.store, around.setup.dataDir, (revision) => this.#compact(revision));
+    this.#timers.push(every(2000, { logger: around.logger, isAligned: true }, () => reclaim.poll(performance.now())));
     this.#timers.push(every(idle.intervalMs, { logger: this.#around.logger }, () => this.#dropIdleCaches()));
     this.#compaction = autoCompaction(around.setup.autoCompaction);
     if (this.#compaction !== undefined) {
@@ -116,11 +119,15 @@ export class LeaderDuties {
   }
 
   #compactHistory(): void {
-    const { store, logger, propose } = this.#around;
+    const { store } = this.#around;
     const due = this.#compaction!.observe(performance.now(), store.state().revision);
     // Every member remembers the revisions; only the leader acts.
     if (due === undefined || !this.#leads || due <= store.state().compactRevision) return;
-    logger.info({ revision: due }, 'compacting history');
-    propose([encodeCommand('compaction', encodeInteger(1, BigInt(due)))]);
+    this.#compact(due);
+  }
+
+  #compact(revision: number): void {
+    this.#around.logger.info({ revision }, 'compacting history');
+    this.#around.propose([encodeCommand('compaction', encodeInteger(1, BigInt(revision)))]);
   }
 }

@@ -198,6 +198,7 @@ export class ExternalStore implements Store {
       raftAppliedIndex: Number(response.raftAppliedIndex),
       dbSize: Number(response.dbSize),
       dbSizeInUse: Number(response.dbSizeInUse),
+      dbSizeQuota: Number(response.dbSizeQuota),
       isLearner: response.isLearner,
       errors: response.errors,
     };

@@ -1,0 +1,51 @@
+import { statfs } from 'node:fs/promises';
+import type { NativeStore } from './native.ts';
+
+/** Shares of the quota: from where history is dropped early, by how much the store grows until the next time, and where it is urgent. */
+const shares = { begin: 0.6, growth: 0.05, urgent: 0.85 } as const;
+/** Deletions free nothing until their history is dropped, so a store that does not grow is tried again, too. */
+const repeatMs = { urgent: 60_000, otherwise: 15 * 60_000 } as const;
+
+const never = { bytes: 0, at: Number.NEGATIVE_INFINITY };
+
+/** Keeps past revisions from filling the quota: a few large objects that are written again and again do that within minutes. */
+export class SpaceReclaim {
+  readonly #store: NativeStore;
+  readonly #directory: string;
+  readonly #compact: (revision: number) => void;
+  #polledRevision = 0;
+  /** The compaction that was asked for. */
+  #wantedRevision: number | undefined;
+  #last = never;
+
+  /** `compact` proposes a compaction. Any member may: each has a quota of its own. */
+  constructor(store: NativeStore, directory: string, compact: (revision: number) => void) {
+    this.#store = store;
+    this.#directory = directory;
+    this.#compact = compact;
+  }
+
+  /** One poll has the history dropped, up to the poll before it, which watchers have passed. The next one rewrites the files. */
+  async poll(now: number): Promise<void> {
+    const store = this.#store;
+    const { dbSize, dbSizeInUse, quotaBytes } = store.stats();
+    const { revision, compactRevision } = store.state();
+    const passed = this.#polledRevision;
+    this.#polledRevision = revision;
+    if (dbSizeInUse < quotaBytes * shares.begin) {
+      [this.#last, this.#wantedRevision] = [never, undefined];
+      return;
+    }
+    const waitMs = dbSizeInUse < quotaBytes * shares.urgent ? repeatMs.otherwise : repeatMs.urgent;
+    const isDue = dbSizeInUse >= this.#last.bytes + quotaBytes * shares.growth || now >= this.#last.at + waitMs;
+    if (passed === 0 || !isDue) return;
+    this.#wantedRevision ??= passed;
+    if (compactRevision < this.#wantedRevision) return this.#compact(passed);
+    this.#wantedRevision = undefined;
+    await store.compactionFinished();
+    // The new files are written before the old ones go.
+    const { bavail, bsize } = await statfs(this.#directory);
+    if (bavail * bsize > dbSize) await store.defragment();
+    this.#last = { bytes: store.stats().dbSizeInUse, at: now };
+  }
+}
